@@ -4,7 +4,7 @@ import { esm } from "../../tsup.base.js";
 export default defineConfig(
   esm({
     index: "src/index.ts",
-    main: "src/main.ts",
+    main: "src/daemon/main.ts",
     "etcd/main": "src/etcd/main.ts",
   }),
 );

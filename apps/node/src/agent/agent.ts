@@ -1,23 +1,23 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { NEEDS, namedBy, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
-import type { ClusterPlanner } from "../engine/cluster-planner.js";
 import { messageOf } from "../errors.js";
 import { PassLoop } from "../pass-loop.js";
-import { jobOf } from "../registry/cluster-state.js";
-import type { ClusterView } from "../registry/cluster-view.js";
+import type { ClusterPlanner } from "../state/cluster-planner.js";
+import { jobOf } from "../state/cluster-state.js";
+import type { ClusterView } from "../state/cluster-view.js";
 import {
   awaitedElsewhere,
   type DependentsOptions,
   isElsewhere,
   withDependents,
   withStarters,
-} from "../registry/dependencies.js";
-import { fileOn } from "../registry/file-on.js";
-import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../registry/launch.js";
-import { unitHash } from "../registry/registry.js";
-import { TrackedNames } from "../registry/tracked-names.js";
-import type { UnitModels } from "../registry/unit-models.js";
+} from "../state/dependencies.js";
+import { fileOn } from "../state/file-on.js";
+import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../state/launch.js";
+import { unitHash } from "../state/registry.js";
+import { TrackedNames } from "../state/tracked-names.js";
+import type { UnitModels } from "../state/unit-models.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
 import type { MachinePresence } from "./machine-presence.js";
 import type { LaunchMemory } from "./unit-host.js";

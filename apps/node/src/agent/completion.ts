@@ -1,12 +1,12 @@
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { JobResult, UnitStatus } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../registry/cluster-view.js";
-import type { RegistryKeys } from "../registry/keys.js";
-import { isBatch, isFinished, launchOf } from "../registry/launch.js";
-import { encodeRecord } from "../registry/records.js";
-import { putOp, unchanged } from "../registry/registry.js";
-import type { UnitModels } from "../registry/unit-models.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import type { RegistryKeys } from "../state/keys.js";
+import { isBatch, isFinished, launchOf } from "../state/launch.js";
+import { encodeRecord } from "../state/records.js";
+import { putOp, unchanged } from "../state/registry.js";
+import type { UnitModels } from "../state/unit-models.js";
 import type { LoadedUnit } from "./unit-worker.js";
 
 /** Remembers for good that a unit did its work, where that is still what was asked for. */

@@ -1,6 +1,6 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { parseUnitName } from "@flotilla/units";
-import { unitHash } from "../registry/registry.js";
+import { unitHash } from "../state/registry.js";
 
 /** A template that sockets of this machine need, as the cluster has it. */
 export interface NeededTemplate {

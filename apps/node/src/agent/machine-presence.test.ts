@@ -1,8 +1,8 @@
 import { type KeyValue, startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
-import { registryKeys } from "../registry/keys.js";
-import { decodeRecord } from "../registry/records.js";
+import { registryKeys } from "../state/keys.js";
+import { decodeRecord } from "../state/records.js";
 import { MachinePresence } from "./machine-presence.js";
 
 const keys = registryKeys("/flotilla/");

@@ -2,10 +2,10 @@ import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { messageOf, NodeError } from "../errors.js";
 import { limited } from "../limited.js";
-import type { RegistryKeys } from "../registry/keys.js";
-import { decodeRecord, encodeRecord, type MachineRecord } from "../registry/records.js";
-import { isThere, putOp, unchanged } from "../registry/registry.js";
 import { sleep } from "../sleep.js";
+import type { RegistryKeys } from "../state/keys.js";
+import { decodeRecord, encodeRecord, type MachineRecord } from "../state/records.js";
+import { isThere, putOp, unchanged } from "../state/registry.js";
 
 export interface MachinePresenceOptions {
   readonly store: KeyValue;

@@ -1,9 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { advertised, formatAddress } from "../address.js";
-import type { ApiServer } from "../api/api-server.js";
+import { type Address, advertised, formatAddress } from "../address.js";
+import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
-import type { DataDirectory } from "../data-directory/data-directory.js";
-import type { MachineRecord } from "../registry/records.js";
+import type { MachineRecord } from "../state/records.js";
 import { VERSION } from "../version.js";
 import { machineCapacity } from "./machine-capacity.js";
 
@@ -11,7 +10,7 @@ import { machineCapacity } from "./machine-capacity.js";
 export function machineRecord(
   config: Config,
   { machineId, directoryId }: DataDirectory,
-  { scheme, address }: Pick<ApiServer, "scheme" | "address">,
+  { scheme, address }: { readonly scheme: string; readonly address: Address },
 ): MachineRecord {
   const reached = advertised(config["advertise-api"], address, config["public-ip"]);
   return {

@@ -1,6 +1,6 @@
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import type { ClusterView } from "../registry/cluster-view.js";
 import { sleep } from "../sleep.js";
+import type { ClusterView } from "../state/cluster-view.js";
 import type { MachinePresence } from "./machine-presence.js";
 
 /** How long a node waits for the engine to take its units away, before it stops them itself. */

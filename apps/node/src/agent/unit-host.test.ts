@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
+import { openDataDirectory } from "../config/data-directory.js";
 import { loadConfig } from "../config/load-config.js";
-import { openDataDirectory } from "../data-directory/data-directory.js";
-import { registryKeys } from "../registry/keys.js";
+import { registryKeys } from "../state/keys.js";
 import { MachinePresence } from "./machine-presence.js";
 import { startUnitHost } from "./unit-host.js";
 

@@ -5,8 +5,8 @@ import {
   type SupervisorOptions,
 } from "@flotilla/supervisor";
 import type { Logger } from "pino";
+import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
-import type { DataDirectory } from "../data-directory/data-directory.js";
 import type { MachinePresence } from "./machine-presence.js";
 
 /**

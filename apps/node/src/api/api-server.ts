@@ -7,9 +7,9 @@ import {
 } from "node:https";
 import type { Logger } from "pino";
 import { type Address, formatAddress, listen } from "../address.js";
-import type { Authenticator } from "../auth/authenticator.js";
 import type { ApiTls } from "../config/api-access.js";
 import { messageOf, NodeError } from "../errors.js";
+import type { Authenticator } from "./auth/authenticator.js";
 import { sendError } from "./http-errors.js";
 import type { Allow, Router } from "./router.js";
 

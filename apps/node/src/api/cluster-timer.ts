@@ -1,8 +1,8 @@
 import type { UnitStatusReport } from "@flotilla/client";
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../registry/cluster-view.js";
-import { isClusterTimer } from "../registry/launch.js";
-import type { UnitModels } from "../registry/unit-models.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import { isClusterTimer } from "../state/launch.js";
+import type { UnitModels } from "../state/unit-models.js";
 import { situationOf } from "./situation.js";
 import type { UnitReader } from "./unit-info.js";
 

@@ -13,8 +13,8 @@ import {
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
-import { notLaunched } from "../registry/registry.js";
-import type { UnitModels } from "../registry/unit-models.js";
+import { notLaunched } from "../state/registry.js";
+import type { UnitModels } from "../state/unit-models.js";
 import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { sendJson } from "./http-errors.js";
 import { type MachinesOfUnit, machinesOf } from "./machines-of.js";

@@ -1,8 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { ClientError, Connection } from "@flotilla/client";
-import type { Authenticator } from "../auth/authenticator.js";
 import { NodeError, type NodeErrorCode } from "../errors.js";
-import type { ClusterView } from "../registry/cluster-view.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import type { Authenticator } from "./auth/authenticator.js";
 import type { PeerRoute } from "./router.js";
 
 /** How long another machine may take to begin its answer, milliseconds. */

@@ -13,7 +13,7 @@ import {
 import type { Supervisor } from "@flotilla/supervisor";
 import type { Config } from "../config/options.js";
 import { messageOf } from "../errors.js";
-import type { ClusterView } from "../registry/cluster-view.js";
+import type { ClusterView } from "../state/cluster-view.js";
 import { certificateDates } from "./certificate-dates.js";
 import { sendJson } from "./http-errors.js";
 import type { Peers } from "./peers.js";

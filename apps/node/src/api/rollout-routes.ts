@@ -1,12 +1,12 @@
 import type { RolloutInfo } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../registry/cluster-view.js";
-import { givenIn } from "../registry/file-on.js";
-import { instancesOf } from "../registry/instances.js";
-import type { RolloutRecord } from "../registry/records.js";
-import { type Registry, unitHash, unknownUnit } from "../registry/registry.js";
-import { parseUnit } from "../registry/unit-models.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import { givenIn } from "../state/file-on.js";
+import { instancesOf } from "../state/instances.js";
+import type { RolloutRecord } from "../state/records.js";
+import { type Registry, unitHash, unknownUnit } from "../state/registry.js";
+import { parseUnit } from "../state/unit-models.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { type Call, type Router, readJson } from "./router.js";

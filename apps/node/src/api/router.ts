@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { createRequire } from "node:module";
 import type { API_PREFIX, Route } from "@flotilla/client";
-import type { Access } from "../auth/authenticator.js";
 import { NodeError } from "../errors.js";
+import type { Access } from "./auth/authenticator.js";
 
 export interface Call {
   readonly request: IncomingMessage;

@@ -1,12 +1,12 @@
 import { NEEDS, namedBy } from "@flotilla/units";
-import type { ClusterView } from "../registry/cluster-view.js";
-import { heldBackBy } from "../registry/dependencies.js";
-import { fileOn } from "../registry/file-on.js";
-import { isBatch, isClusterTimer, isFinished, launchOf } from "../registry/launch.js";
-import type { UnitModels } from "../registry/unit-models.js";
-import { retryAt } from "../retries/next-retry.js";
-import { nextOf } from "../timers/next-elapse.js";
-import { pastOf } from "../timers/timer-past.js";
+import { retryAt } from "../controllers/retries/next-retry.js";
+import { nextOf } from "../controllers/timers/next-elapse.js";
+import { pastOf } from "../controllers/timers/timer-past.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import { heldBackBy } from "../state/dependencies.js";
+import { fileOn } from "../state/file-on.js";
+import { isBatch, isClusterTimer, isFinished, launchOf } from "../state/launch.js";
+import type { UnitModels } from "../state/unit-models.js";
 
 /** What explains a unit better than its place: that it did its work, failed, or waits for its time. */
 export function situationOf(

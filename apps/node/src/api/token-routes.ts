@@ -1,10 +1,10 @@
 import type { TokenInfo } from "@flotilla/client";
 import * as v from "valibot";
-import { isExpired, makeToken } from "../auth/tokens.js";
 import { NodeError } from "../errors.js";
-import type { ClusterView } from "../registry/cluster-view.js";
-import type { TokenRecord } from "../registry/records.js";
-import type { Registry } from "../registry/registry.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import type { TokenRecord } from "../state/records.js";
+import type { Registry } from "../state/registry.js";
+import { isExpired, makeToken } from "./auth/tokens.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { type Router, readJson } from "./router.js";

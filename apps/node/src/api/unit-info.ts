@@ -1,8 +1,8 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
-import type { UnplacedReasons } from "../engine/unplaced-reasons.js";
-import type { ClusterView } from "../registry/cluster-view.js";
-import { hashOfLaunch, isFinished, launchOf } from "../registry/launch.js";
-import type { UnitModels } from "../registry/unit-models.js";
+import type { UnplacedReasons } from "../controllers/placement/unplaced-reasons.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import { hashOfLaunch, isFinished, launchOf } from "../state/launch.js";
+import type { UnitModels } from "../state/unit-models.js";
 
 /** What the API tells of units, out of the view. */
 export class UnitReader {

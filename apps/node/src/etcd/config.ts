@@ -1,12 +1,12 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { MemberOptions } from "@flotilla/kv";
+import { tlsOptions } from "../store/tls-options.js";
 import { auditOptions } from "./audit-options.js";
 import { durationMs } from "./flags/duration.js";
 import { aboveZero, isTrue, UsageError } from "./flags/spec.js";
 import type { Flags } from "./flags/specs.js";
 import { historyOptions } from "./history-options.js";
-import { tlsOptions } from "./tls-options.js";
 import { tokenOptions } from "./token-options.js";
 
 const CLIENT_URL = "http://localhost:2379";

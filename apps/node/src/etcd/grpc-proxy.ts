@@ -1,4 +1,5 @@
 import type { ProxyOptions } from "@flotilla/kv";
+import { auto, protocol } from "../store/tls-options.js";
 import { CLIENT_SRV_FLAGS, type ClientSrv, clientSrvOf } from "./bootstrap/client-srv.js";
 import { keepAlive } from "./config.js";
 import { durationMs } from "./flags/duration.js";
@@ -13,7 +14,6 @@ import {
   yes,
 } from "./flags/spec.js";
 import { parseStart, startHelp } from "./flags/start-flags.js";
-import { auto, protocol } from "./tls-options.js";
 
 const COMMAND = "etcd grpc-proxy";
 const ADDRESS = "127.0.0.1:23790";

@@ -2,10 +2,10 @@ import * as v from "valibot";
 import { advertised, formatAddress, parseAddress } from "../address.js";
 import { type Config, OPTIONS } from "../config/options.js";
 import { messageOf, NodeError } from "../errors.js";
-import { BootstrapError } from "../etcd/bootstrap/errors.js";
-import { keepFound, readFound } from "../etcd/bootstrap/found-file.js";
-import { httpRegistry } from "../etcd/bootstrap/http-registry.js";
-import { joinRegistry } from "../etcd/bootstrap/registry.js";
+import { BootstrapError } from "./bootstrap/errors.js";
+import { keepFound, readFound } from "./bootstrap/found-file.js";
+import { httpRegistry } from "./bootstrap/http-registry.js";
+import { joinRegistry } from "./bootstrap/registry.js";
 import type { OpenStoreOptions } from "./node-store.js";
 
 /**

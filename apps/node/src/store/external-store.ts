@@ -1,7 +1,6 @@
 import { connect } from "@flotilla/kv/client";
 import type { Config } from "../config/options.js";
-import { REQUEST_BYTES } from "../registry/guarded-writes.js";
-import type { NodeStore } from "./node-store.js";
+import { type NodeStore, REQUEST_BYTES } from "./node-store.js";
 
 /** An existing etcd v3 cluster: `etcd://host:2379,host:2379`, with TLS `etcds://`. */
 export function openExternalStore(config: Config): NodeStore {

@@ -1,8 +1,11 @@
 import type { ClusterInfo } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
+import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
-import type { DataDirectory } from "../data-directory/data-directory.js";
+
+/** Default request size limit of etcd, in bytes. */
+export const REQUEST_BYTES: number = 1.5 * 2 ** 20;
 
 /** The store behind a node, whichever it is. */
 export interface NodeStore {

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { restoreSnapshot } from "@flotilla/kv";
+import { openDataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
-import { openDataDirectory } from "../data-directory/data-directory.js";
 import { messageOf, NodeError } from "../errors.js";
 import { firstMembers } from "./first-members.js";
 

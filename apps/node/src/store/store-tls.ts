@@ -1,9 +1,8 @@
 import type { MemberOptions } from "@flotilla/kv";
+import { UsageError } from "../config/flag-values.js";
 import type { Config } from "../config/options.js";
 import { NodeError } from "../errors.js";
-import { UsageError } from "../etcd/flags/spec.js";
-import type { Flags } from "../etcd/flags/specs.js";
-import { tlsOptions } from "../etcd/tls-options.js";
+import { type Flags, tlsOptions } from "./tls-options.js";
 
 /** The settings that are etcd's own flags, and mean here what they mean there. */
 const NAMES = [

@@ -1,7 +1,7 @@
 import type { ClusterEvent, EventBase } from "@flotilla/client";
 import type { WatchEvent } from "@flotilla/kv";
-import { type RegistryKeys, splitKey } from "../../registry/keys.js";
-import { decodeRecord, type Records, type StateRecord } from "../../registry/records.js";
+import { type RegistryKeys, splitKey } from "../../state/keys.js";
+import { decodeRecord, type Records, type StateRecord } from "../../state/records.js";
 
 /** What a change of the registry means to people; undefined for what tells them nothing. */
 export function clusterEvent(

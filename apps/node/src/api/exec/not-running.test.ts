@@ -1,6 +1,6 @@
 import { parseUnitName } from "@flotilla/units";
 import { expect, it } from "vitest";
-import type { ClusterView } from "../../registry/cluster-view.js";
+import type { ClusterView } from "../../state/cluster-view.js";
 import { notRunning } from "./not-running.js";
 
 it("tells how to have a service that a command can run beside", () => {

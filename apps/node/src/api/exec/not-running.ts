@@ -1,6 +1,6 @@
 import type { UnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
-import type { ClusterView } from "../../registry/cluster-view.js";
+import type { ClusterView } from "../../state/cluster-view.js";
 
 /** Of a command that was to run beside a unit that is no running service. */
 export function notRunning(

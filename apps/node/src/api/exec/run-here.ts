@@ -3,7 +3,7 @@ import type { ServerResponse } from "node:http";
 import type { Readable } from "node:stream";
 import type { ExecInput, ExecOutput } from "@flotilla/client";
 import type { LocalSupervisor, ProcessExit } from "@flotilla/supervisor";
-import type { ClusterView } from "../../registry/cluster-view.js";
+import type { ClusterView } from "../../state/cluster-view.js";
 import type { Call } from "../router.js";
 import { unitName } from "../unit-routes.js";
 import type { Asked, CommandInput } from "./asked.js";

@@ -1,6 +1,6 @@
+import { BootstrapError } from "../../store/bootstrap/errors.js";
 import { type FlagSpec, isTrue, yes } from "../flags/spec.js";
 import { type Names, systemNames, urlsOf } from "./dns-srv.js";
-import { BootstrapError } from "./errors.js";
 
 /** What `gateway` and `grpc-proxy` take to find a cluster's client URLs by DNS. */
 export const CLIENT_SRV_FLAGS = {

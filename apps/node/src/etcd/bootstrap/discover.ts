@@ -1,13 +1,13 @@
 import { type ConnectionTls, type Credentials, connect } from "@flotilla/kv/client";
 import type { Logger } from "pino";
+import { type FoundFlags, keepFound, readFound } from "../../store/bootstrap/found-file.js";
+import { httpRegistry } from "../../store/bootstrap/http-registry.js";
+import { type JoinOptions, joinRegistry } from "../../store/bootstrap/registry.js";
 import { holdsMember, memberOptions } from "../config.js";
 import { durationMs } from "../flags/duration.js";
 import { isTrue, UsageError } from "../flags/spec.js";
 import type { FlagName, Flags } from "../flags/specs.js";
 import { type Names, srvCluster, systemNames } from "./dns-srv.js";
-import { type FoundFlags, keepFound, readFound } from "./found-file.js";
-import { httpRegistry } from "./http-registry.js";
-import { type JoinOptions, joinRegistry } from "./registry.js";
 import { storeRegistry } from "./store-registry.js";
 
 const REQUEST_MS = 5_000;

@@ -1,6 +1,6 @@
 import { lookup, Resolver } from "node:dns/promises";
 import { isIP } from "node:net";
-import { BootstrapError } from "./errors.js";
+import { BootstrapError } from "../../store/bootstrap/errors.js";
 
 /** Where names are asked; rejects as node:dns does. */
 export interface Names {

@@ -4,9 +4,9 @@ import type { AddressInfo } from "node:net";
 import { startStore } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { BootstrapError } from "./errors.js";
-import { httpRegistry } from "./http-registry.js";
-import { joinRegistry, type Registry } from "./registry.js";
+import { BootstrapError } from "../../store/bootstrap/errors.js";
+import { httpRegistry } from "../../store/bootstrap/http-registry.js";
+import { joinRegistry, type Registry } from "../../store/bootstrap/registry.js";
 import { storeRegistry } from "./store-registry.js";
 
 const TOKEN = "3e86b59982e49066c5d813af1c2e2579cbf573de";

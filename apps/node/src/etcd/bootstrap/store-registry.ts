@@ -1,6 +1,6 @@
 import { type KeyValueClient, KvError } from "@flotilla/kv/client";
-import { BootstrapError } from "./errors.js";
-import type { Registration, Registry } from "./registry.js";
+import { BootstrapError } from "../../store/bootstrap/errors.js";
+import type { Registration, Registry } from "../../store/bootstrap/registry.js";
 
 /** As many as are ever looked at, however many have come. */
 const MEMBERS_MAX = 1000;

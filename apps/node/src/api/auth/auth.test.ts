@@ -1,0 +1,60 @@
+import type { IncomingMessage } from "node:http";
+import { describe, expect, it } from "vitest";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { Authenticator } from "./authenticator.js";
+import { newPeerKey, PeerKey } from "./peer-key.js";
+import { findToken, makeToken } from "./tokens.js";
+
+describe("tokens", () => {
+  const { id, token, hash } = makeToken();
+  const records = (expiresAt: number) =>
+    new Map([
+      [id, { value: { name: "ci", role: "deploy", hash, createdAt: 0, expiresAt } as const }],
+    ]);
+
+  it("are known by what the cluster keeps of them, which does not hold them", () => {
+    expect(findToken(token, records(2), 1)).toMatchObject({ name: "ci", role: "deploy" });
+    expect(JSON.stringify([...records(2)])).not.toContain(token.slice(-43));
+  });
+
+  it("end, and do not hold with another secret", () => {
+    expect(findToken(token, records(2), 2)).toBeUndefined();
+    const other = token.slice(0, -1) + (token.endsWith("x") ? "y" : "x");
+    for (const wrong of [other, "", "flotilla_", token.slice(0, -1), makeToken().token]) {
+      expect(findToken(wrong, records(2), 1)).toBeUndefined();
+    }
+  });
+});
+
+describe("nodes that ask each other", () => {
+  const key = newPeerKey();
+  const authenticator = new Authenticator({ tokens: new Map() } as unknown as ClusterView);
+  authenticator.peerKey = new PeerKey(key, () => 10 * 60_000);
+  const ask = (now: number): void => {
+    const authorization = new PeerKey(key, () => now).sign("GET", "/a");
+    const request = { method: "GET", url: "/a", headers: { authorization } };
+    authenticator.check(request as IncomingMessage, "peer");
+  };
+
+  it("may have clocks that differ by five minutes, and are told of more", () => {
+    for (const minutes of [5, 15]) expect(() => ask(minutes * 60_000)).not.toThrow();
+    for (const minutes of [4, 16]) {
+      expect(() => ask(minutes * 60_000)).toThrow("its clock and the asking machine's differ by 6");
+    }
+  });
+});
+
+describe("PeerKey", () => {
+  const text = newPeerKey();
+  const at = (now: number, key = text): PeerKey => new PeerKey(key, () => now);
+
+  it("signs for one method and path, and tells how long ago", () => {
+    const signature = at(1_000_000).sign("GET", "/a");
+    expect(at(1_000_000 + 301_000).ageOf(signature, "GET", "/a")).toBe(301_000);
+    expect(at(1_000_000 - 299_000).ageOf(signature, "GET", "/a")).toBe(-299_000);
+    expect(at(1_000_000).ageOf(signature, "POST", "/a")).toBeUndefined();
+    expect(at(1_000_000).ageOf(signature, "GET", "/b")).toBeUndefined();
+    expect(at(1_000_000, newPeerKey()).ageOf(signature, "GET", "/a")).toBeUndefined();
+    expect(at(1_000_000).ageOf("Bearer x", "GET", "/a")).toBeUndefined();
+  });
+});

@@ -1,0 +1,89 @@
+import { expect, it } from "vitest";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { StateRecord } from "../../state/records.js";
+import { unitHash } from "../../state/registry.js";
+import { UnitModels } from "../../state/unit-models.js";
+import { DrainDuty } from "./drain-duty.js";
+
+const NOW = 10_000_000;
+const HOUR = 3_600_000;
+
+/** How many units a drain takes to be under way while one has this state on its new machine. */
+async function underWay(
+  state: Partial<StateRecord>,
+  content = "",
+  beside: Readonly<Record<string, Partial<StateRecord>>> = {},
+): Promise<number> {
+  return (await underWayLater(state, content, beside)).first;
+}
+
+/** The same, and how many they are an hour later. */
+async function underWayLater(
+  state: Partial<StateRecord>,
+  content = "",
+  beside: Readonly<Record<string, Partial<StateRecord>>> = {},
+): Promise<{ first: number; later: number }> {
+  const name = "web.service";
+  const file = `[Service]\nExecStart=/web\n${content}`;
+  const hash = unitHash(file);
+  const of = { load: "loaded", active: "active", sub: "running", mainPid: 1, restarts: 0 };
+  const known = { hash, launched: true, ...of, changedAt: NOW };
+  const record = <T>(value: T) => ({ value, createRevision: 1, modRevision: 1 });
+  const view: Partial<Record<keyof ClusterView, unknown>> = {
+    machines: new Map([["m1", record({ availability: "draining" })]]),
+    units: new Map([[name, record({ content: file, hash })]]),
+    desired: new Map([[name, record({ state: "launched" })]]),
+    schedule: new Map([[name, record({ machine: "m2" })]]),
+    states: new Map(
+      Object.entries({ ...beside, [name]: state }).map(([unit, its]) => {
+        return [unit, new Map([["m2", record({ ...known, ...its })]])];
+      }),
+    ),
+    rollouts: new Map(),
+  };
+  const told: number[] = [];
+  const scheduler = { drain: (_: number, count: number) => void told.push(count) };
+  const duty = new DrainDuty({
+    view: view as unknown as ClusterView,
+    planner: { current: () => scheduler } as unknown as ClusterPlanner,
+    models: new UnitModels(),
+    carryOut: async () => undefined,
+    now: () => NOW + told.length * HOUR,
+  });
+  await duty.run(1);
+  await duty.run(1);
+  const [first = Number.NaN, later = Number.NaN] = told;
+  return { first, later };
+}
+
+it("waits until a unit that moved is up, and well", async () => {
+  expect(await underWay({ launched: false, active: "inactive" })).toBe(1);
+  expect(await underWay({ active: "inactive" })).toBe(1);
+  expect(await underWay({ active: "activating", sub: "start" })).toBe(1);
+  expect(await underWay({ health: "starting" })).toBe(1);
+  expect(await underWay({ health: "healthy" })).toBe(0);
+  expect(await underWay({})).toBe(0);
+});
+
+it("is held up neither by one that fails, nor by a long piece of work", async () => {
+  expect(await underWay({ active: "failed", ended: "x" })).toBe(0);
+  expect(await underWay({ active: "activating", sub: "auto-restart" })).toBe(0);
+  expect(await underWay({ active: "activating", sub: "start" }, "Type=oneshot\n")).toBe(0);
+  expect(await underWay({ active: "inactive", ended: "x" })).toBe(0);
+});
+
+it("is held up for a while only by one that is never well, or never starts", async () => {
+  const held = { first: 1, later: 0 };
+  expect(await underWayLater({ health: "starting" })).toEqual(held);
+  expect(await underWayLater({ launched: false, active: "inactive", changedAt: 0 })).toEqual(held);
+  expect(await underWay({ health: "starting", changedAt: NOW - HOUR })).toBe(0);
+});
+
+it("is not held up by one that waits for a long piece of work beside it", async () => {
+  const waiting = { active: "inactive", changedAt: 0 };
+  const after = "[Unit]\nAfter=work.service\n";
+  const beside = (active: string) => ({ "work.service": { active, sub: "start" } });
+  expect(await underWay(waiting, after, beside("activating"))).toBe(0);
+  expect(await underWay(waiting, after, beside("active"))).toBe(1);
+});

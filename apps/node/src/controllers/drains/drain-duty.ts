@@ -1,0 +1,102 @@
+import type { Action } from "@flotilla/scheduler";
+import type { UnitModel } from "@flotilla/units";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { heldBackBy } from "../../state/dependencies.js";
+import { isBatch } from "../../state/launch.js";
+import type { StateRecord } from "../../state/records.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import type { LeaderDuty } from "../engine.js";
+
+export interface DrainDutyOptions {
+  readonly view: ClusterView;
+  readonly planner: ClusterPlanner;
+  readonly models: UnitModels;
+  /** Writes decisions, as those of a plan. */
+  readonly carryOut: (actions: readonly Action[], leadership: number) => Promise<void>;
+  /** Milliseconds since the epoch; the machine's clock by default. */
+  readonly now?: () => number;
+}
+
+/** A unit that is not up after so long holds up no drain any more, milliseconds. */
+const PATIENCE_MS = 300_000;
+
+/** Takes units off the machines that are drained, so many at once as was asked for. */
+export class DrainDuty implements LeaderDuty {
+  readonly #options: DrainDutyOptions;
+  /** Units that are under way, and when that was seen first. */
+  #seen: ReadonlyMap<string, number> = new Map();
+
+  constructor(options: DrainDutyOptions) {
+    this.#options = options;
+  }
+
+  async run(leadership: number): Promise<undefined> {
+    const { view, planner, carryOut } = this.#options;
+    const limits = [...view.machines.values()]
+      .filter(({ value }) => value.availability === "draining")
+      .map(({ value }) => value.atOnce ?? 1);
+    if (limits.length === 0) {
+      this.#seen = new Map();
+      return;
+    }
+    await carryOut(planner.current().drain(Math.min(...limits), this.#underWay()), leadership);
+  }
+
+  /** Units that should run, and are not up yet, but for those that had their time. */
+  #underWay(): number {
+    const { view, models, now = Date.now } = this.#options;
+    const time = now();
+    const seen = new Map<string, number>();
+    let count = 0;
+    for (const [unit, { value }] of view.units) {
+      if (view.desired.get(unit)?.value.state !== "launched") continue;
+      const { model } = models.get(unit, value);
+      if (model?.fleet.global) continue;
+      const machine = view.schedule.get(unit)?.value.machine;
+      const states = view.states.get(unit);
+      // One that waits for a place, and is nowhere, or for a unit that it needs, holds up nobody.
+      if ((heldBackBy(unit, view, models)?.needed.length ?? 0) > 0) continue;
+      const beside = (other: string): StateRecord | undefined =>
+        machine === undefined ? undefined : view.states.get(other)?.get(machine)?.value;
+      const state = beside(unit);
+      const isComing =
+        machine === undefined ? states !== undefined : state === undefined || starts(state, model);
+      if (!isComing || (state !== undefined && waits(state, model, beside))) continue;
+      const first = this.#seen.get(unit) ?? time;
+      seen.set(unit, first);
+      // What is inactive may be so from long before it was asked for.
+      const changedAt =
+        state === undefined || state.active === "inactive" ? first : state.changedAt;
+      if (time - Math.min(first, changedAt) < PATIENCE_MS) count++;
+    }
+    this.#seen = seen;
+    return count;
+  }
+}
+
+/** It has yet to come up. One that fails again and again holds up nobody, nor does a long piece of work. */
+function starts(
+  { launched, active, sub, ended, health }: StateRecord,
+  model: UnitModel | undefined,
+): boolean {
+  if (!launched) return true;
+  if (active === "inactive") return ended === undefined;
+  if (active === "activating") {
+    return sub !== "auto-restart" && !(model !== undefined && isBatch(model));
+  }
+  return active === "active" && health === "starting";
+}
+
+/** Its start waits for another unit of its machine: that one counts itself, where it is no long piece of work. */
+function waits(
+  { launched, active }: StateRecord,
+  model: UnitModel | undefined,
+  beside: (unit: string) => StateRecord | undefined,
+): boolean {
+  if (!launched || active !== "inactive" || model === undefined) return false;
+  return model.unit.after.some((other) => {
+    const state = beside(other);
+    return state?.launched === true && starts(state, undefined);
+  });
+}

@@ -1,0 +1,175 @@
+import type { KeyValue } from "@flotilla/kv";
+import type { Action } from "@flotilla/scheduler";
+import type { Logger } from "pino";
+import type { MachinePresence } from "../agent/machine-presence.js";
+import { PassLoop } from "../pass-loop.js";
+import type { ClusterPlanner } from "../state/cluster-planner.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import { nested, outcomes, transactions } from "../state/guarded-writes.js";
+import type { RegistryKeys } from "../state/keys.js";
+import { deleteOp, putOp, sameCreation, touchOp, unchanged } from "../state/registry.js";
+import { Attempts } from "./attempts.js";
+import { type Decision, decisions } from "./placement/decisions.js";
+
+export interface EngineOptions {
+  readonly store: KeyValue;
+  /** What the store takes in one request, bytes; etcd's default by default. */
+  readonly requestBytes?: number;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly presence: Pick<MachinePresence, "lease" | "onRegistered">;
+  readonly planner: ClusterPlanner;
+  readonly machineId: string;
+  /** Pause between plans when nothing changes, milliseconds (fleet's engine_reconcile_interval). */
+  readonly intervalMs: number;
+  readonly log: Logger;
+}
+
+/** What else only the engine that leads may do; called after each of its passes. */
+export interface LeaderDuty {
+  /**
+   * `leadership` guards its writes: see `sameCreation` of the engine's key. Resolves to when it has
+   * something to do again although nothing changes, in milliseconds from now.
+   */
+  run(leadership: number): Promise<number | undefined>;
+}
+
+/** Plans in a row that come to nothing before the next one waits: each may just have been overtaken. */
+const IN_VAIN_MAX = 3;
+
+/** Node's timers take no more. */
+const WAKE_MS_MAX = 2 ** 31 - 1;
+
+/**
+ * Decides where units run. One engine of the cluster leads: it holds the `engine` key under its machine's
+ * lease. A plan is one transaction, which also puts that key anew, and it is refused unless the key is as it
+ * was when the plan was made. So a deposed engine's writes are refused, however late they arrive, and so is a
+ * plan of the leader's own that another one has overtaken. Each unit has conditions of its own besides: see
+ * `decisions`.
+ */
+export class Engine implements AsyncDisposable {
+  readonly #options: EngineOptions;
+  readonly #stopListening: () => void;
+  readonly #loop: PassLoop;
+  #decisions = 0;
+  /** Plans in a row of which nothing was written. */
+  #inVain = 0;
+  /** Nothing is written before, by `performance.now()`. */
+  #pausedUntil = 0;
+  readonly #duties = new Map<string, LeaderDuty>();
+  readonly #attempts: Attempts;
+  #alarm: NodeJS.Timeout | undefined;
+
+  constructor(options: EngineOptions) {
+    this.#options = options;
+    const { intervalMs, log } = options;
+    this.#attempts = new Attempts(log);
+    this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs, log });
+    this.#stopListening = options.view.onChange(() => this.#loop.wake());
+    options.presence.onRegistered(() => this.#loop.wake());
+  }
+
+  /** One that fails is told of in the log by its name, and keeps no other from its work. */
+  addDuty(name: string, duty: LeaderDuty): void {
+    this.#duties.set(name, duty);
+  }
+
+  get leading(): boolean {
+    return this.#options.view.engine?.value === this.#options.machineId;
+  }
+
+  /** Decisions written since the start. */
+  get decisions(): number {
+    return this.#decisions;
+  }
+
+  /** Stops deciding and lets another engine lead at once. */
+  async resign(): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    const { store, keys, view } = this.#options;
+    const held = this.leading ? view.engine : undefined;
+    if (held === undefined) return;
+    await store.txn(
+      {
+        compare: [sameCreation(keys.engine, held.createRevision)],
+        success: [deleteOp(keys.engine)],
+      },
+      { signal: AbortSignal.timeout(2_000) },
+    );
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopListening();
+    clearTimeout(this.#alarm);
+    await this.#loop[Symbol.asyncDispose]();
+  }
+
+  async #pass(): Promise<void> {
+    const { view, presence } = this.#options;
+    if (!view.connected || presence.lease === undefined) return;
+    if (view.engine === undefined) await this.#campaign(presence.lease);
+    const leadership = this.leading ? view.engine?.createRevision : undefined;
+    if (leadership === undefined) return;
+    await this.carryOut(this.#options.planner.current().plan().actions, leadership);
+    const wait = await this.#attempts.each(this.#duties.keys(), async (name) =>
+      this.#duties.get(name)?.run(leadership),
+    );
+    clearTimeout(this.#alarm);
+    const ms = Math.min(wait ?? Infinity, WAKE_MS_MAX);
+    this.#alarm = setTimeout(() => this.#loop.wake(), ms).unref();
+  }
+
+  async #campaign(lease: bigint): Promise<void> {
+    const { store, keys, machineId, view, log } = this.#options;
+    const result = await store.txn({
+      compare: [unchanged(keys.engine, 0)],
+      success: [putOp(keys.engine, machineId, lease)],
+    });
+    if (!result.succeeded) return;
+    log.info("this engine leads");
+    await view.reaches(result.revision);
+  }
+
+  /**
+   * Writes what can be written now, all at once. A decision that was overtaken by a change is left out, and the
+   * next plan knows better. Only what is too much for one request of the store takes several transactions.
+   */
+  async carryOut(actions: readonly Action[], leadership: number): Promise<void> {
+    const { view, requestBytes, intervalMs } = this.#options;
+    // The loop comes by again, changes or not.
+    if (performance.now() < this.#pausedUntil) return;
+    const decided = decisions(actions, this.#options);
+    const held = view.engine;
+    if (decided.length === 0 || held?.createRevision !== leadership) return;
+    let revision = held.modRevision;
+    const before = this.#decisions;
+    for (const part of transactions(decided, requestBytes)) {
+      const written = await this.#write(part, revision);
+      if (written === undefined) return;
+      revision = written;
+    }
+    // Each plan changes the engine's key, and so asks for the next: one whose conditions never hold would go on so.
+    this.#inVain = this.#decisions > before ? 0 : this.#inVain + 1;
+    if (this.#inVain >= IN_VAIN_MAX) this.#pausedUntil = performance.now() + intervalMs;
+    await view.reaches(revision);
+  }
+
+  /** Its revision; undefined when another engine leads, or another plan came before. */
+  async #write(decided: readonly Decision[], seen: number): Promise<number | undefined> {
+    const { store, keys, log } = this.#options;
+    const result = await store.txn({
+      compare: [unchanged(keys.engine, seen)],
+      success: [...nested(decided), touchOp(keys.engine)],
+    });
+    if (!result.succeeded) {
+      log.info({ decisions: decided.length }, "plan overtaken by another");
+      return undefined;
+    }
+    for (const [i, isWritten] of outcomes(decided.length, result).entries()) {
+      const message = isWritten ? "decided" : "decision overtaken by a change";
+      for (const action of decided[i]!.actions) log.info({ ...action }, message);
+      if (isWritten) this.#decisions++;
+    }
+    return result.revision;
+  }
+}

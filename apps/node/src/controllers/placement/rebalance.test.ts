@@ -1,0 +1,47 @@
+import { startStore } from "@flotilla/kv";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { ClusterPlanner } from "../../state/cluster-planner.js";
+import { ClusterView } from "../../state/cluster-view.js";
+import { registryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
+import { unitHash } from "../../state/registry.js";
+import { UnitModels } from "../../state/unit-models.js";
+import { rebalance } from "./rebalance.js";
+
+const keys = registryKeys("/flotilla/");
+
+it("takes units off the fullest machine, and says at once where there is nothing to do", async () => {
+  const member = await startStore();
+  onTestFinished(() => member.stop());
+  const store = member.local;
+  for (const id of ["m1", "m2"]) {
+    const of = { name: id, ip: "127.0.0.1", metadata: {}, api: "", version: "", directoryId: id };
+    const record = { id, ...of, bootId: id, schedulable: true };
+    await store.put(keys.machine(id), encodeRecord("machine", record));
+  }
+  const content = "[Service]\nExecStart=/bin/sleep 9\n";
+  for (let i = 0; i < 40; i++) {
+    const unit = `unit-${i}.service`;
+    await store.put(keys.unit(unit), encodeRecord("unit", { content, hash: unitHash(content) }));
+    await store.put(keys.desired(unit), encodeRecord("desired", { state: "launched" }));
+    const machine = i < 4 ? "m2" : "m1";
+    await store.put(keys.schedule(unit), encodeRecord("schedule", { machine, reason: "" }));
+  }
+  const view = new ClusterView({ store, keys });
+  view.start();
+  onTestFinished(() => view[Symbol.asyncDispose]());
+  await view.reaches(1);
+  const context = { store, keys, view, planner: new ClusterPlanner(view, new UnitModels()) };
+  const moves = await rebalance(100, context);
+  expect(moves).toHaveLength(16);
+  expect(new Set(moves.map(({ from, to }) => `${from} ${to}`))).toEqual(new Set(["m1 m2"]));
+  for (const { unit, to: machine } of moves) {
+    await store.put(keys.schedule(unit), encodeRecord("schedule", { machine, reason: "" }));
+  }
+  await expect.poll(() => view.schedule.size).toBe(40);
+  // Of which the view never hears.
+  await store.put("/elsewhere", "");
+  const reaches = vi.spyOn(view, "reaches");
+  expect(await rebalance(100, context)).toEqual([]);
+  expect(reaches).not.toHaveBeenCalled();
+});

@@ -1,0 +1,36 @@
+import type { KeyValue } from "@flotilla/kv";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import { nested, outcomes } from "../../state/guarded-writes.js";
+import { type DecisionContext, decisions } from "./decisions.js";
+
+/** A unit that leaves one machine for another. */
+export interface Move {
+  readonly unit: string;
+  readonly from: string;
+  readonly to: string;
+}
+
+/**
+ * Takes units that run well off their machines, so that the cluster is evened out (or packed) when the
+ * engine gives them another: at most so many. Any node can do that, since a place is taken back only
+ * as it was seen; giving one is the leading engine's business alone.
+ */
+export async function rebalance(
+  atMost: number,
+  context: DecisionContext & { readonly store: KeyValue; readonly planner: ClusterPlanner },
+): Promise<Move[]> {
+  const { store, planner, view } = context;
+  const actions = planner.current().rebalance(atMost);
+  const to = new Map(
+    actions.flatMap(({ type, unit, machine }) => (type === "schedule" ? [[unit, machine]] : [])),
+  );
+  const leaving = actions.filter(({ type }) => type === "unschedule");
+  const decided = decisions(leaving, context);
+  const result = await store.txn({ compare: [], success: nested(decided) });
+  const written = outcomes(decided.length, result);
+  // The revision of what wrote nothing may be one that the view never hears of.
+  if (written.includes(true)) await view.reaches(result.revision);
+  return leaving
+    .filter((_, i) => written[i])
+    .map(({ unit, machine }) => ({ unit, from: machine, to: to.get(unit) ?? "" }));
+}

@@ -1,0 +1,89 @@
+import type { KeyValue } from "@flotilla/kv";
+import type { Logger } from "pino";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { launchOf } from "../../state/launch.js";
+import { encodeRecord, type StateRecord } from "../../state/records.js";
+import { deleteOp, putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { TrackedNames } from "../../state/tracked-names.js";
+import { Attempts } from "../attempts.js";
+import type { LeaderDuty } from "../engine.js";
+import { type FailingUnit, nextRetry } from "./next-retry.js";
+
+export interface RetryDutyOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly planner: ClusterPlanner;
+  readonly log: Logger;
+  /** Milliseconds since the epoch; the machine's clock by default. */
+  readonly now?: () => number;
+}
+
+/** Has units that their machine has given up tried again, elsewhere where that is possible. */
+export class RetryDuty implements LeaderDuty {
+  readonly #options: RetryDutyOptions;
+  readonly #givenUp: TrackedNames;
+  readonly #now: () => number;
+  readonly #attempts: Attempts;
+
+  constructor(options: RetryDutyOptions) {
+    this.#options = options;
+    this.#now = options.now ?? Date.now;
+    this.#attempts = new Attempts(options.log);
+    const { view } = options;
+    this.#givenUp = new TrackedNames(view, "states", (name) =>
+      [...(view.states.get(name)?.values() ?? [])].some(({ value }) => value.gaveUp),
+    );
+  }
+
+  async run(leadership: number): Promise<number | undefined> {
+    const names = [...this.#givenUp.current(), ...this.#options.view.failures.keys()];
+    return this.#attempts.each(names, (name) => this.#advance(name, leadership));
+  }
+
+  async #advance(name: string, leadership: number): Promise<number | undefined> {
+    const { store, keys, view, log } = this.#options;
+    const known = view.failures.get(name);
+    const retry = nextRetry(this.#look(name), known?.value, this.#now());
+    if (retry.type === "wait") return retry.ms;
+    const compare = [
+      sameCreation(keys.engine, leadership),
+      unchanged(keys.failure(name), known?.modRevision ?? 0),
+    ];
+    const success = [
+      retry.type === "forget"
+        ? deleteOp(keys.failure(name))
+        : putOp(keys.failure(name), encodeRecord("failure", retry.record)),
+    ];
+    if (retry.type === "write" && retry.leaves) {
+      compare.push(unchanged(keys.schedule(name), view.schedule.get(name)?.modRevision ?? 0));
+      success.push(deleteOp(keys.schedule(name)));
+    }
+    const result = await store.txn({ compare, success });
+    if (result.succeeded && retry.type === "write") {
+      const { count, on, waitsOn } = retry.record;
+      const message = waitsOn === undefined ? "failed unit is tried again" : "its machine gave up";
+      log.info({ unit: name, count, on, ...(waitsOn === undefined ? {} : { waitsOn }) }, message);
+    }
+    await view.reaches(result.revision);
+    return 0;
+  }
+
+  #look(name: string): FailingUnit | undefined {
+    const { view, planner } = this.#options;
+    const launch = launchOf(view, name);
+    if (launch === undefined) return undefined;
+    const machine = view.schedule.get(name)?.value.machine;
+    const state = machine === undefined ? undefined : view.states.get(name)?.get(machine)?.value;
+    const gaveUpOn = state !== undefined && this.#isOver(name, state) ? machine : undefined;
+    const homeless = machine === undefined && planner.current().plan().waiting.includes(name);
+    return { launch, gaveUpOn, homeless };
+  }
+
+  #isOver(name: string, { gaveUp, hash, launched }: StateRecord): boolean {
+    const { view } = this.#options;
+    return gaveUp === true && launched && hash === view.units.get(name)?.value.hash;
+  }
+}

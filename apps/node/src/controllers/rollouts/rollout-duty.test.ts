@@ -1,0 +1,224 @@
+import { startStore } from "@flotilla/kv";
+import { pino } from "pino";
+import { expect, it, onTestFinished } from "vitest";
+import { ClusterPlanner } from "../../state/cluster-planner.js";
+import { ClusterView } from "../../state/cluster-view.js";
+import { fileOn } from "../../state/file-on.js";
+import { registryKeys } from "../../state/keys.js";
+import { launchOf } from "../../state/launch.js";
+import { encodeRecord, type RolloutRecord } from "../../state/records.js";
+import { unitHash } from "../../state/registry.js";
+import { UnitModels } from "../../state/unit-models.js";
+import { RolloutDuty } from "./rollout-duty.js";
+
+const keys = registryKeys("/flotilla/");
+
+/** A store, the duty on it, and machines that run what they are to. */
+async function startCluster(...machines: string[]) {
+  const member = await startStore();
+  onTestFinished(() => member.stop());
+  const store = member.local;
+  const view = new ClusterView({ store, keys });
+  view.start();
+  onTestFinished(() => view[Symbol.asyncDispose]());
+  for (const id of machines) {
+    const of = {
+      name: id,
+      ip: "",
+      metadata: {},
+      api: "",
+      version: "",
+      directoryId: id,
+      bootId: id,
+    };
+    await store.put(keys.machine(id), encodeRecord("machine", { id, ...of, schedulable: true }));
+  }
+  const leadership = (await store.put(keys.engine, "m1")).revision;
+  const models = new UnitModels();
+  const planner = new ClusterPlanner(view, models);
+  const log = pino({ level: "silent" });
+  const duty = new RolloutDuty({ store, keys, view, models, planner, log });
+  const putUnit = async (name: string, content: string): Promise<number> => {
+    await store.put(keys.desired(name), encodeRecord("desired", { state: "launched" }));
+    const record = encodeRecord("unit", { content, hash: unitHash(content) });
+    return (await store.put(keys.unit(name), record)).revision;
+  };
+  const rollOut = async (
+    name: string,
+    content: string,
+    units: readonly string[],
+    more: Partial<RolloutRecord> & { readonly atOnce?: number } = {},
+  ): Promise<void> => {
+    const { atOnce = 1, ...rest } = more;
+    const own = units.flatMap((unit) => view.units.get(unit)?.value ?? []);
+    const hash = unitHash(content);
+    const record: RolloutRecord = {
+      hash,
+      units: [...units],
+      before: Object.fromEntries(units.map((unit, i) => [unit, own[i]?.hash ?? ""])),
+      contents: {
+        ...Object.fromEntries(own.map((each) => [each.hash, each.content])),
+        [hash]: content,
+      },
+      strategy: { atOnce, healthyMs: 0, deadlineMs: 60_000, canaries: 0, revert: true },
+      phase: "running",
+      reason: "",
+      ...rest,
+    };
+    await view.reaches(
+      (await store.put(keys.rollout(name), encodeRecord("rollout", record))).revision,
+    );
+  };
+  return { store, view, duty, leadership, putUnit, rollOut };
+}
+
+it("replaces more units at once than one transaction takes", async () => {
+  const { view, duty, leadership, putUnit, rollOut } = await startCluster();
+  const units = Array.from({ length: 300 }, (_, i) => `web@${i}.service`);
+  let revision = 0;
+  for (const unit of units) revision = await putUnit(unit, "[Service]\nExecStart=/old\n");
+  await view.reaches(revision);
+  const content = "[Service]\nExecStart=/new\n";
+  await rollOut("web@.service", content, units, { atOnce: 1_000 });
+  for (let pass = 1; pass <= 3; pass++) expect(await duty.run(leadership)).toBeUndefined();
+  expect(new Set([...view.units.values()].map(({ value }) => value.content))).toEqual(
+    new Set([content]),
+  );
+});
+
+it("gives a global unit its file machine by machine, and takes it back where one fails", async () => {
+  const name = "exporter.service";
+  const machines = ["m1", "m2", "m3"];
+  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster(...machines);
+  const file = (version: string) =>
+    `[Service]\nExecStart=/exporter ${version}\n[X-Fleet]\nGlobal=yes\n`;
+  const over = await putUnit(name, file("1"));
+  await view.reaches(over);
+  const versions = () =>
+    machines
+      .map((id) => /exporter (\w+)/.exec(fileOn(view, name, id)?.content ?? "")?.[1])
+      .join(" ");
+  /** Passes, and machines that do as they are told in between; gives what they had, each once. */
+  const play = async (): Promise<string[]> => {
+    const seen = [versions()];
+    for (let pass = 0; pass < 20; pass++) {
+      let revision = 0;
+      for (const id of machines) {
+        const { hash, content } = fileOn(view, name, id)!;
+        const active = content.includes("broken") ? "failed" : "active";
+        const state = { load: "loaded", active, sub: "", mainPid: 1, restarts: 0, changedAt: 0 };
+        const record = encodeRecord("state", { ...state, hash, launched: true });
+        ({ revision } = await store.put(keys.state(name, id), record));
+      }
+      await view.reaches(revision);
+      await duty.run(leadership);
+      if (versions() !== seen.at(-1)) seen.push(versions());
+    }
+    return seen;
+  };
+  await rollOut(name, file("2"), [name], { given: { over, files: {} } });
+  expect(await play()).toEqual(["1 1 1", "2 1 1", "2 2 1", "2 2 2"]);
+  expect(view.rollouts.get(name)?.value.phase).toBe("done");
+  expect(view.units.get(name)?.value.content).toBe(file("2"));
+
+  // Back from a rollout that is done, as flotilla rollback asks for it.
+  const done = view.rollouts.get(name)!.value;
+  const back = encodeRecord("rollout", { ...done, phase: "reverting" });
+  await view.reaches((await store.put(keys.rollout(name), back)).revision);
+  expect(await play()).toEqual(["2 2 2", "1 2 2", "1 1 2", "1 1 1"]);
+  expect(view.units.get(name)?.value.content).toBe(file("1"));
+
+  const given = { over: view.units.get(name)!.modRevision, files: {} };
+  await rollOut(name, file("broken"), [name], { given });
+  expect(await play()).toEqual(["1 1 1", "broken 1 1", "1 1 1"]);
+  expect(view.rollouts.get(name)?.value).toMatchObject({
+    phase: "reverted",
+    reason: "exporter.service on m1 failed",
+  });
+});
+
+it("a timer of the cluster is well when the engine counts its time", async () => {
+  const name = "tick.timer";
+  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster("m1");
+  await view.reaches(await putUnit(name, "[Timer]\nOnCalendar=daily\n"));
+  await rollOut(name, "[Timer]\nOnCalendar=hourly\n", [name]);
+  const phase = () => view.rollouts.get(name)?.value.phase;
+  await duty.run(leadership);
+  await duty.run(leadership);
+  expect(phase()).toBe("running");
+  const launch = launchOf(view, name)!;
+  await store.put(keys.timer(name), encodeRecord("timer", { launch, activatedAt: 0 }));
+  await expect.poll(() => view.timers.size).toBe(1);
+  await duty.run(leadership);
+  expect(phase()).toBe("done");
+});
+
+it("what made a rollout fail does not count in the next one of the same file", async () => {
+  const name = "web.service";
+  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster("m1");
+  await view.reaches(await putUnit(name, "[Service]\nExecStart=/old\n"));
+  await store.put(keys.schedule(name), encodeRecord("schedule", { machine: "m1", reason: "" }));
+  const content = "[Service]\nExecStart=/new\n";
+  const strategy = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, canaries: 0, revert: false };
+  /** Passes while the unit runs, having ended so often. */
+  const phaseAfter = async (restarts: number): Promise<string | undefined> => {
+    const state = { load: "loaded", active: "active", sub: "", mainPid: 1, restarts, changedAt: 0 };
+    const record = encodeRecord("state", { ...state, hash: unitHash(content), launched: true });
+    await view.reaches((await store.put(keys.state(name, "m1"), record)).revision);
+    await duty.run(leadership);
+    await duty.run(leadership);
+    return view.rollouts.get(name)?.value.phase;
+  };
+  await rollOut(name, content, [name], { strategy: { ...strategy, healthyMs: 60_000 } });
+  expect(await phaseAfter(0)).toBe("running");
+  expect(await phaseAfter(1)).toBe("failed");
+  await rollOut(name, content, [name], { strategy });
+  expect(await phaseAfter(1)).toBe("done");
+});
+
+it("looks again when a unit has been well for long enough, though nothing changes then", async () => {
+  const name = "web.service";
+  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster("m1");
+  const content = "[Service]\nExecStart=/new\n";
+  await view.reaches(await putUnit(name, content));
+  await store.put(keys.schedule(name), encodeRecord("schedule", { machine: "m1", reason: "" }));
+  const strategy = { atOnce: 1, healthyMs: 50_000, deadlineMs: 60_000, canaries: 0, revert: true };
+  await rollOut(name, content, [name], { strategy });
+  expect(await duty.run(leadership)).toBeUndefined();
+  const state = {
+    load: "loaded",
+    active: "active",
+    sub: "",
+    mainPid: 1,
+    restarts: 0,
+    changedAt: 0,
+  };
+  const record = encodeRecord("state", { ...state, hash: unitHash(content), launched: true });
+  await view.reaches((await store.put(keys.state(name, "m1"), record)).revision);
+  const wait = await duty.run(leadership);
+  expect(wait).toBeGreaterThan(0);
+  expect(wait).toBeLessThanOrEqual(50_000);
+});
+
+it("an instance that is added meanwhile gets the new file, too", async () => {
+  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster();
+  /** Not to run, so that it is as well as it can be. */
+  const put = async (name: string, content: string): Promise<void> => {
+    await putUnit(name, content);
+    const desired = encodeRecord("desired", { state: "inactive" });
+    await view.reaches((await store.put(keys.desired(name), desired)).revision);
+  };
+  const [old, content] = ["[Service]\nExecStart=/old\n", "[Service]\nExecStart=/new\n"];
+  await put("web@1.service", old);
+  await rollOut("web@.service", content, ["web@1.service"]);
+  await put("web@2.service", old);
+  await put("api@1.service", old);
+  const fileOf = (name: string) => view.units.get(name)?.value.content;
+  const fileAfterPass = async () => {
+    await duty.run(leadership);
+    return fileOf("web@2.service");
+  };
+  await expect.poll(fileAfterPass).toBe(content);
+  expect(fileOf("api@1.service")).toBe(old);
+  expect(view.rollouts.get("web@.service")?.value.before["web@2.service"]).toBe(unitHash(old));
+});

@@ -1,0 +1,189 @@
+import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import type { Logger } from "pino";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { givenIn } from "../../state/file-on.js";
+import { TXN_OPS_MAX } from "../../state/guarded-writes.js";
+import { instancesOf } from "../../state/instances.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord, type RolloutRecord } from "../../state/records.js";
+import { putOp, sameCreation, unchanged } from "../../state/registry.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import { Attempts } from "../attempts.js";
+import type { LeaderDuty } from "../engine.js";
+import { nextStep, type RolloutStep, wantedHash } from "./next-step.js";
+import { Observer } from "./observer.js";
+
+export interface RolloutDutyOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly planner: ClusterPlanner;
+  readonly log: Logger;
+}
+
+/** Unit files of one transaction, in bytes: etcd takes 1.5 MiB of it (--max-request-bytes). */
+const BYTES_MAX = 2 ** 20;
+
+const WAIT: RolloutStep = { type: "wait" };
+
+/** A step as one transaction. */
+interface Write {
+  readonly step: RolloutStep;
+  readonly compare: readonly Compare[];
+  readonly success: readonly RequestOp[];
+}
+
+/** Brings rolling updates on, step by step; the leading engine's business, and fenced as its plans are. */
+export class RolloutDuty implements LeaderDuty {
+  readonly #options: RolloutDutyOptions;
+  readonly #observer: Observer;
+  readonly #attempts: Attempts;
+
+  constructor(options: RolloutDutyOptions) {
+    this.#options = options;
+    this.#observer = new Observer(options);
+    this.#attempts = new Attempts(options.log);
+  }
+
+  run(leadership: number): Promise<number | undefined> {
+    const names = this.#options.view.rollouts.keys();
+    return this.#attempts.each(names, (name) => this.#advance(name, leadership));
+  }
+
+  async #advance(name: string, leadership: number): Promise<number | undefined> {
+    const { store, keys, view, log } = this.#options;
+    const rollout = view.rollouts.get(name);
+    if (rollout === undefined) return;
+    const { value: record, modRevision } = rollout;
+    const write = record.given ? this.#byMachine(name, record) : this.#byUnit(name, record);
+    const due = this.#observer.takeDue();
+    if (write.step.type === "wait") return due;
+    const result = await store.txn({
+      compare: [
+        sameCreation(keys.engine, leadership),
+        unchanged(keys.rollout(name), modRevision),
+        ...write.compare,
+      ],
+      success: [...write.success],
+    });
+    const message = result.succeeded ? "rollout" : "rollout overtaken by a change";
+    log.info({ rollout: name, ...write.step }, message);
+    if (!result.succeeded) return;
+    if (write.step.type === "turn" && isEnd(write.step.phase)) {
+      for (const unit of record.units) this.#observer.forget(unit);
+    }
+    await view.reaches(result.revision);
+  }
+
+  #byUnit(name: string, record: RolloutRecord): Write {
+    const { keys, view } = this.#options;
+    const step = nextStep(record, (unit) => this.#observer.look(unit, record));
+    if (step.type === "replace") return this.#replace(step.units, record);
+    if (step.type !== "turn") return { step, compare: [], success: [] };
+    const newcomers = step.phase === "done" ? this.#newcomers(name, record) : [];
+    if (newcomers.length > 0) return this.#join(name, newcomers, record);
+    const turned = { ...record, phase: step.phase, reason: step.reason };
+    // What new instances are made of follows when all that there are have it.
+    const follows = isOver(turned) && !record.units.includes(name) && view.units.has(name);
+    const { compare, success } = this.#replace(follows ? [name] : [], turned);
+    const told = putOp(keys.rollout(name), encodeRecord("rollout", turned));
+    return { step, compare, success: [told, ...success] };
+  }
+
+  /** Instances that were made of the template after the rollout began, and so have its old file. */
+  #newcomers(template: string, { units, hash }: RolloutRecord): readonly string[] {
+    const { view } = this.#options;
+    const known = new Set(units);
+    return instancesOf(template, view).filter((unit) => {
+      return !known.has(unit) && view.units.get(unit)?.value.hash !== hash;
+    });
+  }
+
+  #join(name: string, newcomers: readonly string[], record: RolloutRecord): Write {
+    const { keys, view } = this.#options;
+    const before = { ...record.before };
+    const contents = { ...record.contents };
+    for (const unit of newcomers) {
+      const file = view.units.get(unit)?.value;
+      if (file === undefined) continue;
+      before[unit] = file.hash;
+      contents[file.hash] = file.content;
+    }
+    const joined = { ...record, units: [...record.units, ...newcomers], before, contents };
+    const success = [putOp(keys.rollout(name), encodeRecord("rollout", joined))];
+    return { step: { type: "join", units: newcomers }, compare: [], success };
+  }
+
+  /** Gives units the file that the rollout wants them to have: as many as fit into one transaction. */
+  #replace(units: readonly string[], record: RolloutRecord): Write {
+    const { keys, view } = this.#options;
+    const given: string[] = [];
+    const compare: Compare[] = [];
+    const success: RequestOp[] = [];
+    let bytes = 0;
+    for (const unit of units) {
+      const hash = wantedHash(record, unit);
+      const content = hash === undefined ? undefined : record.contents[hash];
+      if (hash === undefined || content === undefined) continue;
+      const file = encodeRecord("unit", { content, hash });
+      bytes += Buffer.byteLength(file);
+      // Those that are left have their turn in the next pass. Two comparisons are the transaction's own.
+      if (compare.length + 2 === TXN_OPS_MAX || (bytes > BYTES_MAX && given.length > 0)) break;
+      given.push(unit);
+      compare.push(unchanged(keys.unit(unit), view.units.get(unit)?.modRevision ?? 0));
+      success.push(putOp(keys.unit(unit), file));
+    }
+    return { step: given.length > 0 ? { type: "replace", units: given } : WAIT, compare, success };
+  }
+
+  /**
+   * A global unit has one record for all machines. It gets the new file when they all have it; until then
+   * the rollout's record says which of them do.
+   */
+  #byMachine(name: string, record: RolloutRecord): Write {
+    const { keys, view } = this.#options;
+    const partOn = (machine: string): string => `${name} on ${machine}`;
+    const machines = new Map(this.#observer.machinesOf(name).map((id) => [partOn(id), id]));
+    const before = record.before[name] ?? "";
+    const parts: RolloutRecord = {
+      ...record,
+      units: [...machines.keys()],
+      before: Object.fromEntries([...machines.keys()].map((part) => [part, before])),
+    };
+    const step = nextStep(parts, (part) =>
+      this.#observer.lookOn(name, machines.get(part) ?? "", record),
+    );
+    const own = view.units.get(name);
+    if (step.type === "wait" || own === undefined) {
+      return { step: WAIT, compare: [], success: [] };
+    }
+    const put = (changed: RolloutRecord): RequestOp =>
+      putOp(keys.rollout(name), encodeRecord("rollout", changed));
+    if (step.type === "turn") {
+      const turned = { ...record, phase: step.phase, reason: step.reason };
+      const follows = isOver(turned) && own.value.hash !== wantedHash(turned, name);
+      const { compare, success } = this.#replace(follows ? [name] : [], turned);
+      return { step, compare, success: [put(turned), ...success] };
+    }
+    const files: Record<string, string> = { ...givenIn(record, name, view) };
+    for (const part of step.units) {
+      const machine = machines.get(part);
+      const hash = wantedHash(record, name);
+      if (machine !== undefined && hash !== undefined) files[machine] = hash;
+    }
+    const given = { over: own.modRevision, files };
+    const compare = [unchanged(keys.unit(name), own.modRevision)];
+    return { step, compare, success: [put({ ...record, given })] };
+  }
+}
+
+function isEnd(phase: RolloutRecord["phase"]): boolean {
+  return phase === "done" || phase === "reverted" || phase === "failed";
+}
+
+/** Whether all units have the file that is wanted in the end. */
+function isOver({ phase }: RolloutRecord): boolean {
+  return phase === "done" || phase === "reverted";
+}

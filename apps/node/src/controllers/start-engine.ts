@@ -1,0 +1,19 @@
+import type { UnitModels } from "../state/unit-models.js";
+import { DrainDuty } from "./drains/drain-duty.js";
+import { Engine, type EngineOptions } from "./engine.js";
+import { RetryDuty } from "./retries/retry-duty.js";
+import { RolloutDuty } from "./rollouts/rollout-duty.js";
+import { TimerDuty } from "./timers/timer-duty.js";
+
+/** An engine with everything that is its business while it leads. */
+export function startEngine(options: EngineOptions & { readonly models: UnitModels }): Engine {
+  const { view, planner, models, store, keys, log } = options;
+  const engine = new Engine({ ...options, log: log.child({ part: "engine" }) });
+  const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
+  const known = { store, keys, view, models, planner };
+  engine.addDuty("drains", new DrainDuty({ view, planner, models, carryOut }));
+  engine.addDuty("rollouts", new RolloutDuty({ ...known, log: log.child({ part: "rollout" }) }));
+  engine.addDuty("retries", new RetryDuty({ ...known, log: log.child({ part: "retries" }) }));
+  engine.addDuty("timers", new TimerDuty({ ...known, log: log.child({ part: "timers" }) }));
+  return engine;
+}

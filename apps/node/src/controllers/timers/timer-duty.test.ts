@@ -1,0 +1,85 @@
+import { startStore } from "@flotilla/kv";
+import { pino } from "pino";
+import { expect, it, onTestFinished } from "vitest";
+import { ClusterView } from "../../state/cluster-view.js";
+import { registryKeys } from "../../state/keys.js";
+import { launchOf } from "../../state/launch.js";
+import { encodeRecord } from "../../state/records.js";
+import { unitHash } from "../../state/registry.js";
+import { UnitModels } from "../../state/unit-models.js";
+import { TimerDuty } from "./timer-duty.js";
+
+const keys = registryKeys("/flotilla/");
+const MINUTE = 60_000;
+
+/** A timer that starts job.service at once, and again ten minutes after that has ended. */
+async function startTimer() {
+  const member = await startStore();
+  onTestFinished(() => member.stop());
+  const store = member.local;
+  const view = new ClusterView({ store, keys });
+  view.start();
+  onTestFinished(() => view[Symbol.asyncDispose]());
+  const put = async (name: string, content: string): Promise<void> => {
+    await store.put(keys.desired(name), encodeRecord("desired", { state: "launched" }));
+    const record = encodeRecord("unit", { content, hash: unitHash(content) });
+    await view.reaches((await store.put(keys.unit(name), record)).revision);
+  };
+  await put("job.service", "[Service]\nExecStart=/bin/job\n");
+  await put("job.timer", "[Timer]\nOnActiveSec=0\nOnUnitInactiveSec=10min\n");
+  const leadership = (await store.put(keys.engine, "m1")).revision;
+  let now = Date.parse("2026-12-17T12:00:00Z");
+  const log = pino({ level: "silent" });
+  const duty = new TimerDuty({ store, keys, view, models: new UnitModels(), log, now: () => now });
+  let seen = launchOf(view, "job.service");
+  return {
+    /** Whether the timer elapsed once more when so much time is over. */
+    async elapsesAfter(minutes: number): Promise<boolean> {
+      now += minutes * MINUTE;
+      for (let pass = 0; pass < 3; pass++) await duty.run(leadership);
+      const before = seen;
+      seen = launchOf(view, "job.service");
+      return seen !== before;
+    },
+    /** The job's machine tells of it; its clock differs by so many minutes. */
+    async tell(active: string, { ended, clock = 0 }: { ended: boolean; clock?: number }) {
+      const changedAt = now + clock * MINUTE;
+      const state = { load: "loaded", active, sub: "", mainPid: 0, restarts: 0, changedAt };
+      const own = { hash: "", launched: true, ...state, ...(ended ? { ended: seen ?? "" } : {}) };
+      const { revision } = await store.put(
+        keys.state("job.service", "m1"),
+        encodeRecord("state", own),
+      );
+      await view.reaches(revision);
+    },
+  };
+}
+
+it("goes on after a run that failed, and counts from its end", async () => {
+  const { elapsesAfter, tell } = await startTimer();
+  expect(await elapsesAfter(0)).toBe(true);
+  await tell("active", { ended: false });
+  expect(await elapsesAfter(60)).toBe(false);
+  await tell("failed", { ended: true });
+  expect(await elapsesAfter(9)).toBe(false);
+  expect(await elapsesAfter(1)).toBe(true);
+  // What is told still is of the run before.
+  expect(await elapsesAfter(60)).toBe(false);
+});
+
+it.each([-30, 30])("goes on where the unit's machine has a clock %i minutes off", async (clock) => {
+  const { elapsesAfter, tell } = await startTimer();
+  expect(await elapsesAfter(0)).toBe(true);
+  await tell("inactive", { ended: true, clock });
+  expect(await elapsesAfter(9)).toBe(false);
+  expect(await elapsesAfter(1)).toBe(true);
+});
+
+it("goes on after an engine whose clock was ahead", async () => {
+  const { elapsesAfter, tell } = await startTimer();
+  expect(await elapsesAfter(60)).toBe(true);
+  await tell("inactive", { ended: true });
+  expect(await elapsesAfter(-60)).toBe(false);
+  expect(await elapsesAfter(9)).toBe(false);
+  expect(await elapsesAfter(1)).toBe(true);
+});

@@ -1,0 +1,115 @@
+import { randomUUID } from "node:crypto";
+import type { KeyValue } from "@flotilla/kv";
+import type { TimerSection } from "@flotilla/units";
+import type { Logger } from "pino";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { isClusterTimer, launchOf } from "../../state/launch.js";
+import { encodeRecord, type TimerRecord } from "../../state/records.js";
+import { putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { TrackedNames } from "../../state/tracked-names.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import { Attempts } from "../attempts.js";
+import type { LeaderDuty } from "../engine.js";
+import { nextOf, setBack } from "./next-elapse.js";
+import { pastOf } from "./timer-past.js";
+
+export interface TimerDutyOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly log: Logger;
+  /** Milliseconds since the epoch; the machine's clock by default. */
+  readonly now?: () => number;
+}
+
+/**
+ * Lets the cluster's timers elapse: the unit is to be launched once more, on whatever machine it then
+ * gets. That, and when it was, is one write that only the engine which leads can make, so that no time
+ * counts twice, whoever leads next.
+ */
+export class TimerDuty implements LeaderDuty {
+  readonly #options: TimerDutyOptions;
+  readonly #timers: TrackedNames;
+  readonly #now: () => number;
+  readonly #attempts: Attempts;
+
+  constructor(options: TimerDutyOptions) {
+    this.#options = options;
+    this.#now = options.now ?? Date.now;
+    this.#attempts = new Attempts(options.log);
+    this.#timers = new TrackedNames(
+      options.view,
+      "units",
+      (name) => this.#read(name) !== undefined,
+    );
+  }
+
+  async run(leadership: number): Promise<number | undefined> {
+    return this.#attempts.each(this.#timers.current(), async (name) => {
+      const next = await this.#advance(name, leadership);
+      return next === undefined ? undefined : Math.max(0, next - this.#now());
+    });
+  }
+
+  #read(name: string): TimerSection | undefined {
+    const { view, models } = this.#options;
+    const unit = name.endsWith(".timer") ? view.units.get(name)?.value : undefined;
+    const model = unit && models.get(name, unit).model;
+    return model !== undefined && isClusterTimer(model) ? model.timer : undefined;
+  }
+
+  /** Resolves to when the timer elapses next. */
+  async #advance(name: string, leadership: number): Promise<number | undefined> {
+    const { view, log } = this.#options;
+    const timer = this.#read(name);
+    const launch = launchOf(view, name);
+    if (timer === undefined || launch === undefined) return undefined;
+    const now = this.#now();
+    const known = view.timers.get(name)?.value;
+    if (known?.launch !== launch) {
+      const elapsedAt = timer.persistent ? known?.elapsedAt : undefined;
+      const began = { launch, activatedAt: now, ...(elapsedAt === undefined ? {} : { elapsedAt }) };
+      await this.#write(name, began, leadership);
+      return now;
+    }
+    const corrected = setBack(known, now);
+    if (corrected !== undefined) {
+      log.warn({ timer: name }, "the engine before this one had a clock that was ahead");
+      await this.#write(name, corrected, leadership);
+      return now;
+    }
+    const next = nextOf(name, timer, pastOf(known, timer.unit, view), now);
+    if (next === undefined || next > now) return next;
+    await this.#write(name, { ...known, elapsedAt: now }, leadership, timer.unit);
+    return now;
+  }
+
+  /** Writes the timer's record, and with it that a unit is to be launched. */
+  async #write(
+    name: string,
+    record: TimerRecord,
+    leadership: number,
+    starts?: string,
+  ): Promise<void> {
+    const { store, keys, view, log } = this.#options;
+    const compare = [
+      sameCreation(keys.engine, leadership),
+      unchanged(keys.timer(name), view.timers.get(name)?.modRevision ?? 0),
+    ];
+    const success = [putOp(keys.timer(name), encodeRecord("timer", record))];
+    const triggered = starts === undefined ? undefined : view.units.get(starts);
+    if (starts !== undefined && triggered !== undefined) {
+      compare.push(unchanged(keys.unit(starts), triggered.modRevision));
+      const desired = encodeRecord("desired", { state: "launched", run: randomUUID() });
+      success.push(putOp(keys.desired(starts), desired));
+    }
+    const result = await store.txn({ compare, success });
+    if (result.succeeded && starts !== undefined) {
+      const message = triggered === undefined ? "elapsed, but its unit is not there" : "elapsed";
+      log.info({ timer: name, unit: starts }, message);
+    }
+    await view.reaches(result.revision);
+  }
+}

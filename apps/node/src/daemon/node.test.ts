@@ -1,0 +1,46 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { type Logger, pino } from "pino";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { loadConfig } from "../config/load-config.js";
+import type { Config } from "../config/options.js";
+import { createNode } from "./node.js";
+import type { FlotillaNode } from "./running-node.js";
+
+const directory = mkdtempSync(join(tmpdir(), "flotilla-node-"));
+const lines: Record<string, unknown>[] = [];
+let config: Config;
+let log: Logger;
+let node: FlotillaNode;
+
+beforeAll(async () => {
+  const free = "127.0.0.1:0";
+  const listeners = { "listen-api": free, "listen-client": free, "listen-peer": free };
+  const flags = { "data-dir": directory, "log-level": "warn", ...listeners };
+  config = loadConfig({ flags, environment: {} });
+  const write = (line: string): void => void lines.push(JSON.parse(line));
+  log = pino({ level: config["log-level"] }, { write });
+  node = await createNode({ config, log, signal: AbortSignal.timeout(30_000) });
+}, 30_000);
+
+afterAll(async () => {
+  await node.drain();
+  rmSync(directory, { recursive: true });
+}, 30_000);
+
+it("tells its state to a log that takes warnings only", () => {
+  node.report();
+  expect(lines).toContainEqual(expect.objectContaining({ msg: "state", units: [] }));
+});
+
+it("a reload changes the level of all its loggers, and tells what needs a restart", async () => {
+  const part = log.child({ part: "agent" });
+  part.info("before");
+  await node.reload({ ...config, "log-level": "info", domain: "other.example" });
+  part.info("after");
+  const told = lines.map(({ msg }) => msg);
+  expect(told).not.toContain("before");
+  expect(told).toContain("after");
+  expect(lines).toContainEqual(expect.objectContaining({ level: 40, options: ["domain"] }));
+});

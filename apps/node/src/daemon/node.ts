@@ -1,0 +1,191 @@
+import { hostname } from "node:os";
+import type { Health } from "@flotilla/client";
+import { instanceLabel, register, startDnsServer } from "@flotilla/discovery";
+import type { Logger } from "pino";
+import { formatAddress, parseAddress } from "../address.js";
+import { MachinePresence } from "../agent/machine-presence.js";
+import { machineRecord } from "../agent/machine-record.js";
+import { startMachineUnits } from "../agent/machine-units.js";
+import { ApiServer } from "../api/api-server.js";
+import { Authenticator } from "../api/auth/authenticator.js";
+import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
+import { NodeRoutes } from "../api/node-routes.js";
+import { Peers } from "../api/peers.js";
+import { type Closer, closeAll } from "../closers.js";
+import { openDoors, readApiTls } from "../config/api-access.js";
+import { checkReach } from "../config/check-reach.js";
+import { openDataDirectory } from "../config/data-directory.js";
+import type { Config } from "../config/options.js";
+import { startEngine } from "../controllers/start-engine.js";
+import { messageOf } from "../errors.js";
+import { claimCluster, firstValue } from "../state/claim-cluster.js";
+import { ClusterPlanner } from "../state/cluster-planner.js";
+import { ClusterView } from "../state/cluster-view.js";
+import { registryKeys } from "../state/keys.js";
+import { Registry } from "../state/registry.js";
+import { UnitModels } from "../state/unit-models.js";
+import type { NodeStore } from "../store/node-store.js";
+import { openStore } from "../store/open-store.js";
+import { type FlotillaNode, RunningNode } from "./running-node.js";
+
+/** What to start, where to tell of it, and what gives the start up. */
+export interface NodeOptions {
+  readonly config: Config;
+  readonly log: Logger;
+  /** Aborting ends a start that still waits for the store. */
+  readonly signal: AbortSignal;
+}
+
+/** How long a node that ends waits for a sign of the store, milliseconds. */
+const FAREWELL_MS = 1_000;
+
+/**
+ * Assembles a node: data directory, store, view of the cluster, runtime and supervisor, presence,
+ * agent, engine, discovery, API. What was opened is closed again when a later part cannot start.
+ */
+export async function createNode(options: NodeOptions): Promise<FlotillaNode> {
+  const closers: Closer[] = [];
+  try {
+    return await assemble(options, closers);
+  } catch (error) {
+    await closeAll(closers, options.log);
+    throw error;
+  }
+}
+
+async function assemble(options: NodeOptions, closers: Closer[]): Promise<FlotillaNode> {
+  const { config, log } = options;
+  checkReach(config);
+  const directory = openDataDirectory(config["data-dir"], config["cluster-id"]);
+  closers.push({ what: "data directory", close: async () => directory[Symbol.dispose]() });
+  const { machineId } = directory;
+  // The member that is made in it is of this cluster, whatever the others say.
+  if (config.store === "embedded") directory.keepCluster();
+
+  const { store, signal } = await openStore({ ...options, directory });
+  closers.push({ what: "store", close: () => store.close() });
+  const { keyValue, requestBytes } = store;
+
+  const keys = registryKeys(config["key-prefix"]);
+  const view = new ClusterView({
+    store: keyValue,
+    keys,
+    onError: (error) => log.warn({ reason: messageOf(error) }, "the view of the cluster broke off"),
+  });
+  const models = new UnitModels();
+  const planner = new ClusterPlanner(view, models, config.strategy);
+  const registry = new Registry({ store: keyValue, keys, view });
+  const known = { config, store: keyValue, keys, view, models, planner, registry, machineId, log };
+
+  for (const { what, mend } of openDoors(config)) log.warn({ mend }, what);
+  const access = { tls: readApiTls(config) };
+  const authenticator = new Authenticator(view);
+  const routes = new NodeRoutes({
+    ...known,
+    commands: directory.commands,
+    health,
+    peers: new Peers({ view, authenticator, ca: () => access.tls?.ca }),
+  });
+  const api = await ApiServer.start({
+    router: routes.router,
+    address: parseAddress(config["listen-api"]),
+    socket: directory.socket,
+    tls: access.tls,
+    authenticator,
+    log,
+  });
+  closers.push({ what: "api", close: () => api[Symbol.asyncDispose]() });
+
+  const presence = new MachinePresence({
+    store: keyValue,
+    keys,
+    ttlSeconds: config["machine-ttl"],
+    log,
+    follows: (signal) => store.follows(signal),
+    record: machineRecord(config, directory, api),
+  });
+  let up = false;
+  function health(): Health {
+    const reachable = presence.validMs > 0;
+    if (reachable && up) return { status: "ok", machine: machineId, store: true };
+    const silent = "the store has not answered for longer than the machine's TTL";
+    const reason = presence.problem ?? (up ? silent : "it starts");
+    return { status: "degraded", machine: machineId, store: reachable, reason };
+  }
+
+  const dns = await startDns(config, store, closers);
+  closers.push({ what: "view", close: () => view[Symbol.asyncDispose]() });
+  /** What takes part in the cluster, apart: a node that hands over leaves it in another way. */
+  const joined: Closer[] = [];
+  closers.push({ what: "node", close: () => closeAll(joined, log, storeAnswers) });
+
+  const patience = { log, signal, whySilent: () => store.whySilent() };
+  await claimCluster(keyValue, keys, config["cluster-id"], patience);
+  directory.keepCluster();
+  const peerKey = await firstValue(keyValue, keys.peerKey, newPeerKey(), patience);
+  authenticator.peerKey = new PeerKey(peerKey);
+  view.start();
+  joined.push({ what: "presence", close: () => presence.leave(), farewell: true });
+  await presence.start(signal);
+  await view.reaches(1, signal);
+  const units = await startMachineUnits({ ...known, directory, presence });
+  const intervalMs = config["engine-interval"] * 1_000;
+  const leads = { ...known, requestBytes, presence, intervalMs };
+  const engine = config.engine ? startEngine(leads) : undefined;
+  if (engine) joined.push({ what: "engine", close: () => engine.resign(), farewell: true });
+  joined.push(...units.closers);
+  // Not before: what an earlier flotillad left running waits a short time to be adopted.
+  const named = await register(keyValue, {
+    // Machines may share a name, and then both answer to it.
+    service: `${instanceLabel(config.name)}.machines`,
+    id: machineId,
+    targetStrip: 1,
+    host: config["public-ip"],
+    port: api.address.port,
+    domain: config.domain,
+    ttlSeconds: config["machine-ttl"],
+  });
+  closers.push({ what: "name in DNS", close: () => named.deregister(), farewell: true });
+  const node = new RunningNode({
+    ...known,
+    socket: directory.socket,
+    member: store,
+    dns,
+    access,
+    api,
+    presence,
+    units,
+    engine,
+    health,
+    storeAnswers,
+    joined,
+    closers,
+  });
+  routes.up({ units, engine, cluster: () => node.cluster() });
+  up = true;
+  void units.told().then(() => presence.forgetPredecessor());
+  log.info({ machine: machineId, api: api.url, host: hostname() }, "node is up");
+  return node;
+
+  async function storeAnswers(): Promise<boolean> {
+    try {
+      await keyValue.get(keys.cluster, { signal: AbortSignal.timeout(FAREWELL_MS) });
+      return true;
+    } catch {
+      return false;
+    }
+  }
+}
+
+async function startDns(
+  config: Config,
+  store: NodeStore,
+  closers: Closer[],
+): Promise<{ readonly address: string } | undefined> {
+  if (config["listen-dns"] === "off") return undefined;
+  const { host, port } = parseAddress(config["listen-dns"]);
+  const { domain, "dns-forward": forward } = config;
+  const server = await startDnsServer(store.keyValue, { host, port, domain, forward });
+  closers.push({ what: "dns", close: () => server.close() });
+  return { address: formatAddress({ host, port: server.port }) };
+}

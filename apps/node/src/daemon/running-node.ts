@@ -1,0 +1,140 @@
+import type { ClusterInfo, Health } from "@flotilla/client";
+import type { Logger } from "pino";
+import { machineCapacity } from "../agent/machine-capacity.js";
+import type { MachinePresence } from "../agent/machine-presence.js";
+import type { MachineUnits } from "../agent/machine-units.js";
+import { moveUnitsAway } from "../agent/move-away.js";
+import type { ApiServer } from "../api/api-server.js";
+import { type Closer, closeAll } from "../closers.js";
+import { type ApiTls, readApiTls } from "../config/api-access.js";
+import type { Config } from "../config/options.js";
+import { fixedChanges } from "../config/reload.js";
+import type { Engine } from "../controllers/engine.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import type { NodeStore } from "../store/node-store.js";
+import { VERSION } from "../version.js";
+
+/** How long the store may take to hear of a new configuration, milliseconds. */
+const RELOAD_MS = 5_000;
+
+/** A running node. */
+export interface FlotillaNode {
+  readonly machineId: string;
+  readonly apiUrl: string;
+  readonly socket: string;
+  readonly dns: string | undefined;
+  /** Rejects when the node cannot go on; the process should exit. */
+  readonly failed: Promise<never>;
+  /**
+   * Takes over what can change while the node runs, the level of its log too; tells there what cannot.
+   * Listeners stay.
+   */
+  reload(config: Config): Promise<void>;
+  /** Writes to the log what the node has and does, whatever the log's level. */
+  report(): void;
+  /** Stops the units, leaves the cluster, and closes everything in the reverse of its order. */
+  drain(): Promise<void>;
+  /**
+   * Closes everything and leaves the units running, for a flotillad that is started within a minute
+   * on the same data directory; after that they are stopped here, and start elsewhere.
+   */
+  handOver(): Promise<void>;
+}
+
+/** What a node consists of once it has started. */
+export interface NodeParts {
+  readonly config: Config;
+  readonly log: Logger;
+  readonly machineId: string;
+  readonly socket: string;
+  readonly member: NodeStore;
+  readonly view: ClusterView;
+  readonly dns: { readonly address: string } | undefined;
+  /** As it is now: what asks other nodes looks here, too. */
+  readonly access: { tls: ApiTls | undefined };
+  readonly api: ApiServer;
+  readonly presence: MachinePresence;
+  readonly units: MachineUnits;
+  readonly engine: Engine | undefined;
+  readonly health: () => Health;
+  readonly storeAnswers: () => Promise<boolean>;
+  /** What takes part in the cluster, the last opened last; `closers` closes it, too. */
+  readonly joined: Closer[];
+  readonly closers: Closer[];
+}
+
+/** What can be done with a node that was assembled. */
+export class RunningNode implements FlotillaNode {
+  readonly machineId: string;
+  readonly apiUrl: string;
+  readonly socket: string;
+  readonly dns: string | undefined;
+  readonly failed: Promise<never>;
+  readonly #parts: NodeParts;
+
+  constructor(parts: NodeParts) {
+    const { machineId, api, socket, dns, member, presence } = parts;
+    this.machineId = machineId;
+    this.apiUrl = api.url;
+    this.socket = socket;
+    this.dns = dns?.address;
+    this.failed = Promise.race([member.failed, presence.failed]);
+    this.#parts = parts;
+  }
+
+  /** The cluster as this node sees it. */
+  cluster(): ClusterInfo {
+    const { config, machineId, member, view, dns } = this.#parts;
+    const leader = view.engine?.value;
+    return {
+      version: VERSION,
+      clusterId: config["cluster-id"],
+      machine: machineId,
+      name: config.name,
+      store: member.describe(),
+      ...(leader === undefined ? {} : { engine: leader }),
+      ...(dns === undefined ? {} : { dns: dns.address }),
+      domain: config.domain,
+    };
+  }
+
+  async reload(next: Config): Promise<void> {
+    const { config, log, access, api, presence } = this.#parts;
+    // First of all: who looks for a fault wants to see the rest.
+    log.level = next["log-level"];
+    log.info("reloading configuration");
+    const fixed = fixedChanges(config, next);
+    if (fixed.length > 0) log.warn({ options: fixed }, "these take effect with the next start");
+    access.tls = readApiTls(next) ?? access.tls;
+    api.renew(access.tls);
+    const { metadata, capacity } = next;
+    await presence.update(
+      { metadata, capacity: machineCapacity(capacity) },
+      AbortSignal.timeout(RELOAD_MS),
+    );
+  }
+
+  report(): void {
+    const { log, units, health } = this.#parts;
+    const listed = units.supervisor
+      .list()
+      .map(({ name, active, sub }) => `${name} ${active} (${sub})`);
+    const { engine: leader, store: members } = this.cluster();
+    const always = log.child({}, { level: "info" });
+    always.info({ health: health(), engine: leader, store: members, units: listed }, "state");
+  }
+
+  async drain(): Promise<void> {
+    const { log, units, storeAnswers, closers } = this.#parts;
+    await moveUnitsAway({ ...this.#parts, supervisor: units.supervisor });
+    await closeAll(closers, log, storeAnswers);
+  }
+
+  async handOver(): Promise<void> {
+    const { log, units, engine, storeAnswers, joined, closers } = this.#parts;
+    await engine?.resign().catch(() => undefined);
+    await units.handOver();
+    joined.length = 0;
+    await closeAll(closers, log, storeAnswers);
+  }
+}
