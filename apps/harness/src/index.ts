@@ -1,3 +1,4 @@
+export { freePorts, isFree, PATIENCE, type WaitOptions, waitFor } from "@flotilla/test-support";
 export { EtcdCluster, type EtcdClusterOptions, type EtcdMember } from "./cluster/etcd-cluster.js";
 export { DEBIAN_ETCD, ETCD, FLOTILLA, FLOTILLAD } from "./cluster/executables.js";
 export {
@@ -6,6 +7,4 @@ export {
   Member,
   type MemberPorts,
 } from "./cluster/flotilla-cluster.js";
-export { freePorts, isFree } from "./process/ports.js";
 export { type Exit, RealProcess, type RealProcessOptions } from "./process/real-process.js";
-export { PATIENCE, type WaitOptions, waitFor } from "./process/wait-for.js";

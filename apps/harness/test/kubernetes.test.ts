@@ -5,12 +5,11 @@ import type { IncomingMessage } from "node:http";
 import { type RequestOptions, request } from "node:https";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { freePorts, waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { EtcdCluster } from "../src/cluster/etcd-cluster.js";
 import { ETCD } from "../src/cluster/executables.js";
-import { freePorts } from "../src/process/ports.js";
 import { RealProcess } from "../src/process/real-process.js";
-import { waitFor } from "../src/process/wait-for.js";
 import { has, temporaryDirectory, untilFinished } from "./support.js";
 
 /** Kubernetes' own, which Debian does not have: conda-forge's kubernetes-server, or a release's. */

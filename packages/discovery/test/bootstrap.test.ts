@@ -3,8 +3,8 @@ import { existsSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { freePorts } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import { startDiscoveryService } from "../src/index.js";
 
 const ETCD = "/usr/bin/etcd";

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
+import { freePorts } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import { connect, type KeyValueClient, type RangePart } from "../src/client/index.js";
 import { KvError, startStore, type WatchEvent } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";

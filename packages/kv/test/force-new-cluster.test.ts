@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { freePorts } from "@flotilla/test-support";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import type { ForcedStore, MemberOptions, StoreMember } from "../src/index.js";
 import { startMember } from "../src/index.js";
 import { etcdctl, hasEtcdctl, NO_ETCDCTL } from "./support/etcd.js";

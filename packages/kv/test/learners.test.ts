@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { fromBinary } from "@bufbuild/protobuf";
+import { freePorts } from "@flotilla/test-support";
 import { afterEach, describe, expect, test } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import * as pb from "../src/gen/etcdserverpb/rpc_pb.js";
 import { type MemberOptions, type StoreMember, startMember } from "../src/index.js";
 import { type Cluster, startCluster } from "./support/cluster.js";

@@ -1,5 +1,5 @@
+import { freePorts } from "@flotilla/test-support";
 import { expect, test } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import { connect } from "../src/client/index.js";
 import { type StoreMember, startStore } from "../src/index.js";
 import { RaftMeters } from "../src/server/metrics/raft-meters.js";

@@ -1,8 +1,8 @@
 import { copyFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
+import { freePorts } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import { connect } from "../src/client/index.js";
 import { type MemberOptions, type StoreMember, startMember } from "../src/index.js";
 import { authorityOf, signedBy } from "../src/tls/certificate.js";

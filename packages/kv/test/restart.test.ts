@@ -1,6 +1,6 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
+import { freePorts } from "@flotilla/test-support";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import { connect } from "../src/client/index.js";
 import { type MemberOptions, type StoreMember, startMember, startStore } from "../src/index.js";
 import { temporaryDirectory } from "./support/temporary.js";

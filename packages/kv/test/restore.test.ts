@@ -1,6 +1,6 @@
 import { readFile, writeFile } from "node:fs/promises";
+import { freePorts } from "@flotilla/test-support";
 import { describe, expect, test } from "vitest";
-import { freePorts } from "../../../ports.base.js";
 import type { KeyValueClient } from "../src/client/index.js";
 import { connect } from "../src/client/index.js";
 import type { MemberOptions, StoreMember } from "../src/index.js";

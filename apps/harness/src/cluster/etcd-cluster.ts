@@ -1,8 +1,7 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../process/ports.js";
+import { freePorts, waitFor } from "@flotilla/test-support";
 import { RealProcess } from "../process/real-process.js";
-import { waitFor } from "../process/wait-for.js";
 import type { Certificates } from "./certificates.js";
 
 export interface EtcdClusterOptions {

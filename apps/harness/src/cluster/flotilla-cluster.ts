@@ -1,9 +1,8 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { type Client, createClient } from "@flotilla/client";
-import { freePorts } from "../process/ports.js";
+import { freePorts, PATIENCE, waitFor } from "@flotilla/test-support";
 import { type Exit, RealProcess } from "../process/real-process.js";
-import { PATIENCE, waitFor } from "../process/wait-for.js";
 import { FLOTILLAD } from "./executables.js";
 import { fetchOverSocket, type SocketRequest } from "./fetch-over-socket.js";
 

@@ -1,5 +1,5 @@
+import { waitFor } from "@flotilla/test-support";
 import type { FlotillaCluster, Member } from "../cluster/flotilla-cluster.js";
-import { waitFor } from "../process/wait-for.js";
 
 export interface Failover {
   readonly unit: string;

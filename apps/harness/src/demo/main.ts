@@ -1,9 +1,8 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { isFree, waitFor } from "@flotilla/test-support";
 import { REPOSITORY } from "../cluster/executables.js";
 import { FlotillaCluster, type Member } from "../cluster/flotilla-cluster.js";
-import { isFree } from "../process/ports.js";
-import { waitFor } from "../process/wait-for.js";
 import { askWeb, failOver } from "./failover.js";
 import { bold, dim, say, step } from "./progress.js";
 import { prepareWebUnit, TEMPLATE } from "./web-unit.js";

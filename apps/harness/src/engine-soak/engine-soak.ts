@@ -2,10 +2,10 @@ import { appendFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { connect } from "@flotilla/kv/client";
+import { PATIENCE, waitFor } from "@flotilla/test-support";
 import { EtcdCluster } from "../cluster/etcd-cluster.js";
 import { ETCD } from "../cluster/executables.js";
 import { FlotillaCluster, type Member } from "../cluster/flotilla-cluster.js";
-import { PATIENCE, waitFor } from "../process/wait-for.js";
 import { Assassin } from "./assassin.js";
 import type { Moment } from "./store-proxy.js";
 

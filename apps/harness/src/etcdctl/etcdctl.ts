@@ -1,5 +1,5 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
-import { waitFor } from "../process/wait-for.js";
+import { waitFor } from "@flotilla/test-support";
 
 export const ETCDCTL = "/usr/bin/etcdctl";
 

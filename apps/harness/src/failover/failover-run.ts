@@ -1,5 +1,5 @@
+import { waitFor } from "@flotilla/test-support";
 import { FlotillaCluster, type Member } from "../cluster/flotilla-cluster.js";
-import { waitFor } from "../process/wait-for.js";
 import { FencedService } from "./fenced-service.js";
 
 /** Whose machine dies: the one that leads the store, or another. */

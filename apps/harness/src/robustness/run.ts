@@ -1,9 +1,9 @@
 import { setMaxListeners } from "node:events";
 import { join } from "node:path";
 import { connect } from "@flotilla/kv/client";
+import { waitFor } from "@flotilla/test-support";
 import { REPOSITORY } from "../cluster/executables.js";
 import { seededRandom } from "../process/random.js";
-import { waitFor } from "../process/wait-for.js";
 import { HistoryChecker, LEASED, marked } from "./check/history-checker.js";
 import type { Violation } from "./check/violation.js";
 import { kvTraffic } from "./clients/kv-traffic.js";

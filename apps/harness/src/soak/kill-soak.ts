@@ -1,5 +1,5 @@
+import { waitFor } from "@flotilla/test-support";
 import { FlotillaCluster } from "../cluster/flotilla-cluster.js";
-import { waitFor } from "../process/wait-for.js";
 import { type Audit, audit, Writers } from "../workload/writers.js";
 
 export interface KillSoakOptions {

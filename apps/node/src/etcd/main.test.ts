@@ -3,8 +3,8 @@ import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@flotilla/kv/client";
+import { freePorts } from "@flotilla/test-support";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { freePorts } from "../../../../ports.base.js";
 import { main } from "./main.js";
 
 let directory: string;

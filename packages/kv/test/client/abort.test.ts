@@ -1,5 +1,5 @@
+import { freePorts } from "@flotilla/test-support";
 import { expect, onTestFinished, test } from "vitest";
-import { freePorts } from "../../../../ports.base.js";
 import { connect, type KeyValueClient } from "../../src/client/index.js";
 import { startStore } from "../../src/index.js";
 import { ownTimeOf } from "../support/own-time.js";

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { freePorts } from "@flotilla/test-support";
 import { expect, test } from "vitest";
-import { freePorts } from "../../../../ports.base.js";
 import { Caller } from "../../src/client/caller.js";
 import { KeyValueClient } from "../../src/client/connect.js";
 import { connect } from "../../src/client/index.js";

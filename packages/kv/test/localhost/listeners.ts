@@ -1,6 +1,6 @@
 // Run by localhost.test.ts where localhost is ::1, too: tells where it listens, and ends with its input.
 import { once } from "node:events";
-import { freePorts } from "../../../../ports.base.js";
+import { freePorts } from "@flotilla/test-support";
 import { connect } from "../../src/client/index.js";
 import { startMember, startProxy } from "../../src/index.js";
 

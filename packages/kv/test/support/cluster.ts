@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts } from "../../../../ports.base.js";
+import { freePorts } from "@flotilla/test-support";
 import type { MemberOptions, StoreMember } from "../../src/index.js";
 import { startMember } from "../../src/index.js";
 import { temporaryDirectory } from "./temporary.js";

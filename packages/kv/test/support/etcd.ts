@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import { freePorts } from "../../../../ports.base.js";
+import { freePorts } from "@flotilla/test-support";
 import { type ConnectionTls, connect } from "../../src/client/index.js";
 import { temporaryDirectory } from "./temporary.js";
 

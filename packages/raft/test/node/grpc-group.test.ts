@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
+import { freePorts } from "@flotilla/test-support";
 import { afterEach, describe, expect, it } from "vitest";
-import { freePorts } from "../../../../ports.base.js";
 import type { RaftError } from "../../src/index.js";
 import { GrpcTransport, type RaftGroup } from "../../src/node/index.js";
 import { leaderOf, member, openGroup, temporaryFolder, until, Words } from "./helpers.js";

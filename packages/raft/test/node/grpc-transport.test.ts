@@ -1,8 +1,8 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
+import { freePorts } from "@flotilla/test-support";
 import { afterEach, describe, expect, it } from "vitest";
-import { freePorts } from "../../../../ports.base.js";
 import { createMessage, EntryType, type Message, MessageType } from "../../src/index.js";
 import { GrpcTransport, type GrpcTransportOptions } from "../../src/node/index.js";
 import { temporaryFolder, until } from "./helpers.js";

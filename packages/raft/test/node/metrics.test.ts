@@ -1,5 +1,5 @@
+import { freePorts } from "@flotilla/test-support";
 import { afterEach, describe, expect, it } from "vitest";
-import { freePorts } from "../../../../ports.base.js";
 import {
   GrpcTransport,
   type MetricLabels,

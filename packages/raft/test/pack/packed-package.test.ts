@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { freePorts } from "@flotilla/test-support";
 import ts from "typescript";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { freePorts } from "../../../../ports.base.js";
 import { Counter } from "./counter-process.js";
 import { installPacked } from "./offline-install.js";
 

@@ -1,8 +1,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { freePorts } from "../../process/ports.js";
+import { freePorts, waitFor } from "@flotilla/test-support";
 import { type Exit, RealProcess } from "../../process/real-process.js";
-import { waitFor } from "../../process/wait-for.js";
 import type { Violation } from "../check/violation.js";
 import { DiskFaults } from "../faults/disk-faults.js";
 import { CLIENTS, Network } from "../faults/network.js";

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { waitFor } from "../../process/wait-for.js";
+import { waitFor } from "@flotilla/test-support";
 import type { Violation } from "../check/violation.js";
 import { callGateway, statusOf } from "../cluster/gateway.js";
 import type { RobustCluster, RobustMember } from "../cluster/members.js";

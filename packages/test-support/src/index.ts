@@ -1,0 +1,2 @@
+export { freePorts, isFree } from "./ports.js";
+export { PATIENCE, type WaitOptions, waitFor } from "./wait-for.js";
