@@ -1,7 +1,7 @@
 import type { KeyValue, KeyValuePair } from "@flotilla/kv";
 import { sleep } from "../sleep.js";
 import { type RegistryKeys, splitKey } from "./keys.js";
-import { decodeRecord, type Records } from "./records.js";
+import { decodeRecord, RECORD_KINDS, type Records } from "./records.js";
 import { ViewChanges } from "./view-changes.js";
 
 /** A record with the revisions that guard writes based on it. */
@@ -33,19 +33,23 @@ const SILENT_MS = 500;
  * that need the newest state ask for {@link ClusterView.refresh}.
  */
 export class ClusterView implements AsyncDisposable {
-  readonly units: Map<string, Versioned<Records["unit"]>> = new Map();
-  readonly desired: Map<string, Versioned<Records["desired"]>> = new Map();
-  readonly schedule: Map<string, Versioned<Records["schedule"]>> = new Map();
+  /** Records by kind, then by the rest of their key. For machines and states use the fields below. */
+  readonly records: RecordMaps = recordMaps();
+  readonly units: Map<string, Versioned<Records["unit"]>> = this.records.unit;
+  readonly desired: Map<string, Versioned<Records["desired"]>> = this.records.desired;
+  readonly schedule: Map<string, Versioned<Records["schedule"]>> = this.records.schedule;
   /** With what was set over what each says of itself; the revisions are those of its own record. */
   readonly machines: Map<string, Versioned<Records["machine"]>> = new Map();
-  readonly overrides: Map<string, Versioned<Records["override"]>> = new Map();
-  readonly rollouts: Map<string, Versioned<Records["rollout"]>> = new Map();
-  readonly finished: Map<string, Versioned<Records["finished"]>> = new Map();
-  readonly failures: Map<string, Versioned<Records["failure"]>> = new Map();
-  readonly timers: Map<string, Versioned<Records["timer"]>> = new Map();
-  readonly tokens: Map<string, Versioned<Records["token"]>> = new Map();
+  readonly overrides: Map<string, Versioned<Records["override"]>> = this.records.override;
+  readonly rollouts: Map<string, Versioned<Records["rollout"]>> = this.records.rollout;
+  readonly finished: Map<string, Versioned<Records["finished"]>> = this.records.finished;
+  readonly failures: Map<string, Versioned<Records["failure"]>> = this.records.failure;
+  readonly timers: Map<string, Versioned<Records["timer"]>> = this.records.timer;
+  readonly tokens: Map<string, Versioned<Records["token"]>> = this.records.token;
   /** Unit name → machine ID → state. */
   readonly states: Map<string, Map<string, Versioned<Records["state"]>>> = new Map();
+  /** Keys below the prefix whose value is damaged or has a newer format, such as `desired/web.service`. */
+  readonly unreadable: Set<string> = new Set();
   engine: Versioned<string> | undefined;
   revision = 0;
   /** The newest revision that is known to have changed something here. */
@@ -56,21 +60,6 @@ export class ClusterView implements AsyncDisposable {
   listed = false;
 
   readonly #options: ClusterViewOptions;
-  /** Machines as they say themselves. */
-  readonly #ownRecords = new Map<string, Versioned<Records["machine"]>>();
-  /** By the folder of their keys: where records are kept, and what they are. */
-  readonly #folders: Readonly<Record<string, Folder>> = {
-    units: folder("unit", this.units),
-    desired: folder("desired", this.desired),
-    schedule: folder("schedule", this.schedule),
-    machines: folder("machine", this.#ownRecords),
-    overrides: folder("override", this.overrides),
-    rollouts: folder("rollout", this.rollouts),
-    finished: folder("finished", this.finished),
-    failures: folder("failure", this.failures),
-    timers: folder("timer", this.timers),
-    tokens: folder("token", this.tokens),
-  };
   readonly #listeners = new Set<Listener>();
   readonly #followers: ViewChanges[] = [];
   readonly #abort = new AbortController();
@@ -203,7 +192,8 @@ export class ClusterView implements AsyncDisposable {
   }
 
   #reset(kvs: readonly KeyValuePair[], revision: number): void {
-    for (const { clear } of Object.values(this.#folders)) clear();
+    for (const map of Object.values(this.records)) map.clear();
+    this.unreadable.clear();
     this.machines.clear();
     this.states.clear();
     this.engine = undefined;
@@ -218,44 +208,40 @@ export class ClusterView implements AsyncDisposable {
   }
 
   #put(kv: KeyValuePair): void {
-    const [kind, name, machine] = this.#split(kv.key);
-    const versions = { createRevision: kv.createRevision, modRevision: kv.modRevision };
-    if (kind === "engine") {
-      this.engine = { value: Buffer.from(kv.value).toString("utf8"), ...versions };
-      return;
-    }
-    if (name === undefined) return;
-    for (const follower of this.#followers) follower.changed(kind ?? "", name);
-    if (kind !== "states") {
-      this.#folders[kind ?? ""]?.put(name, kv.value, versions);
-      if (kind === "machines" || kind === "overrides") this.#combine(name);
-    } else if (machine !== undefined) {
-      let byMachine = this.states.get(name);
-      if (byMachine === undefined) {
-        byMachine = new Map();
-        this.states.set(name, byMachine);
-      }
-      remember(byMachine, machine, decodeRecord("state", kv.value), versions);
-    }
+    this.#set(kv.key, kv);
   }
 
   #delete(key: Uint8Array): void {
-    const [kind, name, machine] = this.#split(key);
-    if (kind === "engine") this.engine = undefined;
-    if (name === undefined) return;
-    for (const follower of this.#followers) follower.changed(kind ?? "", name);
-    if (kind !== "states") {
-      this.#folders[kind ?? ""]?.delete(name);
-      if (kind === "machines" || kind === "overrides") this.#combine(name);
+    this.#set(key, undefined);
+  }
+
+  #set(key: Uint8Array, kv: KeyValuePair | undefined): void {
+    const [folder = "", ...rest] = this.#split(key);
+    const versioned = <T>(value: T | undefined): Versioned<T> | undefined =>
+      kv === undefined || value === undefined
+        ? undefined
+        : { value, createRevision: kv.createRevision, modRevision: kv.modRevision };
+    if (folder === "engine") this.engine = versioned(kv && Buffer.from(kv.value).toString("utf8"));
+    const [name, machine] = rest;
+    const kind = KIND_OF_FOLDER.get(folder);
+    if (name === undefined || kind === undefined) return;
+    for (const follower of this.#followers) follower.changed(folder, name);
+    const record = versioned(kv && decodeRecord(kind, kv.value));
+    const id = rest.join("/");
+    if (kv !== undefined && record === undefined) this.unreadable.add(`${folder}/${id}`);
+    else this.unreadable.delete(`${folder}/${id}`);
+    if (kind !== "state") {
+      remember<unknown>(this.records[kind], id, record);
+      if (kind === "machine" || kind === "override") this.#combine(id);
     } else if (machine !== undefined) {
-      const byMachine = this.states.get(name);
-      byMachine?.delete(machine);
-      if (byMachine?.size === 0) this.states.delete(name);
+      const byMachine = this.states.get(name) ?? new Map();
+      remember(byMachine, machine, record);
+      remember(this.states, name, byMachine.size === 0 ? undefined : byMachine);
     }
   }
 
   #combine(machine: string): void {
-    const own = this.#ownRecords.get(machine);
+    const own = this.records.machine.get(machine);
     const override = this.overrides.get(machine)?.value;
     if (own === undefined) this.machines.delete(machine);
     else if (override === undefined) this.machines.set(machine, own);
@@ -276,29 +262,18 @@ export class ClusterView implements AsyncDisposable {
   }
 }
 
-type Versions = Omit<Versioned<unknown>, "value">;
+type RecordMaps = { readonly [K in keyof Records]: Map<string, Versioned<Records[K]>> };
 
-/** Records of one kind, one a name. */
-interface Folder {
-  readonly put: (name: string, value: Uint8Array, versions: Versions) => void;
-  readonly delete: (name: string) => void;
-  readonly clear: () => void;
+const KINDS = Object.keys(RECORD_KINDS) as (keyof Records)[];
+const KIND_OF_FOLDER = new Map<string, keyof Records>(
+  KINDS.map((kind) => [RECORD_KINDS[kind].folder, kind]),
+);
+
+function recordMaps(): RecordMaps {
+  return Object.fromEntries(KINDS.map((kind) => [kind, new Map()])) as RecordMaps;
 }
 
-function folder<K extends keyof Records>(kind: K, map: Map<string, Versioned<Records[K]>>): Folder {
-  return {
-    put: (name, value, versions) => remember(map, name, decodeRecord(kind, value), versions),
-    delete: (name) => map.delete(name),
-    clear: () => map.clear(),
-  };
-}
-
-function remember<T>(
-  map: Map<string, Versioned<T>>,
-  name: string,
-  value: T | undefined,
-  versions: Versions,
-): void {
+function remember<T>(map: Map<string, T>, name: string, value: T | undefined): void {
   if (value === undefined) map.delete(name);
-  else map.set(name, { value, ...versions });
+  else map.set(name, value);
 }

@@ -1,3 +1,5 @@
+import { RECORD_KINDS, type Records } from "./records.js";
+
 /**
  * Where things lie in the store. One prefix holds all of a cluster, so that one watch sees it all:
  *
@@ -23,6 +25,13 @@ export interface RegistryKeys {
   readonly cluster: string;
   readonly engine: string;
   readonly peerKey: string;
+  /**
+   * Holds what only managers may read, such as secrets. It is outside {@link RegistryKeys.prefix}, so no
+   * view contains it.
+   */
+  readonly privatePrefix: string;
+  /** The key of a record of any kind. */
+  of(kind: keyof Records, name: string): string;
   unit(name: string): string;
   desired(name: string): string;
   schedule(name: string): string;
@@ -46,6 +55,8 @@ export function registryKeys(prefix: string): RegistryKeys {
     cluster: `${root}cluster`,
     engine: `${root}engine`,
     peerKey: `${root}peer-key`,
+    privatePrefix: `${root.slice(0, -1)}.private/`,
+    of: (kind, name) => `${root}${RECORD_KINDS[kind].folder}/${name}`,
     unit: (name) => `${root}units/${name}`,
     desired: (name) => `${root}desired/${name}`,
     schedule: (name) => `${root}schedule/${name}`,

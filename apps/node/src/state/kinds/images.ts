@@ -1,0 +1,2 @@
+/** Record kinds for container images. */
+export const IMAGE_KINDS = {} as const;

@@ -1,0 +1,2 @@
+/** Record kinds for secrets and config files. */
+export const SECRET_KINDS = {} as const;
