@@ -18,26 +18,18 @@ import type {
   UnitStateInfo,
   UnitStatusReport,
 } from "./api/units.js";
-import { Connection, type ConnectionOptions, readText } from "./connection.js";
+import { type CallOptions, call, type Input } from "./call.js";
+import { Connection, type ConnectionOptions } from "./connection.js";
 import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
+import { ImageClient } from "./images.js";
 import { readJournal } from "./journal-stream.js";
 import { readLines } from "./lines.js";
-import { pathOf, type Query } from "./path.js";
+import { MembershipClient } from "./membership.js";
+import { pathOf } from "./path.js";
+import { SecretClient } from "./secrets.js";
 
-/** Of every call. */
-export interface CallOptions {
-  readonly signal?: AbortSignal;
-}
-
-/** What a call of a route has besides its path. */
-type Input<R extends Route> = CallOptions & {
-  /** Values of the path's `:names`. */
-  readonly parameters?: Readonly<Record<string, string>>;
-  readonly query?: Query;
-  readonly timeoutMs?: number;
-  readonly accept?: number;
-} & (Routes[R] extends { takes: infer Body } ? { readonly body: Body } : unknown);
+export type { CallOptions };
 
 /** A restart waits until the unit has stopped and started: as long as its own time-outs allow. */
 const RESTART_MS = 200_000;
@@ -54,10 +46,19 @@ const RESTART_MS = 200_000;
  * ```
  */
 export class Client {
+  /** The cluster's container images. */
+  readonly images: ImageClient;
+  /** Join tokens, certificates and machine roles. */
+  readonly membership: MembershipClient;
+  /** Secrets and config files. */
+  readonly secrets: SecretClient;
   readonly #connection: Connection;
 
   constructor(options: ConnectionOptions) {
     this.#connection = new Connection(options);
+    this.images = new ImageClient(this.#connection);
+    this.membership = new MembershipClient(this.#connection);
+    this.secrets = new SecretClient(this.#connection);
   }
 
   /** How the first node that answers is. */
@@ -244,16 +245,8 @@ export class Client {
     await this.#call("DELETE /flotilla/v1/tokens/:id", { ...options, parameters: { id } });
   }
 
-  async #call<R extends Route>(
-    route: R,
-    input: Input<R> | CallOptions = {},
-  ): Promise<Routes[R]["gives"]> {
-    const { parameters, query, ...rest } = input as Input<R> & { readonly body?: unknown };
-    const method = route.slice(0, route.indexOf(" "));
-    const path = pathOf(route, parameters, query);
-    const answer = await this.#connection.open({ ...rest, method, path });
-    const text = await readText(answer);
-    return text === "" ? null : JSON.parse(text);
+  #call<R extends Route>(route: R, input?: Input<R> | CallOptions): Promise<Routes[R]["gives"]> {
+    return call(this.#connection, route, input);
   }
 }
 

@@ -2,6 +2,7 @@ export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export type { ErrorBody } from "./api/errors.js";
 export type * from "./api/events.js";
 export * from "./api/exec.js";
+export * from "./api/images.js";
 export type {
   Availability,
   MachineCapacity,
@@ -10,6 +11,7 @@ export type {
   PutAvailability,
   Rebalancing,
 } from "./api/machines.js";
+export * from "./api/membership.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult } from "./api/plan.js";
 export type { MachineReport, Reports, UnitUsage } from "./api/reports.js";
 export type { PutRollout, RolloutInfo } from "./api/rollouts.js";
@@ -20,6 +22,7 @@ export {
   type Route,
   type Routes,
 } from "./api/routes.js";
+export * from "./api/secrets.js";
 export type { NewToken, PostToken, Role, TokenInfo } from "./api/tokens.js";
 export type {
   DesiredState,
@@ -43,5 +46,9 @@ export {
 } from "./connection.js";
 export { type Endpoint, parseEndpoint } from "./endpoint.js";
 export { ClientError } from "./errors.js";
+export * from "./images.js";
 export { inOrder } from "./in-order.js";
 export { readLines } from "./lines.js";
+export * from "./membership.js";
+export { type Pins, splitPins, withPins } from "./pins.js";
+export * from "./secrets.js";

@@ -15,6 +15,7 @@ export {
 } from "./jobs/transaction.js";
 export type { LocalSupervisor } from "./local-supervisor.js";
 export type { JournalSettings, SupervisorOptions } from "./options.js";
+export type * from "./preparation/hook.js";
 export type * from "./runtime.js";
 export { type ServiceEnd, shallRestart } from "./service/restart.js";
 export { machineSize } from "./settings/machine-size.js";

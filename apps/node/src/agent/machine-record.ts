@@ -6,11 +6,19 @@ import type { MachineRecord } from "../state/records.js";
 import { VERSION } from "../version.js";
 import { machineCapacity } from "./machine-capacity.js";
 
+/** OCI's names, where they differ from Node's. */
+const ARCHITECTURES: Readonly<Record<string, string>> = {
+  x64: "amd64",
+  ia32: "386",
+  ppc64: "ppc64le",
+};
+
 /** What a machine says of itself when it comes into the cluster. */
 export function machineRecord(
   config: Config,
   { machineId, directoryId }: DataDirectory,
   { scheme, address }: { readonly scheme: string; readonly address: Address },
+  capabilities: readonly string[],
 ): MachineRecord {
   const reached = advertised(config["advertise-api"], address, config["public-ip"]);
   return {
@@ -24,5 +32,7 @@ export function machineRecord(
     directoryId,
     bootId: randomUUID(),
     schedulable: true,
+    architecture: ARCHITECTURES[process.arch] ?? process.arch,
+    capabilities: [...capabilities].sort(),
   };
 }

@@ -1,5 +1,5 @@
 import type { KeyValue } from "@flotilla/kv";
-import type { JobResult, LocalSupervisor } from "@flotilla/supervisor";
+import type { JobResult, LocalSupervisor, PreparationHook } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { Closer } from "../closers.js";
@@ -34,6 +34,8 @@ export interface MachineUnitsOptions {
   readonly planner: ClusterPlanner;
   /** Registered: what an earlier flotillad left running is adopted under the lease of this one. */
   readonly presence: MachinePresence;
+  /** Prepare what units need before they start, in this order. */
+  readonly hooks?: readonly PreparationHook[];
   readonly log: Logger;
 }
 

@@ -10,6 +10,7 @@ import type { ClusterView } from "../state/cluster-view.js";
 import type { RegistryKeys } from "../state/keys.js";
 import type { Registry } from "../state/registry.js";
 import type { UnitModels } from "../state/unit-models.js";
+import type { UnitResolver } from "../state/unit-resolver.js";
 import { clusterRoutes } from "./cluster-routes.js";
 import { eventRoutes } from "./events/event-routes.js";
 import { execRoutes } from "./exec/exec-routes.js";
@@ -40,6 +41,7 @@ export interface NodeRoutesOptions {
   readonly commands: string;
   readonly health: () => Health;
   readonly peers: Peers;
+  readonly resolvers?: readonly UnitResolver[];
 }
 
 /** What there is to tell once the node is up. */
@@ -87,7 +89,7 @@ export class NodeRoutes {
   up({ units, engine, cluster }: UpNode): void {
     const { supervisor, restart } = units;
     const { config, store, keys, view, models, registry, planner } = this.#options;
-    const { machineId, commands, health, peers } = this.#options;
+    const { machineId, commands, health, peers, resolvers = [] } = this.#options;
     const { router } = this;
     const reader = this.#reader;
     const metrics = nodeMetrics({
@@ -100,9 +102,9 @@ export class NodeRoutes {
       storeConnected: () => health().store,
       storeRevision: () => view.revision,
     });
-    unitRoutes(router, { view, models, registry, planner, reader });
+    unitRoutes(router, { view, models, registry, planner, reader, resolvers });
     planRoutes(router, { view, models, strategy: config.strategy });
-    rolloutRoutes(router, { view, registry });
+    rolloutRoutes(router, { view, registry, resolvers });
     tokenRoutes(router, { view, registry });
     reportRoutes(router, { view, peers, supervisor, health, cluster, config });
     rebalanceRoute(router, { store, keys, view, planner });

@@ -7,6 +7,7 @@ import { instancesOf } from "../state/instances.js";
 import type { RolloutRecord } from "../state/records.js";
 import { type Registry, unitHash, unknownUnit } from "../state/registry.js";
 import { parseUnit } from "../state/unit-models.js";
+import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { type Call, type Router, readJson } from "./router.js";
@@ -25,6 +26,7 @@ const PutSchema = v.strictObject({
 export interface RolloutRoutesOptions {
   readonly view: ClusterView;
   readonly registry: Registry;
+  readonly resolvers?: readonly UnitResolver[];
 }
 
 /** Rolling updates: begin one, look at it, let it go on, turn it round. The engine carries them out. */
@@ -75,10 +77,12 @@ function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {
   });
 }
 
-async function begin(call: Call, { view, registry }: RolloutRoutesOptions): Promise<void> {
+async function begin(call: Call, options: RolloutRoutesOptions): Promise<void> {
+  const { view, registry, resolvers = [] } = options;
   const name = unitName(call.parameters);
-  const { content, ...strategy } = checked(PutSchema, await readJson(call.request));
-  checkUnit(name, content);
+  const { content: source, ...strategy } = checked(PutSchema, await readJson(call.request));
+  checkUnit(name, source);
+  const content = await resolveUnit(resolvers, name.name, source);
   const last = view.rollouts.get(name.name)?.value;
   const phase = last?.phase;
   if (phase === "running" || phase === "reverting" || phase === "paused") {

@@ -8,6 +8,7 @@ import type { ClusterView } from "../state/cluster-view.js";
 import { isClusterTimer } from "../state/launch.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
+import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { type Call, type Router, readJson } from "./router.js";
@@ -24,6 +25,7 @@ export interface UnitRoutesOptions {
   readonly view: ClusterView;
   readonly models: UnitModels;
   readonly registry: Registry;
+  readonly resolvers?: readonly UnitResolver[];
   readonly planner: ClusterPlanner;
   readonly reader: UnitReader;
 }
@@ -86,7 +88,8 @@ async function putUnit(call: Call, options: UnitRoutesOptions): Promise<void> {
   if (content === undefined) await registry.setDesired(name.name, desired);
   else {
     warnings = checkUnit(name, content);
-    ({ created } = await registry.putUnit(name.name, content, desired, { replace }));
+    const pinned = await resolveUnit(options.resolvers ?? [], name.name, content);
+    ({ created } = await registry.putUnit(name.name, pinned, desired, { replace }));
   }
   const unit = reader.info(name.name);
   if (unit === undefined) throw unknownUnit(name.name);

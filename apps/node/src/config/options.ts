@@ -1,5 +1,6 @@
 import { parseSize } from "@flotilla/units";
 import * as v from "valibot";
+import { IMAGE_OPTIONS } from "./image-options.js";
 
 /** `host:port`, IPv6 in brackets; port 0 picks a free one. */
 const address = v.pipe(
@@ -296,6 +297,7 @@ export const OPTIONS = {
     default: "1000",
     help: "milliseconds without a heartbeat before an election",
   },
+  ...IMAGE_OPTIONS,
   "log-level": {
     schema: v.picklist(
       ["trace", "debug", "info", "warn", "error", "fatal", "silent"],

@@ -26,7 +26,11 @@ import { Registry } from "../state/registry.js";
 import { UnitModels } from "../state/unit-models.js";
 import type { NodeStore } from "../store/node-store.js";
 import { openStore } from "../store/open-store.js";
+import type { Feature } from "./feature.js";
+import { openImages } from "./images.js";
+import { openMembership } from "./membership.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
+import { openSecrets } from "./secrets.js";
 
 /** What to start, where to tell of it, and what gives the start up. */
 export interface NodeOptions {
@@ -80,11 +84,19 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   for (const { what, mend } of openDoors(config)) log.warn({ mend }, what);
   const access = { tls: readApiTls(config) };
   const authenticator = new Authenticator(view);
+  const peers = new Peers({ view, authenticator, ca: () => access.tls?.ca });
+  const features: Feature[] = [];
+  for (const open of [openMembership, openImages, openSecrets]) {
+    const feature = await open({ ...known, directory, member: store, peers });
+    closers.push({ what: open.name, close: async () => feature.close?.() });
+    features.push(feature);
+  }
   const routes = new NodeRoutes({
     ...known,
     commands: directory.commands,
     health,
-    peers: new Peers({ view, authenticator, ca: () => access.tls?.ca }),
+    peers,
+    resolvers: features.flatMap(({ resolver }) => resolver ?? []),
   });
   const api = await ApiServer.start({
     router: routes.router,
@@ -102,7 +114,12 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     ttlSeconds: config["machine-ttl"],
     log,
     follows: (signal) => store.follows(signal),
-    record: machineRecord(config, directory, api),
+    record: machineRecord(
+      config,
+      directory,
+      api,
+      features.flatMap(({ capabilities }) => capabilities ?? []),
+    ),
   });
   let up = false;
   function health(): Health {
@@ -128,7 +145,8 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   joined.push({ what: "presence", close: () => presence.leave(), farewell: true });
   await presence.start(signal);
   await view.reaches(1, signal);
-  const units = await startMachineUnits({ ...known, directory, presence });
+  const hooks = features.flatMap((feature) => feature.hooks ?? []);
+  const units = await startMachineUnits({ ...known, directory, presence, hooks });
   const intervalMs = config["engine-interval"] * 1_000;
   const leads = { ...known, requestBytes, presence, intervalMs };
   const engine = config.engine ? startEngine(leads) : undefined;
@@ -161,6 +179,8 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     joined,
     closers,
   });
+  const parts = { node, api, router: routes.router, presence, units, engine };
+  for (const feature of features) feature.start?.(parts);
   routes.up({ units, engine, cluster: () => node.cluster() });
   up = true;
   void units.told().then(() => presence.forgetPredecessor());

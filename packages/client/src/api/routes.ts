@@ -1,10 +1,13 @@
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
+import type { ImageRoutes } from "./images.js";
 import type { MachineInfo, PostRebalance, PutAvailability, Rebalancing } from "./machines.js";
+import type { MembershipRoutes } from "./membership.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
 import type { Reports } from "./reports.js";
 import type { PutRollout, RolloutInfo } from "./rollouts.js";
+import type { SecretRoutes } from "./secrets.js";
 import type { NewToken, PostToken, TokenInfo } from "./tokens.js";
 import type {
   Explanation,
@@ -46,7 +49,7 @@ export interface RestartQuery {
  * input, 401 who are you, 403 you may not, 404 not there, 409 in conflict with what is there, 503 when
  * the store cannot be reached.
  */
-export interface Routes {
+export interface Routes extends ImageRoutes, MembershipRoutes, SecretRoutes {
   /** Whether the node is well: 200, or 503 with the same body. Needs no authentication. */
   "GET /health": { role: "none"; gives: Health };
   /** Prometheus' text format. */

@@ -1,0 +1,2 @@
+/** Settings for container images. */
+export const IMAGE_OPTIONS = {} as const;

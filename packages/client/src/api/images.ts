@@ -1,0 +1,2 @@
+/** Routes for container images. */
+export type ImageRoutes = Record<never, never>;

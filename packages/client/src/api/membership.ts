@@ -1,0 +1,2 @@
+/** Routes for join tokens, certificates and machine roles. */
+export type MembershipRoutes = Record<never, never>;

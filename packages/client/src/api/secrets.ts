@@ -1,0 +1,2 @@
+/** Routes for secrets and config files. */
+export type SecretRoutes = Record<never, never>;
