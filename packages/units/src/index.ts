@@ -15,6 +15,8 @@ export {
   parseTimestamp,
   type TimestampOptions,
 } from "./calendar/timestamp.js";
+export { containerNameOf, serviceNameOf } from "./container/names.js";
+export type * from "./container/types.js";
 export { formatDiagnostic } from "./diagnostics.js";
 export { UnitsError, type UnitsErrorCode } from "./errors.js";
 export { formatUnitFile } from "./format/format.js";

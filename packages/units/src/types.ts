@@ -1,4 +1,5 @@
 import type { CalendarSpec } from "./calendar/spec.js";
+import type { ContainerSection } from "./container/types.js";
 
 /** Where in a text: 1-based physical line and column (UTF-16 units), 0-based offset. */
 export interface Position {
@@ -413,6 +414,8 @@ export interface UnitModel {
   readonly unit: UnitSection;
   readonly install: InstallSection;
   readonly service?: ServiceSection;
+  /** Present if the service runs a container image. `service.execStart` is then empty. */
+  readonly container?: ContainerSection;
   readonly timer?: TimerSection;
   readonly path?: PathSection;
   readonly socket?: SocketSection;

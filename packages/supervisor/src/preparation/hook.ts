@@ -1,6 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
 
-/** The unit that a hook prepares. */
+/** The service that a hook prepares. */
 export interface PreparationRequest {
   readonly name: string;
   readonly model: UnitModel;
@@ -8,22 +8,98 @@ export interface PreparationRequest {
   readonly content: string;
   /** Aborts when the unit is stopped. The stop does not wait for the hook. */
   readonly signal: AbortSignal;
-  /** Reports progress in one line, for the unit's status. */
+  /** Reports progress in one line, for the unit's status. Frequent reports are coalesced. */
   readonly progress: (text: string) => void;
 }
 
-/** What a hook adds to a unit's processes. Never logged and never written to disk. */
-export interface Prepared {
-  readonly environment?: Readonly<Record<string, string>>;
+/** The `config` object of an OCI or Docker image configuration. */
+export interface ImageRunConfig {
+  readonly Entrypoint?: readonly string[] | null | undefined;
+  readonly Cmd?: readonly string[] | null | undefined;
+  readonly Env?: readonly string[] | null | undefined;
+  readonly User?: string | null | undefined;
+  readonly WorkingDir?: string | null | undefined;
+  readonly StopSignal?: string | null | undefined;
+  readonly Healthcheck?: ImageHealthcheck | null | undefined;
 }
 
-/** Provides something that a unit needs before it starts, such as an image or a secret. */
+/** Docker's health check. Times are nanoseconds; 0 means the default. */
+export interface ImageHealthcheck {
+  readonly Test?: readonly string[] | null | undefined;
+  readonly Interval?: number | undefined;
+  readonly Timeout?: number | undefined;
+  readonly StartPeriod?: number | undefined;
+  readonly Retries?: number | undefined;
+}
+
+/** An unpacked image and the place for one container's changes. */
+export interface PreparedImage {
+  /** The manifest digest, for the journal. */
+  readonly digest: string;
+  /** The unpacked layers, topmost first, as in overlayfs's `lowerdir`. */
+  readonly lowerDirectories: readonly string[];
+  /** An empty directory for this run. The runtime makes `upper` and `work` in it. */
+  readonly writableDirectory: string;
+  readonly config: ImageRunConfig;
+}
+
+/** A read-only file that only the unit's processes see. */
+export interface PreparedFile {
+  /** The absolute path, as the unit sees it. */
+  readonly path: string;
+  readonly content: Uint8Array;
+  /** 0o400 by default. */
+  readonly mode?: number | undefined;
+  /** The unit's user and group by default. In a container, the IDs are the container's. */
+  readonly uid?: number | undefined;
+  readonly gid?: number | undefined;
+}
+
+/** Credentials and files for a process or a container. The supervisor writes and mounts them. */
+export interface PreparedFiles {
+  /**
+   * A directory on tmpfs for this unit alone, whose parents are searchable by every user. The
+   * supervisor writes the contents below it and nowhere else. The hook removes it in `release`.
+   */
+  readonly directory: string;
+  /** Files in `$CREDENTIALS_DIRECTORY`, by name. They override the unit's own of the same name. */
+  readonly credentials?: Readonly<Record<string, Uint8Array>> | undefined;
+  readonly mounts?: readonly PreparedFile[] | undefined;
+}
+
+/** The result of a hook. It never appears in the journal, the status or the handover state. */
+export interface Prepared {
+  /** Overrides the unit's variables. In a container unit, only the container gets them. */
+  readonly environment?: Readonly<Record<string, string>> | undefined;
+  /** One hook at most may return it. */
+  readonly files?: PreparedFiles | undefined;
+  /** Required if the model has a `container`. */
+  readonly image?: PreparedImage | undefined;
+}
+
+/** Provides something that a service needs before it starts, such as an image or a secret. */
 export interface PreparationHook {
   readonly name: string;
-  /** Runs before each start, in the order of the hooks. Resolves to undefined if the unit needs nothing. */
+  /**
+   * Tells whether a unit needs this hook; all units do by default. A unit that needs no hook skips
+   * the preparation phase.
+   */
+  applies?(model: UnitModel): boolean;
+  /**
+   * Runs before each start and restart, in the order of the hooks. Resolves to undefined if the unit
+   * needs nothing. A rejection fails the unit with the error's message, and Restart= applies.
+   */
   prepare(request: PreparationRequest): Promise<Prepared | undefined>;
-  /** Runs instead of `prepare` for a unit that an earlier supervisor left running. */
+  /**
+   * Runs in the background for a unit that an earlier supervisor left running; `prepare` runs if it
+   * is absent. It must leave in place what the processes use. A rejection never stops the unit: later
+   * commands, such as ExecStop= and `exec`, then run without the hook's environment.
+   */
   adopt?(request: PreparationRequest): Promise<Prepared | undefined>;
-  /** Runs in reverse order after the unit's last process exits, or after a failed preparation. */
+  /**
+   * Runs in reverse order after the unit's last process exits, or after a failed or aborted
+   * preparation has settled. The unit's next `prepare` waits for it; a stop does not. It is not
+   * called for units that ended while no supervisor ran.
+   */
   release?(name: string): Promise<void>;
 }

@@ -1,0 +1,74 @@
+import type { HostMapping, PullPolicy, SecretUse, TmpfsMount } from "../quadlet/types.js";
+
+/** A path of the host that is mounted in a container: Volume=, or Mount= of type bind. */
+export interface ContainerBind {
+  readonly source: string;
+  readonly destination: string;
+  readonly readOnly: boolean;
+}
+
+/** The Health…= keys. An absent field is taken from the image. Times are milliseconds. */
+export interface ContainerHealth {
+  /** The probe's argument vector. Empty if the unit disables the image's health check. */
+  readonly command?: readonly string[];
+  readonly intervalMs?: number;
+  readonly timeoutMs?: number;
+  readonly startPeriodMs?: number;
+  readonly retries?: number;
+  /** HealthOnFailure= is `restart` or `kill`. Otherwise a failing container is only reported. */
+  readonly restarts: boolean;
+}
+
+/**
+ * The [Container] section of a service, with specifiers expanded. An absent field is taken from the
+ * image. Memory=, PidsLimit=, Ulimit=, StopTimeout= and Notify= appear in the model's `service`.
+ */
+export interface ContainerSection {
+  /** Image=, as written. In a template, `%i` is empty here: see `imageDependsOnInstance`. */
+  readonly image: string;
+  /** The unit is a template whose Image= contains `%i`, so only its instances name an image. */
+  readonly imageDependsOnInstance: boolean;
+  readonly pull: PullPolicy;
+  /** Secret=, in order. The options are `type` (`mount` or `env`), `target`, `uid`, `gid` and `mode`. */
+  readonly secrets: readonly SecretUse[];
+  readonly name?: string;
+  /** Replaces the image's entrypoint and discards its command. */
+  readonly entrypoint?: readonly string[];
+  /** Exec=. Replaces the image's command. */
+  readonly command?: readonly string[];
+  /** An undefined value is taken from the environment of [Service]. */
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  /** Absolute paths on the host. */
+  readonly environmentFiles: readonly string[];
+  readonly user?: string;
+  readonly group?: string;
+  readonly groups: readonly string[];
+  readonly workingDirectory?: string;
+  readonly hostName?: string;
+  /** `default` if there is no Network=: a network of its own, which has only loopback. */
+  readonly network: "default" | "host" | "none";
+  readonly hosts: readonly HostMapping[];
+  readonly dns: {
+    readonly servers: readonly string[];
+    readonly search: readonly string[];
+    readonly options: readonly string[];
+  };
+  readonly binds: readonly ContainerBind[];
+  readonly tmpfs: readonly TmpfsMount[];
+  readonly readOnly: boolean;
+  /** With `readOnly`: /run, /tmp and /var/tmp are writable tmpfs mounts. */
+  readonly readOnlyTmpfs: boolean;
+  readonly shmBytes?: number;
+  /** Names such as `CAP_NET_ADMIN`, or `all`. */
+  readonly addedCapabilities: readonly string[];
+  readonly droppedCapabilities: readonly string[];
+  readonly noNewPrivileges: boolean;
+  /** False with UserNS=host. */
+  readonly userNamespace: boolean;
+  readonly init: boolean;
+  readonly sysctls: Readonly<Record<string, string>>;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly stopSignal?: string;
+  readonly reloadSignal?: string;
+  readonly health: ContainerHealth;
+}
