@@ -1,6 +1,7 @@
 export type { CgroupMode } from "./cgroup/layout.js";
 export { createRuntime, type RuntimeOptions } from "./create-runtime.js";
 export { ContainerError, type ContainerErrorCode } from "./errors.js";
+export { checkContainerSupport } from "./image/support.js";
 export type { LocalRuntime, LocalSandbox } from "./local-runtime.js";
 export { OUTPUT_WINDOW_BYTES } from "./process/output-gate.js";
 export type { Warning } from "./process/sandbox.js";

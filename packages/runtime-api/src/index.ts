@@ -5,6 +5,7 @@ import type { Listener, ListenerSpec } from "./listener.js";
 import type { KeptDescriptor, Sandbox, SandboxSpec } from "./sandbox.js";
 
 export type * from "./automount.js";
+export type * from "./container.js";
 export type * from "./limits.js";
 export type * from "./listener.js";
 export type * from "./process.js";

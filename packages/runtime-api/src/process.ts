@@ -1,3 +1,4 @@
+import type { ContainerSpec } from "./container.js";
 import type { Protection } from "./protection.js";
 
 /** How the kernel shares out processors and disks (sched(7), ioprio_set(2)). */
@@ -38,6 +39,15 @@ export interface ProcessSpec {
   readonly path: string;
   readonly argv: readonly string[];
   readonly environment: Readonly<Record<string, string>>;
+  /**
+   * Where the process runs. A specification starts a container with this process as its PID 1.
+   * `enter` runs it in the sandbox's running container, with that container's environment, user and
+   * working directory as defaults; `exec` rejects if none is running. If absent, the process runs
+   * on the host (or in the sandbox's `rootDirectory`).
+   */
+  readonly container?: ContainerSpec | "enter";
+  /** Runs on the host although the sandbox has a `rootDirectory`, as for systemd's `+` prefix. */
+  readonly outsideRoot?: boolean;
   readonly workingDirectory?: string;
   readonly user?: string;
   readonly group?: string;

@@ -1,0 +1,75 @@
+import { existsSync, readFileSync } from "node:fs";
+import { release } from "node:os";
+import { findOciRuntime } from "../oci/detect.js";
+import { findProgram } from "../programs.js";
+import type { ContainerSupport } from "../runtime.js";
+
+const CAP_SYS_ADMIN = 21n;
+
+/**
+ * Checks whether this machine can run containers from images. It reads a few files and starts no
+ * process. `oci` is as in `RuntimeOptions`.
+ *
+ * @example
+ * ```ts
+ * const { available, missing } = await checkContainerSupport();
+ * if (!available) console.error(`containers need: ${missing.join("; ")}`);
+ * ```
+ */
+export async function checkContainerSupport(
+  options: { readonly oci?: string } = {},
+): Promise<ContainerSupport> {
+  if (process.platform !== "linux") {
+    return { available: false, missing: ["Linux"], limitations: [] };
+  }
+  const oci = await findOciRuntime(options.oci ?? "auto").catch(() => undefined);
+  const missing = [
+    !isPrivileged() && "root with CAP_SYS_ADMIN (run as root)",
+    !oci && "crun or runc (apt-get install crun)",
+    !findProgram("perl") && "perl (apt-get install perl-base)",
+    !isKernelAtLeast(5, 12) && `Linux 5.12 or newer (this is ${release()})`,
+    !hasOverlay() && "the overlay file system (modprobe overlay)",
+  ].filter((entry) => entry !== false);
+  const limitations = [
+    !hasUserNamespaces() &&
+      "no user namespaces: they need Linux 5.19 and user.max_user_namespaces > 0",
+    !findInit() && "no init for containers (apt-get install catatonit)",
+  ].filter((entry) => entry !== false);
+  return { available: missing.length === 0, missing, limitations };
+}
+
+/** Whether user namespaces are enabled and overlayfs accepts ID-mapped layers. */
+export function hasUserNamespaces(): boolean {
+  return isKernelAtLeast(5, 19) && Number(read("/proc/sys/user/max_user_namespaces")) > 0;
+}
+
+/** A statically linked init that can run in any image. */
+export function findInit(): string | undefined {
+  return findProgram("catatonit") ?? findProgram("tini-static") ?? findProgram("docker-init");
+}
+
+function isPrivileged(): boolean {
+  const effective = /^CapEff:\s*(\w+)/m.exec(read("/proc/self/status"))?.[1] ?? "0";
+  return process.geteuid?.() === 0 && ((BigInt(`0x${effective}`) >> CAP_SYS_ADMIN) & 1n) === 1n;
+}
+
+function isKernelAtLeast(major: number, minor: number): boolean {
+  const [actualMajor = 0, actualMinor = 0] = release().split(/\D/, 2).map(Number);
+  return actualMajor > major || (actualMajor === major && actualMinor >= minor);
+}
+
+/** The kernel loads the module at the first mount. */
+function hasOverlay(): boolean {
+  return (
+    /\boverlay$/m.test(read("/proc/filesystems")) ||
+    existsSync(`/lib/modules/${release()}/kernel/fs/overlayfs`)
+  );
+}
+
+function read(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return "";
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * A container made from an image. It lives as long as the process that starts it
+ * (`ProcessSpec.container`), which is its PID 1. A sandbox runs one container at a time, and the
+ * sandbox's resource limits apply to it.
+ *
+ * The command, environment, user, group, working directory, ulimits (`limits`), umask and standard
+ * streams come from the `ProcessSpec`. Names are resolved in the image's /etc/passwd and /etc/group.
+ * The runtime adds PATH, HOME and HOSTNAME if they are absent, and creates a missing working
+ * directory. `ProcessSpec.protection` does not apply. The environment is never written to disk.
+ */
+export interface ContainerSpec {
+  readonly root: ContainerRoot;
+  /** Default: derived from the sandbox's id. */
+  readonly hostname?: string;
+  /** `none` is a private network namespace with a loopback interface. */
+  readonly network: "host" | "none";
+  /**
+   * `private` maps the container's users to an unprivileged range of host IDs; files keep their
+   * unshifted owners on disk. `host` uses no user namespace. The default, `auto`, is `private`, or
+   * `host` with a warning if the kernel cannot mount layers with an ID mapping.
+   */
+  readonly userNamespace?: "auto" | "private" | "host";
+  /** Changes to the default set, which is podman's. Names such as `CAP_NET_RAW`, or `ALL`. */
+  readonly capabilities?: { readonly add?: readonly string[]; readonly drop?: readonly string[] };
+  /** Default true. */
+  readonly noNewPrivileges?: boolean;
+  /** `unconfined` turns the system call filter off. */
+  readonly seccomp?: "default" | "unconfined";
+  /** Mounts the root file system read-only. Add `tmpfs` mounts for /tmp and /run as needed. */
+  readonly readOnly?: boolean;
+  /** In any order; parents are mounted first. */
+  readonly mounts?: readonly ContainerMount[];
+  readonly devices?: readonly ContainerDevice[];
+  /** Size of /dev/shm. Default 64 MiB. */
+  readonly shmSizeBytes?: number;
+  /** Runs the command under an init (catatonit or tini) that forwards signals and reaps orphans. */
+  readonly init?: boolean;
+  /** Namespaced kernel parameters, such as `net.core.somaxconn`. `net.*` needs a private network. */
+  readonly sysctls?: Readonly<Record<string, string>>;
+  /** Additional entries of /etc/hosts. */
+  readonly hosts?: readonly { readonly name: string; readonly address: string }[];
+  /** Each list replaces that part of the host's /etc/resolv.conf. */
+  readonly dns?: {
+    readonly servers?: readonly string[];
+    readonly search?: readonly string[];
+    readonly options?: readonly string[];
+  };
+}
+
+/**
+ * The directories of an overlay file system, as absolute host paths. They may be below a directory
+ * that only root can enter. The overlay is mounted only in the container's mount namespace.
+ */
+export interface ContainerRoot {
+  /** Unpacked layers in overlayfs format with unshifted owners, base layer first. May be empty. */
+  readonly layers: readonly string[];
+  /**
+   * Receives the container's changes and nothing else: no mount points, no generated files. Owners
+   * are unshifted. Deletions are 0:0 character devices and `trusted.overlay.opaque`; there are no
+   * redirects or metadata-only copies. It is created if missing, and never deleted by the runtime.
+   * Writes are not synced, so discard it after a machine crash.
+   */
+  readonly upper: string;
+  /** Scratch space on the file system of `upper`. Created if missing and emptied at each start. */
+  readonly work: string;
+}
+
+/** A mount at the absolute `path` in a container. */
+export type ContainerMount =
+  /** A host file or directory. Owners are the same inside and outside the container. */
+  | {
+      readonly kind: "bind";
+      readonly source: string;
+      readonly path: string;
+      readonly readOnly?: boolean;
+      /** If `source` is an empty directory, first copies the image's content, owner and mode to it. */
+      readonly populate?: boolean;
+    }
+  | {
+      readonly kind: "tmpfs";
+      readonly path: string;
+      /** Mount options such as `size=64m`, `mode=1777` and `noexec`. */
+      readonly options?: readonly string[];
+      /** Starts with a copy of the image's content at `path`. */
+      readonly populate?: boolean;
+    }
+  /**
+   * A read-only copy, in memory, of a host file or of a directory of files. The copy is made at
+   * start, so `source` can be readable by root only.
+   */
+  | {
+      readonly kind: "secret";
+      readonly source: string;
+      readonly path: string;
+      /** Owner in the container. Default: the user and group of the container's process. */
+      readonly uid?: number;
+      readonly gid?: number;
+      /** Mode of the files. Default 0o400. */
+      readonly mode?: number;
+    };
+
+/** A host device node that a container can use. */
+export interface ContainerDevice {
+  readonly source: string;
+  /** Path in the container. Default: `source`. */
+  readonly path?: string;
+  readonly readOnly?: boolean;
+}
+
+/** Whether a machine can run containers from images. */
+export interface ContainerSupport {
+  /** True if `missing` is empty. */
+  readonly available: boolean;
+  /** One entry per unmet requirement, with the fix: "crun or runc (apt-get install crun)". */
+  readonly missing: readonly string[];
+  /** Features that containers have to do without here, such as user namespaces. */
+  readonly limitations: readonly string[];
+}
