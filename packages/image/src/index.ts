@@ -1,1 +1,10 @@
-export {};
+export type * from "./api/image.js";
+export type * from "./api/image-store.js";
+export type * from "./api/options.js";
+export type * from "./api/transfer.js";
+export { ImageError, type ImageErrorCode, type ImageErrorOptions } from "./errors.js";
+export { digestOf, isDigest } from "./oci/digest.js";
+export { MANIFEST_MEDIA_TYPES, MAX_MANIFEST_BYTES, MediaType } from "./oci/media-types.js";
+export { formatPlatform, hostPlatform, parsePlatform, platformMatches } from "./oci/platform.js";
+export type * from "./oci/types.js";
+export { openImageStore } from "./store/open.js";
