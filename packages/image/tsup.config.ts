@@ -4,6 +4,7 @@ import { esm } from "../../tsup.base.js";
 export default defineConfig(
   esm({
     index: "src/index.ts",
+    worker: "src/worker/main.ts",
     "registry/index": "src/registry/index.ts",
     "build/index": "src/build/index.ts",
   }),

@@ -16,6 +16,10 @@ export type ImageErrorCode =
   | "invalid-archive"
   /** A Dockerfile is malformed. */
   | "invalid-dockerfile"
+  /** A build context cannot be read or lacks a file. */
+  | "invalid-context"
+  /** A credential file or registry setting is malformed. */
+  | "invalid-config"
   /** A build step failed. */
   | "build-failed"
   /** The media type or feature is not supported. */
@@ -28,6 +32,8 @@ export type ImageErrorCode =
   | "unauthorized"
   /** The registry kept answering 429. */
   | "rate-limited"
+  /** The registry refused the request for another reason. */
+  | "registry"
   /** The source or target cannot be reached, or the transfer kept failing. */
   | "unavailable"
   /** The disk is full or a quota is exceeded. */
