@@ -4,6 +4,7 @@ export { API_VERSION } from "./api/version.js";
 export type * from "./audit/types.js";
 export type * from "./client/key-value.js";
 export { prefixEnd } from "./client/keys.js";
+export type { MemberAdmin } from "./client/member-admin.js";
 export type { PrefixLimiter } from "./client/prefix-limiter.js";
 export { type ClusterOptions, type StoreCluster, startCluster } from "./member/start-cluster.js";
 export { startMember, startStore } from "./member/start-member.js";

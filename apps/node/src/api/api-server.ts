@@ -10,6 +10,7 @@ import { type Address, formatAddress, listen } from "../address.js";
 import type { ApiTls } from "../config/api-access.js";
 import { messageOf, NodeError } from "../errors.js";
 import type { Authenticator } from "./auth/authenticator.js";
+import { LOCAL_CALLER } from "./auth/caller.js";
 import { sendError } from "./http-errors.js";
 import type { Allow, Router } from "./router.js";
 
@@ -20,6 +21,8 @@ export interface ApiServerOptions {
   readonly socket: string;
   /** HTTPS on the address. */
   readonly tls: ApiTls | undefined;
+  /** Called for each new connection, so that a renewed certificate is used without a reload. */
+  readonly currentTls?: () => ApiTls | undefined;
   /** Who may do what on the address. The socket asks nobody. */
   readonly authenticator: Pick<Authenticator, "check">;
   readonly log: Logger;
@@ -29,6 +32,8 @@ export interface ApiServerOptions {
 const SOCKET_PATH_LIMIT = 108;
 /** Connections at once on each listener; more are closed at once. */
 const CONNECTION_LIMIT = 1_024;
+/** Delay before open requests are authorized again, in milliseconds. */
+const RECHECK_MS = 50;
 
 /**
  * Milliseconds. A body may go on for as long as a command runs; whoever reads a short one sees to its time. Without a
@@ -40,6 +45,10 @@ const TIMES = { headersTimeout: 60_000, requestTimeout: 0 };
 export class ApiServer implements AsyncDisposable {
   readonly #servers: readonly [Server | TlsServer, Server];
   readonly #options: ApiServerOptions;
+  /** Repeats the authorization of each request that is in progress over TCP. */
+  readonly #checks = new Map<ServerResponse, () => void>();
+  #recheck: NodeJS.Timeout | undefined;
+  #tls: ApiTls | undefined;
   #address: Address;
 
   private constructor(options: ApiServerOptions) {
@@ -63,7 +72,10 @@ export class ApiServer implements AsyncDisposable {
     const overTcp = (request: IncomingMessage, response: ServerResponse): void => {
       void handle(request, response, (needed) => {
         refusePages(request);
-        authenticator.check(request, needed);
+        const caller = authenticator.check(request, needed);
+        this.#checks.set(response, () => authenticator.check(request, needed));
+        response.once("close", () => this.#checks.delete(response));
+        return caller;
       });
     };
     const tcp =
@@ -71,8 +83,10 @@ export class ApiServer implements AsyncDisposable {
         ? createServer(TIMES, overTcp)
         : createTlsServer({ ...TIMES, ...secure(tls) }, overTcp);
     const local = createServer(TIMES, (request, response) => {
-      void handle(request, response, () => undefined);
+      void handle(request, response, () => LOCAL_CALLER);
     });
+    this.#tls = tls;
+    tcp.prependListener("connection", () => this.renew(options.currentTls?.()));
     this.#servers = [tcp, local];
     for (const server of this.#servers) server.maxConnections = CONNECTION_LIMIT;
     this.#options = options;
@@ -107,7 +121,25 @@ export class ApiServer implements AsyncDisposable {
   /** New connections get this certificate; one that speaks plain HTTP goes on with it. */
   renew(tls: ApiTls | undefined): void {
     const [tcp] = this.#servers;
-    if (tls !== undefined && "setSecureContext" in tcp) tcp.setSecureContext(secure(tls));
+    if (tls === undefined || tls === this.#tls || !("setSecureContext" in tcp)) return;
+    this.#tls = tls;
+    tcp.setSecureContext(secure(tls));
+  }
+
+  /** Aborts streaming responses whose caller has lost its access. Calls are coalesced. */
+  reauthorize(): void {
+    if (this.#checks.size === 0) return;
+    this.#recheck ??= setTimeout(() => {
+      this.#recheck = undefined;
+      for (const [response, check] of this.#checks) {
+        try {
+          // Other requests may finish: one of them may be the revocation itself.
+          if (response.headersSent && !response.writableEnded) check();
+        } catch {
+          response.destroy();
+        }
+      }
+    }, RECHECK_MS).unref();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

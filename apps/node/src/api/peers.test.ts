@@ -23,7 +23,7 @@ async function answerOf(url: string): Promise<ReturnType<typeof describeError>> 
   const peers = new Peers({
     view: view as unknown as ClusterView,
     authenticator: {} as Authenticator,
-    ca: () => undefined,
+    tls: () => undefined,
   });
   const asked = peers.open("m2", { route: "GET /flotilla/v1/local/it" });
   return describeError(await asked.then(undefined, (error: unknown) => error));

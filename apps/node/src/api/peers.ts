@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { ClientError, Connection } from "@flotilla/client";
+import type { ApiTls } from "../config/api-access.js";
 import { NodeError, type NodeErrorCode } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { Authenticator } from "./auth/authenticator.js";
@@ -11,8 +12,8 @@ const TIMEOUT_MS = 5_000;
 export interface PeersOptions {
   readonly view: ClusterView;
   readonly authenticator: Authenticator;
-  /** PEM of who signed the other nodes' certificates, as it is now; the system's authorities without one. */
-  readonly ca: () => string | undefined;
+  /** This machine's current certificate and CA. Without a CA, the system's authorities are used. */
+  readonly tls: () => ApiTls | undefined;
 }
 
 /** A question to another node. */
@@ -21,6 +22,9 @@ export interface PeerRequest {
   readonly route: PeerRoute;
   readonly body?: unknown;
   readonly following?: AsyncIterable<unknown> | undefined;
+  /** A raw request body, sent once the response has begun. */
+  readonly upload?: AsyncIterable<Uint8Array> | undefined;
+  readonly headers?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -46,11 +50,11 @@ export class Peers {
       });
     }
     const [method = "", path = ""] = route.split(" ");
-    const ca = this.#options.ca();
+    const tls = this.#options.tls();
     const signature = authenticator.peerKey?.sign(method, path);
     const connection = new Connection({
       endpoints: [record.api],
-      ...(ca === undefined ? {} : { tls: { ca } }),
+      ...(tls === undefined ? {} : { tls }),
     });
     try {
       return await connection.open({
@@ -58,7 +62,7 @@ export class Peers {
         method,
         path,
         timeoutMs,
-        ...(signature === undefined ? {} : { headers: { authorization: signature } }),
+        headers: { ...request.headers, ...(signature && { authorization: signature }) },
       });
     } catch (error) {
       request.signal?.throwIfAborted();

@@ -43,7 +43,9 @@ const CONNECT_MS = 1_000;
 export function reportRoutes(router: Router, options: ReportRoutesOptions): void {
   const { view, peers } = options;
   router
-    .on(LOCAL, async ({ response }) => sendJson(response, 200, await ownReport(options)))
+    .on(LOCAL, async ({ response }) => sendJson(response, 200, await ownReport(options)), {
+      workers: true,
+    })
     .on("GET /flotilla/v1/reports", async ({ response, signal }) => {
       const reports: MachineReport[] = [];
       const silent: Reports["silent"][number][] = [];

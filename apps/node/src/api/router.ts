@@ -3,6 +3,7 @@ import { createRequire } from "node:module";
 import type { API_PREFIX, Route } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 import type { Access } from "./auth/authenticator.js";
+import type { Caller } from "./auth/caller.js";
 
 export interface Call {
   readonly request: IncomingMessage;
@@ -12,18 +13,27 @@ export interface Call {
   readonly parameters: Readonly<Record<string, string>>;
   /** Aborts when the client goes away. */
   readonly signal: AbortSignal;
+  readonly caller: Caller;
 }
 
 /** Looks at a request before it is routed; throws NodeError to refuse it. */
 export type Guard = (path: string) => void;
 
-/** Throws NodeError where the sender of a request may not do what needs this. */
-export type Allow = (needed: Access) => void;
+/** Returns the sender of a request, or throws NodeError if it lacks the access. */
+export type Allow = (needed: Access) => Caller;
 
 export type Handler = (call: Call) => Promise<void> | void;
 
 /** What only other nodes ask. */
-export type PeerRoute = `${"GET" | "POST"} ${typeof API_PREFIX}/local/${string}`;
+export type PeerRoute = `${"GET" | "POST" | "PUT" | "DELETE"} ${typeof API_PREFIX}/local/${string}`;
+
+/** Who may call a {@link PeerRoute}. Public routes take their role from openapi.json. */
+export interface PeerRouteOptions {
+  /** Lets workers call it too. By default only managers may. */
+  readonly workers?: boolean;
+  /** Lets anyone call it. The handler must authenticate the request itself. */
+  readonly anonymous?: boolean;
+}
 
 interface Entry {
   readonly method: string;
@@ -33,7 +43,7 @@ interface Entry {
 }
 
 /** A handler with ways of its own: it says itself what a request needs, and how it refuses one. */
-export type MountHandler = (call: Call, allow: Allow) => Promise<void> | void;
+export type MountHandler = (call: Omit<Call, "caller">, allow: Allow) => Promise<void> | void;
 
 interface OpenApi {
   readonly paths: Readonly<Record<string, Readonly<Record<string, { readonly "x-role": Access }>>>>;
@@ -42,9 +52,10 @@ interface OpenApi {
 /** Who may call what stands in the API's own description. */
 const { paths } = createRequire(import.meta.url)("@flotilla/client/openapi.json") as OpenApi;
 
-function accessOf(method: string, pattern: string): Access {
+function accessOf(method: string, pattern: string, options: PeerRouteOptions): Access {
   const path = pattern.replaceAll(/:(\w+)/g, "{$1}");
-  return paths[path]?.[method.toLowerCase()]?.["x-role"] ?? "peer";
+  const peers = options.anonymous ? "none" : options.workers ? "machine" : "peer";
+  return paths[path]?.[method.toLowerCase()]?.["x-role"] ?? peers;
 }
 
 /** Finds the handler of a request by method and path; `:name` matches one part of the path. */
@@ -58,9 +69,9 @@ export class Router {
     return this;
   }
 
-  on(route: Route | PeerRoute, handler: Handler): this {
+  on(route: Route | PeerRoute, handler: Handler, options: PeerRouteOptions = {}): this {
     const [method = "", pattern = ""] = route.split(" ");
-    const access = accessOf(method, pattern);
+    const access = accessOf(method, pattern, options);
     this.#routes.push({ method, parts: pattern.split("/"), access, handler });
     return this;
   }
@@ -91,8 +102,7 @@ export class Router {
         allowed.push(method);
         continue;
       }
-      allow(access);
-      return await handler({ ...call, parameters });
+      return await handler({ ...call, parameters, caller: allow(access) });
     }
     if (allowed.length > 0) {
       response.setHeader("allow", allowed.join(", "));

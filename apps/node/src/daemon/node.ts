@@ -12,7 +12,8 @@ import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
 import { NodeRoutes } from "../api/node-routes.js";
 import { Peers } from "../api/peers.js";
 import { type Closer, closeAll } from "../closers.js";
-import { openDoors, readApiTls } from "../config/api-access.js";
+import { openDoors } from "../config/api-access.js";
+import { ApiCertificate } from "../config/api-certificate.js";
 import { checkReach } from "../config/check-reach.js";
 import { openDataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
@@ -21,6 +22,7 @@ import { messageOf } from "../errors.js";
 import { claimCluster, firstValue } from "../state/claim-cluster.js";
 import { ClusterPlanner } from "../state/cluster-planner.js";
 import { ClusterView } from "../state/cluster-view.js";
+import { isMachineCertificate } from "../state/identity.js";
 import { registryKeys } from "../state/keys.js";
 import { Registry } from "../state/registry.js";
 import { UnitModels } from "../state/unit-models.js";
@@ -82,9 +84,10 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const known = { config, store: keyValue, keys, view, models, planner, registry, machineId, log };
 
   for (const { what, mend } of openDoors(config)) log.warn({ mend }, what);
-  const access = { tls: readApiTls(config) };
+  const access = new ApiCertificate(config);
   const authenticator = new Authenticator(view);
-  const peers = new Peers({ view, authenticator, ca: () => access.tls?.ca });
+  const peers = new Peers({ view, authenticator, tls: () => access.tls });
+  authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
   const features: Feature[] = [];
   for (const open of [openMembership, openImages, openSecrets]) {
     const feature = await open({ ...known, directory, member: store, peers });
@@ -103,10 +106,12 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     address: parseAddress(config["listen-api"]),
     socket: directory.socket,
     tls: access.tls,
+    currentTls: () => access.tls,
     authenticator,
     log,
   });
   closers.push({ what: "api", close: () => api[Symbol.asyncDispose]() });
+  view.onChange(() => api.reauthorize());
 
   const presence = new MachinePresence({
     store: keyValue,

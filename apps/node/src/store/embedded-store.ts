@@ -45,6 +45,7 @@ export async function openEmbeddedStore(
   const disk = new FullDisk({ member, directory, log });
   return {
     keyValue: member.local,
+    members: member.cluster,
     requestBytes: REQUEST_BYTES,
     describe() {
       const { members: known, leader } = member.status();

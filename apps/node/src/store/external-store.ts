@@ -24,6 +24,7 @@ export function openExternalStore(config: Config): NodeStore {
   });
   return {
     keyValue: client,
+    members: client.cluster,
     requestBytes: REQUEST_BYTES,
     describe: () => ({ kind: "external", endpoints, members: [] }),
     follows: async () => undefined,

@@ -1,5 +1,5 @@
 import type { ClusterInfo } from "@flotilla/client";
-import type { KeyValue } from "@flotilla/kv";
+import type { KeyValue, MemberAdmin } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
@@ -10,6 +10,8 @@ export const REQUEST_BYTES: number = 1.5 * 2 ** 20;
 /** The store behind a node, whichever it is. */
 export interface NodeStore {
   readonly keyValue: KeyValue;
+  /** Lists and changes the store's members. A worker may only list them. */
+  readonly members: MemberAdmin;
   /** What it takes in one request, bytes. */
   readonly requestBytes: number;
   /** What `/flotilla/v1/cluster` tells of it. */

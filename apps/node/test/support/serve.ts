@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { pino } from "pino";
 import { onTestFinished } from "vitest";
 import { ApiServer, type ApiServerOptions } from "../../src/api/api-server.js";
+import { LOCAL_CALLER } from "../../src/api/auth/caller.js";
 import type { Router } from "../../src/api/router.js";
 
 /** An API of these routes alone, on a free port, which lets everybody in; it ends with the test. */
@@ -11,7 +12,7 @@ export async function serve(
   router: Router,
   {
     log = pino({ level: "silent" }),
-    authenticator = { check: () => undefined },
+    authenticator = { check: () => LOCAL_CALLER },
   }: Partial<Pick<ApiServerOptions, "log" | "authenticator">> = {},
 ): Promise<ApiServer> {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-api-"));

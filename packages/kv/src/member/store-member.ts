@@ -4,6 +4,7 @@ import { KvError } from "../api/errors.js";
 import type { Command, CommandResult } from "../api/types.js";
 import type { AuditTrail } from "../audit/audit-trail.js";
 import type { KeyValue } from "../client/key-value.js";
+import type { MemberAdmin } from "../client/member-admin.js";
 import type { PrefixLimiter } from "../client/prefix-limiter.js";
 import type { Backend } from "../server/backend.js";
 import type { StatusPort } from "../server/client-port/status-port.js";
@@ -23,6 +24,7 @@ import type { Belonging } from "./belonging.js";
 import type { LeaderClient } from "./leader-client.js";
 import { LocalKeyValue } from "./local/local-key-value.js";
 import { LocalLimiter } from "./local/local-limiter.js";
+import { localMemberAdmin } from "./local/local-member-admin.js";
 import type { RemovalCheck } from "./routines/removal-check.js";
 import type { Routine } from "./routines/routine.js";
 import type { StoreMember, StoreStatus } from "./types.js";
@@ -56,6 +58,7 @@ export class RunningMember implements StoreMember {
   readonly peerUrls: readonly string[];
   readonly local: KeyValue;
   readonly limits: PrefixLimiter;
+  readonly cluster: MemberAdmin;
   readonly failed: Promise<never>;
   readonly removed: Promise<void>;
   readonly #parts: MemberParts;
@@ -76,6 +79,7 @@ export class RunningMember implements StoreMember {
     this.peerUrls = attributes.peerUrls;
     this.local = new LocalKeyValue(backend, services.kv, services.lease);
     this.limits = new LocalLimiter(services.limits);
+    this.cluster = localMemberAdmin(services.cluster);
     this.#events.setMaxListeners(0);
     this.failed = new Promise<never>((_, reject) => {
       // Clients are told that the server has stopped; whoever runs it, why.

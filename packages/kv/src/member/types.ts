@@ -2,6 +2,7 @@ import type { RaisedAlarm, StoreMemberInfo } from "../api/types.js";
 import type { AuditOptions } from "../audit/types.js";
 import type { JwtOptions } from "../auth/jwt.js";
 import type { KeyValue } from "../client/key-value.js";
+import type { MemberAdmin } from "../client/member-admin.js";
 import type { PrefixLimiter } from "../client/prefix-limiter.js";
 import type { RestoreOptions } from "../restore/types.js";
 import type { ClientTls, PeerTls } from "../tls/types.js";
@@ -161,6 +162,8 @@ export interface StoreMember extends AsyncDisposable {
   readonly local: KeyValue;
   /** What the keys with one prefix may take. */
   readonly limits: PrefixLimiter;
+  /** Lists and changes the cluster's members without a network hop. */
+  readonly cluster: MemberAdmin;
   status(): StoreStatus;
   /** Resolves when a leader is known. */
   ready(options?: { readonly signal?: AbortSignal }): Promise<void>;

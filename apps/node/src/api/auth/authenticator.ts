@@ -1,96 +1,143 @@
 import type { IncomingMessage } from "node:http";
+import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import type { Role } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import {
+  type CertificateClaim,
+  claimOf,
+  type Identity,
+  identityOf,
+  USER_ROLES,
+} from "../../state/identity.js";
+import { ANONYMOUS, type Caller } from "./caller.js";
 import { type PeerKey, TOLERANCE_MS } from "./peer-key.js";
 import { findToken } from "./tokens.js";
 
-/** What a call needs: nothing, a role, or to come from another node of the cluster. */
-export type Access = "none" | Role | "peer";
-
-/** Each may do what those before it may. */
-const ROLES: readonly Role[] = ["read", "deploy", "admin"];
-
-/** Who somebody is, for the error that refuses them. */
-interface Caller {
-  readonly name: string;
-  readonly role: Role;
-}
+/** What a call needs: nothing, a user role, a manager (`peer`), or any machine of the cluster. */
+export type Access = "none" | Role | "peer" | "machine";
 
 /**
- * Decides who may do what over TCP. A caller shows a bearer token, or a certificate that the cluster's
- * authority signed, whose subject names a role as its organizational unit (`OU=deploy`). A token that was
- * revoked is refused as soon as this node's view of the cluster has it.
+ * Authorizes API requests over TCP. Users present a bearer token or a certificate with a role.
+ * Machines present a certificate from the built-in CA, or sign the request with the peer key.
+ * Revocations apply as soon as this machine's view has them.
  */
 export class Authenticator {
   readonly #view: ClusterView;
-  /** Known once the store has answered. */
+  readonly #claims = new WeakMap<Socket, CertificateClaim>();
+  /** Requests whose signature was accepted. It must not expire while the response streams. */
+  readonly #signed = new WeakSet<IncomingMessage>();
+  /** Known once the store has answered. Workers never have it. */
   peerKey: PeerKey | undefined;
+  /**
+   * Whether a signature counts only together with a hand-made machine certificate. Set on machines
+   * of the built-in CA, because a removed manager still knows the peer key.
+   */
+  requiresCertificate = false;
 
   constructor(view: ClusterView) {
     this.#view = view;
   }
 
-  /** Throws `unauthenticated` or `not-allowed` for who may not. */
-  check(request: IncomingMessage, needed: Access): void {
-    if (needed === "none") return;
-    const { authorization = "" } = request.headers;
-    if (needed === "peer") {
-      const { method = "", url = "" } = request;
-      const age = this.peerKey?.ageOf(authorization, method, url);
-      if (age === undefined) {
-        throw new NodeError("not-allowed", "only the cluster's own nodes may ask this");
-      }
-      if (Math.abs(age) <= TOLERANCE_MS) return;
-      const minutes = Math.round(Math.abs(age) / 60_000);
-      throw new NodeError(
-        "not-allowed",
-        `its clock and the asking machine's differ by ${minutes} min`,
-        {
-          hint: "timedatectl set-ntp true, on all machines; five minutes are borne",
-        },
-      );
+  /** Returns the caller, or throws `unauthenticated` or `not-allowed`. May be repeated for a request. */
+  check(request: IncomingMessage, needed: Access): Caller {
+    if (needed === "none") return ANONYMOUS;
+    if (needed === "peer" || needed === "machine") {
+      const caller = this.#machineOf(request);
+      if (needed === "machine" || caller.role === "manager") return caller;
+      throw new NodeError("not-allowed", "only managers may make this request", {
+        hint: "run the command on a manager, or use a context that points to one",
+      });
     }
-    const caller = this.#callerOf(request, authorization);
-    if (ROLES.indexOf(caller.role) >= ROLES.indexOf(needed)) return;
+    const caller = this.#userOf(request);
+    if (USER_ROLES.indexOf(caller.role) >= USER_ROLES.indexOf(needed)) return caller;
     throw new NodeError("not-allowed", `${caller.name} has the role ${caller.role}`, {
       hint: `this needs ${needed}: flotilla token create --role ${needed} makes such a token`,
     });
   }
 
-  #callerOf(request: IncomingMessage, authorization: string): Caller {
-    const [, token] = /^Bearer (\S+)$/i.exec(authorization) ?? [];
+  #machineOf(request: IncomingMessage): Caller {
+    const identity = this.#identityOf(request.socket);
+    if (identity?.kind === "machine") {
+      const { name, role } = identity;
+      return { kind: "machine", role, name: `machine ${name}`, machineId: name };
+    }
+    if (this.requiresCertificate && identity?.kind !== "unscoped") refuseOutsider();
+    if (!this.#signed.has(request)) this.#checkSignature(request);
+    this.#signed.add(request);
+    return { kind: "machine", role: "manager", name: "a machine with the peer key" };
+  }
+
+  #checkSignature({ method = "", url = "", headers }: IncomingMessage): void {
+    const age = this.peerKey?.ageOf(headers.authorization ?? "", method, url) ?? refuseOutsider();
+    if (Math.abs(age) <= TOLERANCE_MS) return;
+    const minutes = Math.round(Math.abs(age) / 60_000);
+    throw new NodeError(
+      "not-allowed",
+      `its clock and the asking machine's differ by ${minutes} min`,
+      { hint: "timedatectl set-ntp true, on all machines; five minutes are borne" },
+    );
+  }
+
+  #userOf({ headers, socket }: IncomingMessage): Caller & { readonly role: Role } {
+    const [, token] = /^Bearer (\S+)$/i.exec(headers.authorization ?? "") ?? [];
     if (token !== undefined) {
       const known = findToken(token, this.#view.tokens);
-      if (known !== undefined) return { name: `token "${known.name}"`, role: known.role };
+      if (known !== undefined) {
+        return { kind: "user", name: `token "${known.name}"`, role: known.role };
+      }
       throw new NodeError("unauthenticated", "the token is unknown, revoked or expired", {
         hint: "flotilla token create, on a node's unix socket or with an admin's token, makes one",
       });
     }
-    return callerOfCertificate(request) ?? refuseStranger();
+    const identity = this.#identityOf(socket) ?? refuseUnverified(socket);
+    const name = `certificate "${identity.name}"`;
+    if (identity.kind === "user") return { kind: "user", name, role: identity.role };
+    throw new NodeError("not-allowed", `${name} names no role`, {
+      hint: "its subject must have OU=read, OU=deploy or OU=admin",
+    });
+  }
+
+  /** Returns undefined without a verified certificate. Throws if the certificate was revoked. */
+  #identityOf(socket: Socket): Exclude<Identity, { kind: "revoked" }> | undefined {
+    if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
+    let claim = this.#claims.get(socket);
+    if (claim === undefined) {
+      const certificate = socket.getPeerX509Certificate();
+      if (certificate === undefined) return undefined;
+      claim = claimOf(certificate);
+      this.#claims.set(socket, claim);
+    }
+    const { records, listed } = this.#view;
+    if (!listed) {
+      throw new NodeError("store-unavailable", "this node has not seen the cluster yet", {
+        hint: "it starts, or waits for a majority of the store's members",
+      });
+    }
+    const identity = identityOf(claim, {
+      member: (id) => records.member.get(id)?.value,
+      client: (fingerprint) => records.client.get(fingerprint)?.value,
+    });
+    if (identity.kind !== "revoked") return identity;
+    throw new NodeError("unauthenticated", identity.reason, {
+      hint: "ask an admin for a new certificate or join token",
+    });
   }
 }
 
-function callerOfCertificate({ socket }: IncomingMessage): Caller | undefined {
-  if (!(socket instanceof TLSSocket)) return undefined;
-  const { subject } = socket.getPeerCertificate();
-  if (subject === undefined) return undefined;
-  const name = `certificate "${subject.CN}"`;
-  if (!socket.authorized) {
-    throw new NodeError("unauthenticated", `${name} is not valid: ${socket.authorizationError}`, {
+function refuseOutsider(): never {
+  throw new NodeError("not-allowed", "only the cluster's own nodes may ask this");
+}
+
+function refuseUnverified(socket: Socket): never {
+  const subject = socket instanceof TLSSocket ? socket.getPeerCertificate().subject : undefined;
+  if (subject !== undefined) {
+    const why = (socket as TLSSocket).authorizationError;
+    throw new NodeError("unauthenticated", `certificate "${subject.CN}" is not valid: ${why}`, {
       hint: "it must be signed by the authority of --api-ca-file, and not be expired",
     });
   }
-  const units = [subject.OU].flat();
-  const role = ROLES.findLast((each) => units.includes(each));
-  if (role !== undefined) return { name, role };
-  throw new NodeError("not-allowed", `${name} names no role`, {
-    hint: "its subject must have OU=read, OU=deploy or OU=admin",
-  });
-}
-
-function refuseStranger(): never {
   throw new NodeError("unauthenticated", "this node asks who you are", {
     hint: "give --token or --cert-file and --key-file, or use the unix socket on the machine itself",
   });

@@ -10,6 +10,7 @@ import { encodeRecord } from "../../state/records.js";
 import { Registry } from "../../state/registry.js";
 import { UnitModels } from "../../state/unit-models.js";
 import type { ApiServer } from "../api-server.js";
+import { LOCAL_CALLER } from "../auth/caller.js";
 import { Router } from "../router.js";
 import { UnitReader } from "../unit-info.js";
 import { FLEET_PREFIXES, fleetApi } from "./fleet-api.js";
@@ -49,6 +50,7 @@ beforeEach(async () => {
     authenticator: {
       check() {
         if (refusal !== undefined) throw refusal;
+        return LOCAL_CALLER;
       },
     },
   });

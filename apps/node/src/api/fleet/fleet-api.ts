@@ -35,13 +35,13 @@ type Methods = Readonly<Record<string, (item: string) => Promise<void> | void>>;
 export function fleetApi(options: FleetApiOptions): MountHandler {
   return async (call, allow) => {
     try {
-      allow(accessOf(call.request.method));
+      const caller = allow(accessOf(call.request.method));
       const reason = options.unavailable();
       if (reason !== undefined) {
         const message = `fleet server unable to communicate with etcd: ${reason}`;
         throw new FleetError(503, message);
       }
-      await new FleetCall(call, options).answer();
+      await new FleetCall({ ...call, caller }, options).answer();
     } catch (error) {
       sendFleetError(call.response, error);
     }

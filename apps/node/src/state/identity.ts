@@ -1,0 +1,75 @@
+import { createHash, X509Certificate } from "node:crypto";
+import type { Role } from "@flotilla/client";
+import type { Records } from "./records.js";
+
+/** Managers hold the store and the CA. Workers only run units. */
+export type MachineRole = "manager" | "worker";
+
+/** User roles, weakest first. Each includes the ones before it. */
+export const USER_ROLES: readonly Role[] = ["read", "deploy", "admin"];
+
+/**
+ * What a verified certificate claims:
+ *
+ * - `machine`: `CN=<machine ID>` with `OU=manager` or `OU=worker`, as the built-in CA issues them.
+ * - `user`: `OU=read`, `OU=deploy` or `OU=admin`.
+ * - `unscoped`: anything else. Machines with hand-made certificates are of this kind.
+ */
+export type CertificateClaim = { readonly name: string; readonly keyFingerprint: string } & (
+  | { readonly kind: "machine"; readonly role: MachineRole }
+  | { readonly kind: "user"; readonly role: Role }
+  | { readonly kind: "unscoped" }
+);
+
+/** A claim after the cluster's records were applied to it. */
+export type Identity =
+  | CertificateClaim
+  | { readonly kind: "revoked"; readonly name: string; readonly reason: string };
+
+/** The records that override what certificates claim. */
+export interface IdentityRecords {
+  member(machineId: string): Records["member"] | undefined;
+  client(keyFingerprint: string): Records["client"] | undefined;
+}
+
+const MACHINE_ID = /^[0-9a-f]{32}$/;
+
+/** Reads the claim from a certificate's subject. The caller must have verified the certificate. */
+export function claimOf(certificate: X509Certificate): CertificateClaim {
+  const { subject } = certificate.toLegacyObject();
+  const name = String(subject?.CN ?? "");
+  const units: unknown[] = [subject?.OU].flat();
+  const key = certificate.publicKey.export({ type: "spki", format: "der" });
+  const common = { name, keyFingerprint: createHash("sha256").update(key).digest("hex") };
+  const userRole = USER_ROLES.findLast((role) => units.includes(role));
+  if (userRole !== undefined) return { ...common, kind: "user", role: userRole };
+  const role = (["worker", "manager"] as const).find((each) => units.includes(each));
+  if (role !== undefined && MACHINE_ID.test(name)) return { ...common, kind: "machine", role };
+  return { ...common, kind: "unscoped" };
+}
+
+/** Whether a PEM certificate is a machine certificate from the built-in CA. */
+export function isMachineCertificate(pem: string | undefined): boolean {
+  return pem !== undefined && claimOf(new X509Certificate(pem)).kind === "machine";
+}
+
+/**
+ * Applies the cluster's records to a claim. Without a record the certificate counts, because a new
+ * store member must accept its leader before it has any records.
+ */
+export function identityOf(claim: CertificateClaim, records: IdentityRecords): Identity {
+  const { name, keyFingerprint } = claim;
+  if (claim.kind === "user" && records.client(keyFingerprint)?.revoked === true) {
+    return { kind: "revoked", name, reason: `certificate "${name}" was revoked` };
+  }
+  if (claim.kind !== "machine") return claim;
+  const member = records.member(name);
+  if (member === undefined) return claim;
+  if (member.removed === true) {
+    return { kind: "revoked", name, reason: `machine ${member.name} was removed from the cluster` };
+  }
+  if (member.keyFingerprint !== keyFingerprint) {
+    return { kind: "revoked", name, reason: `machine ${member.name} now has another key` };
+  }
+  return { ...claim, role: member.role };
+}
