@@ -1,4 +1,4 @@
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import {
   closeSync,
   fsyncSync,
@@ -8,6 +8,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  statSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
@@ -21,6 +22,11 @@ export interface DataDirectory extends Disposable {
   readonly machineId: string;
   /** Made once with the folder: tells a restart from a second machine with a copied ID. */
   readonly directoryId: string;
+  /**
+   * Identifies this directory on this boot of this host. A copy has another one, so a machine record
+   * with the same value was written by a process that has released the lock.
+   */
+  readonly locationId: string;
   /** Paths of what lies in it. */
   readonly store: string;
   readonly units: string;
@@ -74,6 +80,7 @@ function open(path: string, clusterId: string): DataDirectory {
       path,
       machineId: readOrCreate(join(path, "machine-id"), hex),
       directoryId: readOrCreate(join(path, "directory-id"), hex),
+      locationId: locationOf(path),
       store: join(path, "store"),
       units: join(path, "units"),
       runtime: join(path, "runtime"),
@@ -86,6 +93,12 @@ function open(path: string, clusterId: string): DataDirectory {
     unlock();
     throw error;
   }
+}
+
+function locationOf(path: string): string {
+  const { dev, ino } = statSync(path, { bigint: true });
+  const boot = read("/proc/sys/kernel/random/boot_id") ?? "";
+  return createHash("sha256").update(`${boot} ${dev} ${ino}`).digest("hex").slice(0, 32);
 }
 
 /** What a file holds; undefined where it is empty, as after a crash, or not there. */
