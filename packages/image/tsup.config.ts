@@ -6,6 +6,8 @@ export default defineConfig(
     index: "src/index.ts",
     worker: "src/worker/main.ts",
     "registry/index": "src/registry/index.ts",
+    "registry/names": "src/registry/names.ts",
     "build/index": "src/build/index.ts",
+    "build/context/index": "src/build/context/index.ts",
   }),
 );
