@@ -99,6 +99,7 @@ export {
 export { exitStatusName, parseExitStatus } from "./values/exit-status.js";
 export { compilePattern, pathMatch } from "./values/path-match.js";
 export { parseBoolean, parseMode, parsePercent, parseSize } from "./values/scalars.js";
+export * from "./values/secret-reference.js";
 export { parseSignal, signalNumber } from "./values/signals.js";
 export { type Expansion, expandSpecifiers } from "./values/specifiers.js";
 export {

@@ -1,5 +1,6 @@
 import type { CalendarSpec } from "./calendar/spec.js";
 import type { ContainerSection } from "./container/types.js";
+import type { SecretUse } from "./quadlet/types.js";
 
 /** Where in a text: 1-based physical line and column (UTF-16 units), 0-based offset. */
 export interface Position {
@@ -406,6 +407,9 @@ export interface FlotillaSection {
    * started elsewhere, or it ends before that.
    */
   readonly whenCutOff: "keep" | "stop";
+  /** `Secret=` and `Config=`; `readSecretReference` interprets an entry. */
+  readonly secrets?: readonly SecretUse[];
+  readonly configs?: readonly SecretUse[];
 }
 
 /** A unit with everything typed; the section of its type is there for units of that type only. */

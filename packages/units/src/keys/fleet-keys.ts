@@ -3,6 +3,7 @@ import { isValidUnitName } from "../names/unit-name.js";
 import { compilePattern } from "../values/path-match.js";
 import { parseInteger } from "../values/scalars.js";
 import { oneOf, opaque } from "./scalar-types.js";
+import { configUses, secretUses } from "./secret-keys.js";
 import { type KeyTable, keys, renamed, type ValueContext, type ValueType } from "./value-type.js";
 
 /** The specifiers that fleet replaces. */
@@ -188,6 +189,8 @@ export const FLOTILLA_KEYS: KeyTable = {
   Port: { type: port },
   Protocol: { type: protocol },
   WhenCutOff: { type: whenCutOff },
+  Secret: { type: secretUses },
+  Config: { type: configUses },
   ...PLACEMENT_KEYS,
 };
 

@@ -10,6 +10,7 @@ import {
   serviceName,
   whenCutOff,
 } from "../keys/fleet-keys.js";
+import { configUses, secretUses } from "../keys/secret-keys.js";
 import type { FleetSection, FlotillaSection } from "../types.js";
 import { pathMatch } from "../values/path-match.js";
 import type { Settings } from "./settings.js";
@@ -100,10 +101,14 @@ function complain(settings: Settings, message: string, hint: string, key: string
 export function readFlotillaSection(settings: Settings): FlotillaSection {
   const service = settings.last(serviceName, "X-Flotilla", "Service");
   const number = settings.last(port, "X-Flotilla", "Port");
+  const secrets = settings.list(secretUses, "X-Flotilla", "Secret");
+  const configs = settings.list(configUses, "X-Flotilla", "Config");
   return {
     protocol: settings.last(protocol, "X-Flotilla", "Protocol") ?? "tcp",
     whenCutOff: settings.last(whenCutOff, "X-Flotilla", "WhenCutOff") ?? "keep",
     ...(service === undefined ? {} : { service }),
     ...(number === undefined ? {} : { port: number }),
+    ...(secrets.length === 0 ? {} : { secrets }),
+    ...(configs.length === 0 ? {} : { configs }),
   };
 }

@@ -1,0 +1,46 @@
+import { writeFile } from "node:fs/promises";
+import type { Command } from "commander";
+import type { ContextOf } from "../../context.js";
+import { CliError, messageOf } from "../../errors.js";
+import { readValue } from "./read-value.js";
+
+/** Adds `flotilla secret key`. */
+export function addKeyCommands(secret: Command, context: ContextOf): void {
+  const key = secret.command("key").description("manage the key that encrypts secrets");
+  key
+    .command("export [file]")
+    .description("write the cluster key to a new file or standard output; a restore needs it")
+    .action(async (file: string | undefined, _: unknown, command: Command) => {
+      const { api, output } = context(command);
+      const text = await api.secrets.exportKey();
+      if (file === undefined || file === "-") return await output.write(text);
+      await writeFile(file, text, { mode: 0o600, flag: "wx", flush: true }).catch((error) => {
+        throw new CliError(`cannot write the key: ${messageOf(error)}`, {
+          hint: "name a file that does not exist yet",
+        });
+      });
+      await output.say(`Wrote the cluster key to ${file}. Keep it apart from your backups.\n`);
+    });
+  key
+    .command("import <file>")
+    .description("give an exported key to a restored cluster; - reads standard input")
+    .action(async (file: string, _: unknown, command: Command) => {
+      const { api, output, warn } = context(command);
+      await api.secrets.importKey((await readValue(file, warn)).toString("utf8"));
+      await output.say("Imported the cluster key\n");
+    });
+  key
+    .command("reset")
+    .description("abandon a lost key; every secret and config file must be set again")
+    .option("--force", "confirm that the stored values become unreadable")
+    .action(async ({ force }: { force?: true }, command: Command) => {
+      if (!force) {
+        throw new CliError("a reset makes all stored secrets and config files unreadable", {
+          hint: "import the key if you have a copy; otherwise repeat the command with --force",
+        });
+      }
+      const { api, output } = context(command);
+      await api.secrets.resetKey();
+      await output.say("Reset the cluster key. Set every secret and config file again.\n");
+    });
+}
