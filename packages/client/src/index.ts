@@ -50,5 +50,5 @@ export * from "./images.js";
 export { inOrder } from "./in-order.js";
 export { readLines } from "./lines.js";
 export * from "./membership.js";
-export { type Pins, splitPins, withPins } from "./pins.js";
+export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
 export * from "./secrets.js";

@@ -1,5 +1,16 @@
 const HEADER = "[X-Flotilla-Pins]";
-const TRAILER = /\n\[X-Flotilla-Pins\]\n((?:Pin=\S+ \S+\n)+)$/;
+const TRAILER =
+  /\n\[X-Flotilla-Pins\]\n((?:Pin=\S+ \S+\n)+)(?:\[X-Fleet\]\n(?:MachineMetadata=\S+\n)+)?$/;
+
+/** Machine metadata whose key starts with this is derived from its architecture and capabilities. */
+export const MACHINE_FACT_PREFIX = "flotilla.";
+
+/** The machine capability that each kind of reference requires. */
+const CAPABILITIES: ReadonlyMap<string, string> = new Map([
+  ["image", "containers"],
+  ["secret", "secrets"],
+  ["config", "secrets"],
+]);
 
 /**
  * The exact versions that a unit's references had when it was deployed, by reference: for example
@@ -29,5 +40,19 @@ export function withPins(content: string, pins: Pins): string {
     .map((reference) => `Pin=${reference} ${pins[reference]}`);
   const bad = lines.find((line) => !/^Pin=\S+ \S+$/.test(line));
   if (bad !== undefined) throw new TypeError(`invalid pin: ${JSON.stringify(bad)}`);
-  return lines.length === 0 ? source : `${source}\n\n${HEADER}\n${lines.join("\n")}\n`;
+  if (lines.length === 0) return source;
+  return `${source}\n\n${[HEADER, ...lines, ...requirements(pins)].join("\n")}\n`;
+}
+
+/** Written as fleet's options, so that daemons that know nothing of pins keep the unit away too. */
+function requirements(pins: Pins): string[] {
+  const facts = Object.entries(pins).flatMap(([reference, version]) => {
+    const [kind = ""] = reference.split(":", 1);
+    if (kind === "architectures") return version.split(",").map((name) => `architecture=${name}`);
+    return CAPABILITIES.has(kind) ? [`${CAPABILITIES.get(kind)}=yes`] : [];
+  });
+  const lines = [...new Set(facts)]
+    .sort()
+    .map((fact) => `MachineMetadata=${MACHINE_FACT_PREFIX}${fact}`);
+  return lines.length === 0 ? [] : ["[X-Fleet]", ...lines];
 }

@@ -34,6 +34,8 @@ export class Member {
   readonly directory: string;
   readonly ports: MemberPorts;
   readonly api: Client;
+  /** The flotillad that the next start runs. */
+  executable: string = FLOTILLAD;
   readonly #args: readonly string[];
   readonly #log: string;
   readonly #apiScheme: string;
@@ -91,7 +93,7 @@ export class Member {
   start(...flags: readonly string[]): void {
     this.#process = new RealProcess({
       command: process.execPath,
-      args: [FLOTILLAD, ...this.#args, ...flags],
+      args: [this.executable, ...this.#args, ...flags],
       log: this.#log,
     });
   }

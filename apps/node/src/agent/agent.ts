@@ -18,7 +18,9 @@ import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../state
 import { unitHash } from "../state/registry.js";
 import { TrackedNames } from "../state/tracked-names.js";
 import type { UnitModels } from "../state/unit-models.js";
+import { unreadableOfUnit } from "../state/unreadable.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
+import { isFrozen } from "./frozen-target.js";
 import type { MachinePresence } from "./machine-presence.js";
 import type { LaunchMemory } from "./unit-host.js";
 import { type LoadedUnit, type UnitTarget, UnitWorker } from "./unit-worker.js";
@@ -341,10 +343,17 @@ export class Agent implements AsyncDisposable {
       const job = jobOf(name, view, models);
       const file = fileOn(view, name, machineId);
       if (job === undefined || job.desired === "inactive" || file === undefined) continue;
+      if (unreadableOfUnit(view, name) !== undefined) continue;
       if (job.fleet.global && !globals.has(name)) continue;
       const { hash, content } = file;
       const launch = launchOf(view, name, hash);
       targets.set(name, { hash, content, launch, finished: job.finished ?? false });
+    }
+    for (const [name, { loaded }] of this.#workers) {
+      const content = targets.has(name) ? undefined : this.#options.supervisor.content(name);
+      if (loaded === undefined || content === undefined) continue;
+      const current = { hash: loaded.hash, content, launch: loaded.launch, finished: false };
+      if (isFrozen(name, current, this.#options)) targets.set(name, current);
     }
     return targets;
   }

@@ -50,7 +50,9 @@ export function clusterRoutes(router: Router, options: ClusterRoutesOptions): vo
         .map(({ value }) => {
           const { id, name, ip, metadata, api, version, availability = "active" } = value;
           const capacity = capacityOf(value);
-          return { id, name, ip, metadata, api, version, availability, capacity };
+          const { architecture, capabilities = [] } = value;
+          const facts = { ...(architecture === undefined ? {} : { architecture }), capabilities };
+          return { id, name, ip, metadata, api, version, availability, capacity, ...facts };
         })
         .sort((a, b) => (a.id < b.id ? -1 : 1));
       sendJson(response, 200, machines);

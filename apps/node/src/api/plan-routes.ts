@@ -1,4 +1,4 @@
-import type { PlannedUnit, PlanResult } from "@flotilla/client";
+import { type PlannedUnit, type PlanResult, splitPins } from "@flotilla/client";
 import type { Changes, Strategy, UnitJob } from "@flotilla/scheduler";
 import { parseUnitName } from "@flotilla/units";
 import * as v from "valibot";
@@ -108,7 +108,12 @@ function planUnit(
   const { name, template } = unit;
   const before = standing(name, view);
   const known = view.units.get(name)?.value.content;
-  const content = wish.content ?? known ?? (template && view.units.get(template)?.value.content);
+  // A plan resolves no references: an unchanged file keeps its pins.
+  const isSame = known !== undefined && splitPins(known).source === wish.content;
+  const content =
+    (isSame ? known : wish.content) ??
+    known ??
+    (template && view.units.get(template)?.value.content);
   if (content === undefined) throw unknownUnit(name);
   const desired = wish.desired ?? before?.desired ?? "inactive";
   refuseRunningTemplate(unit, desired);

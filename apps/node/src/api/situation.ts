@@ -7,6 +7,7 @@ import { heldBackBy } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import { isBatch, isClusterTimer, isFinished, launchOf } from "../state/launch.js";
 import type { UnitModels } from "../state/unit-models.js";
+import { describeUnreadable, unreadableOfUnit } from "../state/unreadable.js";
 
 /** What explains a unit better than its place: that it did its work, failed, or waits for its time. */
 export function situationOf(
@@ -14,6 +15,8 @@ export function situationOf(
   view: ClusterView,
   models: UnitModels,
 ): string | undefined {
+  const unreadable = unreadableOfUnit(view, name);
+  if (unreadable !== undefined) return describeUnreadable(unreadable);
   const launch = launchOf(view, name);
   const unit = view.units.get(name)?.value;
   const model = unit && models.get(name, unit).model;

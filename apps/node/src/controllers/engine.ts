@@ -56,6 +56,7 @@ export class Engine implements AsyncDisposable {
   #inVain = 0;
   /** Nothing is written before, by `performance.now()`. */
   #pausedUntil = 0;
+  #deposedAt = Number.NEGATIVE_INFINITY;
   readonly #duties = new Map<string, LeaderDuty>();
   readonly #attempts: Attempts;
   #alarm: NodeJS.Timeout | undefined;
@@ -107,7 +108,8 @@ export class Engine implements AsyncDisposable {
   async #pass(): Promise<void> {
     const { view, presence } = this.#options;
     if (!view.connected || presence.lease === undefined) return;
-    if (view.engine === undefined) await this.#campaign(presence.lease);
+    if (view.engine === undefined || (await this.#deposeOlder()))
+      await this.#campaign(presence.lease);
     const leadership = this.leading ? view.engine?.createRevision : undefined;
     if (leadership === undefined) return;
     await this.carryOut(this.#options.planner.current().plan().actions, leadership);
@@ -117,6 +119,22 @@ export class Engine implements AsyncDisposable {
     clearTimeout(this.#alarm);
     const ms = Math.min(wait ?? Infinity, WAKE_MS_MAX);
     this.#alarm = setTimeout(() => this.#loop.wake(), ms).unref();
+  }
+
+  /** An engine of the first release cannot place containers, so a newer one takes over from it. */
+  async #deposeOlder(): Promise<boolean> {
+    const { store, keys, view, machineId, intervalMs } = this.#options;
+    const leader = view.engine && view.machines.get(view.engine.value)?.value;
+    const isNewer = view.machines.get(machineId)?.value.capabilities !== undefined;
+    if (!isNewer || leader === undefined || leader.capabilities !== undefined) return false;
+    // The older engine may win the next campaign too.
+    if (performance.now() < this.#deposedAt + intervalMs) return false;
+    this.#deposedAt = performance.now();
+    const { succeeded } = await store.txn({
+      compare: [sameCreation(keys.engine, view.engine?.createRevision ?? 0)],
+      success: [deleteOp(keys.engine)],
+    });
+    return succeeded;
   }
 
   async #campaign(lease: bigint): Promise<void> {

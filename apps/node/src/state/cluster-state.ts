@@ -2,6 +2,7 @@ import { type ClusterState, type Machine, requestsOf, type UnitJob } from "@flot
 import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
 import { isBatch, isClusterTimer, isFinished, launchOf, triggeredBy } from "./launch.js";
+import { withFacts } from "./machine-facts.js";
 import type { Desired, MachineRecord } from "./records.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
 
@@ -21,7 +22,8 @@ export function clusterState(view: ClusterView, models: UnitModels): ClusterStat
 
 /** The machine as the scheduler wants it. */
 export function machineOf(record: MachineRecord): Machine {
-  const { id, metadata, schedulable, capacity, availability: asked = "active" } = record;
+  const metadata = withFacts(record);
+  const { id, schedulable, capacity, availability: asked = "active" } = record;
   const availability = schedulable ? asked : "leaving";
   return { id, metadata, availability, ...(capacity === undefined ? {} : { capacity }) };
 }

@@ -4,6 +4,7 @@ import { IMAGE_KINDS } from "./kinds/images.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { SECRET_KINDS } from "./kinds/secrets.js";
+import { withFacts, withoutFacts } from "./machine-facts.js";
 
 export type { Availability, Desired } from "./kinds/core.js";
 
@@ -37,8 +38,10 @@ export type StateRecord = Records["state"];
  */
 export const RECORD_FORMAT = 1;
 
-export function encodeRecord<K extends keyof Records>(_kind: K, record: Records[K]): string {
-  return JSON.stringify(record);
+export function encodeRecord<K extends keyof Records>(kind: K, record: Records[K]): string {
+  if (kind !== "machine") return JSON.stringify(record);
+  // An engine of the first release matches metadata only.
+  return JSON.stringify({ ...record, metadata: withFacts(record as MachineRecord) });
 }
 
 /** Returns undefined if the value is damaged or has a newer format. Unknown fields are kept. */
@@ -50,8 +53,17 @@ export function decodeRecord<K extends keyof Records>(
     const json = JSON.parse(Buffer.from(value).toString("utf8")) as { format?: number };
     if ((json.format ?? 1) > RECORD_FORMAT) return undefined;
     const parsed = v.safeParse(RECORD_KINDS[kind].schema, json);
-    return parsed.success ? (parsed.output as Records[K]) : undefined;
+    if (!parsed.success) return undefined;
+    const record = parsed.output as Records[K];
+    if (kind !== "machine") return record;
+    return { ...record, metadata: withoutFacts(record as MachineRecord) };
   } catch {
     return undefined;
   }
+}
+
+/** The fields of a record that only a newer version knows, for a writer that builds the next one from scratch. */
+export function unknownFields(kind: "failure", record: FailureRecord | undefined): object {
+  const { entries } = RECORD_KINDS[kind].schema;
+  return Object.fromEntries(Object.entries(record ?? {}).filter(([key]) => !(key in entries)));
 }

@@ -12,6 +12,7 @@ import {
   type RolloutRecord,
   type TokenRecord,
 } from "./records.js";
+import { refuseUnreadable, unreadableOfMachine, unreadableOfUnit } from "./unreadable.js";
 
 /** Of a change that others may make at the same time. */
 const ATTEMPTS = 5;
@@ -112,7 +113,9 @@ export class Registry {
       }
       created = known === undefined;
       if (known?.value.hash === hash) return [];
-      return [putOp(this.#keys.unit(name), encodeRecord("unit", { content, hash }))];
+      return [
+        putOp(this.#keys.unit(name), encodeRecord("unit", { ...known?.value, content, hash })),
+      ];
     });
     return { created };
   }
@@ -134,6 +137,7 @@ export class Registry {
     also: (known: ReturnType<ClusterView["units"]["get"]>) => RequestOp[],
   ): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      refuseUnreadable(unreadableOfUnit(this.#view, name));
       const known = this.#view.units.get(name);
       const wanted = this.#view.desired.get(name);
       const result = await this.#store.txn({
@@ -155,7 +159,7 @@ export class Registry {
   #desire(name: string, state: Desired): RequestOp {
     const known = this.#view.desired.get(name)?.value;
     const again = state === "launched" && (known?.state !== "launched" || isDown(this.#view, name));
-    const record = again ? { state, run: randomUUID() } : { ...known, state };
+    const record = again ? { ...known, state, run: randomUUID() } : { ...known, state };
     return putOp(this.#keys.desired(name), encodeRecord("desired", record));
   }
 
@@ -187,6 +191,7 @@ export class Registry {
       const compare: Compare[] = [];
       const success: RequestOp[] = [];
       for (const machine of machines) {
+        refuseUnreadable(unreadableOfMachine(this.#view, machine));
         const known = this.#view.overrides.get(machine);
         const key = this.#keys.override(machine);
         const record = change(machine, known?.value ?? { metadata: {} });
@@ -206,6 +211,7 @@ export class Registry {
 
   /** Writes a rollout in place of the one that is known; throws `unit-differs` when that changed. */
   async putRollout(name: string, rollout: RolloutRecord): Promise<void> {
+    refuseUnreadable(unreadableOfUnit(this.#view, name));
     const key = this.#keys.rollout(name);
     const known = this.#view.rollouts.get(name)?.modRevision ?? 0;
     const result = await this.#store.txn({
@@ -238,7 +244,8 @@ export class Registry {
   }
 
   async destroy(name: string): Promise<void> {
-    if (!this.#view.units.has(name)) throw unknownUnit(name);
+    const exists = this.#view.units.has(name) || this.#view.unreadable.has(`units/${name}`);
+    if (!exists) throw unknownUnit(name);
     const result = await this.#store.txn({
       compare: [],
       success: [

@@ -13,6 +13,10 @@ export interface MachineInfo {
   readonly availability: Availability;
   /** What units may ask for there together. */
   readonly capacity: MachineCapacity;
+  /** CPU architecture as OCI names it, such as `amd64`. Absent on machines of the first release. */
+  readonly architecture?: string;
+  /** Features that units may require, such as `containers` and `secrets`. */
+  readonly capabilities?: readonly string[];
 }
 
 /** A machine has no bound on what is absent. */

@@ -5,6 +5,7 @@ import { GUARDS_MAX, type GuardedWrite } from "../../state/guarded-writes.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
+import { unreadableOfMachine, unreadableOfUnit } from "../../state/unreadable.js";
 
 /** What becomes of one unit's place, as the store is to take it. */
 export interface Decision extends GuardedWrite {
@@ -33,6 +34,10 @@ export function decisions(actions: readonly Action[], context: DecisionContext):
   const guardsOf = machineGuards(context);
   for (const action of actions) {
     const { type, unit, machine, reason, after = [] } = action;
+    if (isFrozen(action, view)) {
+      later.add(unit);
+      continue;
+    }
     if (type === "unschedule") {
       decided.set(unit, unschedule(action, context));
       continue;
@@ -59,6 +64,18 @@ export function decisions(actions: readonly Action[], context: DecisionContext):
     });
   }
   return [...decided.values()];
+}
+
+/** The plan was made without a record that this version cannot read, so this action may be wrong. */
+function isFrozen({ unit, machine }: Action, view: ClusterView): boolean {
+  if (view.unreadable.size === 0) return false;
+  if (unreadableOfUnit(view, unit) !== undefined) return true;
+  const current = view.schedule.get(unit)?.value.machine;
+  if (current === undefined) return unreadableOfMachine(view, machine) !== undefined;
+  if ((view.desired.get(unit)?.value.state ?? "inactive") === "inactive") return false;
+  if (unreadableOfMachine(view, current) !== undefined) return true;
+  // The unit may be leaving only because a neighbour that it needs is missing from the plan.
+  return [...view.unreadable].some((key) => view.states.get(key.split("/")[1] ?? "")?.has(current));
 }
 
 /** A place is taken back as it was seen: any node may do that, without leading (see `rebalance`). */

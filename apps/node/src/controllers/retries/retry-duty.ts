@@ -4,9 +4,10 @@ import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { launchOf } from "../../state/launch.js";
-import { encodeRecord, type StateRecord } from "../../state/records.js";
+import { encodeRecord, type StateRecord, unknownFields } from "../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
+import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
 import { type FailingUnit, nextRetry } from "./next-retry.js";
@@ -45,6 +46,7 @@ export class RetryDuty implements LeaderDuty {
 
   async #advance(name: string, leadership: number): Promise<number | undefined> {
     const { store, keys, view, log } = this.#options;
+    if (unreadableOfUnit(view, name) !== undefined) return undefined;
     const known = view.failures.get(name);
     const retry = nextRetry(this.#look(name), known?.value, this.#now());
     if (retry.type === "wait") return retry.ms;
@@ -55,7 +57,10 @@ export class RetryDuty implements LeaderDuty {
     const success = [
       retry.type === "forget"
         ? deleteOp(keys.failure(name))
-        : putOp(keys.failure(name), encodeRecord("failure", retry.record)),
+        : putOp(
+            keys.failure(name),
+            encodeRecord("failure", { ...unknownFields("failure", known?.value), ...retry.record }),
+          ),
     ];
     if (retry.type === "write" && retry.leaves) {
       compare.push(unchanged(keys.schedule(name), view.schedule.get(name)?.modRevision ?? 0));

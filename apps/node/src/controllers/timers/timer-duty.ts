@@ -9,6 +9,7 @@ import { encodeRecord, type TimerRecord } from "../../state/records.js";
 import { putOp, sameCreation, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
+import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
 import { nextOf, setBack } from "./next-elapse.js";
@@ -66,6 +67,9 @@ export class TimerDuty implements LeaderDuty {
     const timer = this.#read(name);
     const launch = launchOf(view, name);
     if (timer === undefined || launch === undefined) return undefined;
+    const starts = [name, timer.unit];
+    const isUnreadable = starts.some((unit) => unreadableOfUnit(view, unit) !== undefined);
+    if (isUnreadable || view.unreadable.has(`timers/${name}`)) return undefined;
     const now = this.#now();
     const known = view.timers.get(name)?.value;
     if (known?.launch !== launch) {
@@ -102,7 +106,13 @@ export class TimerDuty implements LeaderDuty {
     const triggered = starts === undefined ? undefined : view.units.get(starts);
     if (starts !== undefined && triggered !== undefined) {
       compare.push(unchanged(keys.unit(starts), triggered.modRevision));
-      const desired = encodeRecord("desired", { state: "launched", run: randomUUID() });
+      const known = view.desired.get(starts);
+      compare.push(unchanged(keys.desired(starts), known?.modRevision ?? 0));
+      const desired = encodeRecord("desired", {
+        ...known?.value,
+        state: "launched",
+        run: randomUUID(),
+      });
       success.push(putOp(keys.desired(starts), desired));
     }
     const result = await store.txn({ compare, success });

@@ -1,0 +1,68 @@
+import { execFile } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { REPOSITORY } from "../../src/cluster/executables.js";
+
+/** The first release. Its programs and data must keep working. */
+export const RELEASE = "5fda3de3";
+
+const exec = promisify(execFile);
+const BUILDS = join(REPOSITORY, ".flotilla/releases");
+
+/** False in a shallow clone or an archive, where tests that need the release are skipped. */
+export const hasRelease: boolean = await exec("git", ["cat-file", "-e", `${RELEASE}^{commit}`], {
+  cwd: REPOSITORY,
+}).then(
+  () => true,
+  () => false,
+);
+
+/**
+ * Builds the release from git history, once per checkout, and returns its root. It uses this checkout's
+ * third-party packages, so it needs no network. Its programs are `bin/flotillad` and `bin/flotilla`.
+ */
+export async function releasedBuild(): Promise<string> {
+  const root = join(BUILDS, RELEASE);
+  if (existsSync(root)) return root;
+  mkdirSync(BUILDS, { recursive: true });
+  const building = mkdtempSync(`${root}-`);
+  try {
+    await build(building);
+    renameSync(building, root);
+  } catch (error) {
+    rmSync(building, { recursive: true, force: true });
+    // Another test process was quicker.
+    if (!existsSync(root)) throw error;
+  }
+  return root;
+}
+
+async function build(root: string): Promise<void> {
+  const archive = join(root, "release.tar");
+  await exec("git", ["archive", "-o", archive, RELEASE], { cwd: REPOSITORY });
+  await exec("tar", ["-xf", archive, "-C", root]);
+  rmSync(archive);
+  const packages = readdirSync(join(root, "packages")).map((name) => `packages/${name}`);
+  const workspaces = [...packages, "apps/node", "apps/cli"];
+  // Node finds every other package in the checkout's node_modules, further up.
+  const scope = join(root, "node_modules/@flotilla");
+  mkdirSync(scope, { recursive: true });
+  for (const workspace of workspaces) {
+    symlinkSync(`../../${workspace}`, join(scope, workspace.split("/")[1]!));
+    const own = join(REPOSITORY, workspace, "node_modules");
+    if (existsSync(own)) symlinkSync(own, join(root, workspace, "node_modules"));
+  }
+  const tsup = join(REPOSITORY, "node_modules/tsup/dist/cli-default.js");
+  for (const workspace of workspaces) {
+    await exec(process.execPath, [tsup, "--silent"], { cwd: join(root, workspace) });
+  }
+}

@@ -1,0 +1,36 @@
+import type { ClusterView } from "../state/cluster-view.js";
+import { fileOn } from "../state/file-on.js";
+import type { UnitModels } from "../state/unit-models.js";
+import { unreadableOfMachine, unreadableOfUnit } from "../state/unreadable.js";
+import type { UnitTarget } from "./unit-worker.js";
+
+interface Known {
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly machineId: string;
+}
+
+/**
+ * Whether a loaded unit must stay as it is, because this version cannot read its records or its new
+ * file. It still stops if the readable records say that it was stopped, moved or destroyed.
+ */
+export function isFrozen(
+  name: string,
+  loaded: UnitTarget,
+  { view, models, machineId }: Known,
+): boolean {
+  const isGlobal = models.get(name, loaded).model?.fleet.global === true;
+  const file = fileOn(view, name, machineId);
+  const isUnreadable =
+    unreadableOfUnit(view, name) !== undefined ||
+    (isGlobal && unreadableOfMachine(view, machineId) !== undefined) ||
+    (file !== undefined && models.get(name, file).model === undefined);
+  if (!isUnreadable) return false;
+  const mayBe = (folder: string, isKnown: boolean): boolean =>
+    isKnown || view.unreadable.has(`${folder}/${name}`);
+  return (
+    mayBe("units", file !== undefined) &&
+    mayBe("desired", (view.desired.get(name)?.value.state ?? "inactive") !== "inactive") &&
+    mayBe("schedule", isGlobal || view.schedule.get(name)?.value.machine === machineId)
+  );
+}
