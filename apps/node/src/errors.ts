@@ -5,6 +5,8 @@ export type NodeErrorCode =
   | "corrupt-store"
   | "wrong-cluster"
   | "duplicate-machine"
+  | "machine-removed"
+  | "membership-conflict"
   | "store-unavailable"
   | "bad-unit"
   | "unknown-unit"

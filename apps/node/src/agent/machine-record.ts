@@ -16,7 +16,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
 /** What a machine says of itself when it comes into the cluster. */
 export function machineRecord(
   config: Config,
-  { machineId, directoryId }: DataDirectory,
+  { machineId, directoryId, locationId }: DataDirectory,
   { scheme, address }: { readonly scheme: string; readonly address: Address },
   capabilities: readonly string[],
 ): MachineRecord {
@@ -30,6 +30,7 @@ export function machineRecord(
     api: `${scheme}://${formatAddress(reached)}`,
     version: VERSION,
     directoryId,
+    locationId,
     bootId: randomUUID(),
     schedulable: true,
     architecture: ARCHITECTURES[process.arch] ?? process.arch,

@@ -26,6 +26,10 @@ const schemas = {
     directoryId: v.string(),
     /** Made with each process: tells two that run at once on copies of one directory. */
     bootId: v.string(),
+    /** Differs between copies of a data directory, and between boots of the host. */
+    locationId: v.exactOptional(v.string()),
+    /** The process has exited and left its units to the next one. */
+    handedOver: v.exactOptional(v.boolean()),
     schedulable: v.boolean(),
     /** CPU architecture as OCI names it: `amd64`, `arm64`. */
     architecture: v.exactOptional(v.string()),
