@@ -3,10 +3,9 @@ import * as v from "valibot";
 import { NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { givenIn } from "../state/file-on.js";
-import { instancesOf } from "../state/instances.js";
+import { newRollout } from "../state/new-rollout.js";
 import type { RolloutRecord } from "../state/records.js";
-import { type Registry, unitHash, unknownUnit } from "../state/registry.js";
-import { parseUnit } from "../state/unit-models.js";
+import type { Registry } from "../state/registry.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
@@ -83,46 +82,7 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<void> {
   const { content: source, ...strategy } = checked(PutSchema, await readJson(call.request));
   checkUnit(name, source);
   const content = await resolveUnit(resolvers, name.name, source);
-  const last = view.rollouts.get(name.name)?.value;
-  const phase = last?.phase;
-  if (phase === "running" || phase === "reverting" || phase === "paused") {
-    throw new NodeError("unit-differs", `a rollout of ${name.name} is ${phase}`, {
-      hint: "wait for it, or turn it round with flotilla rollback",
-    });
-  }
-  const own = view.units.get(name.name);
-  const units = name.isTemplate ? instancesOf(name.name, view) : [name.name];
-  // Instances may have been started from a file that the cluster was never given.
-  if (own === undefined && (!name.isTemplate || units.length === 0)) throw unknownUnit(name.name);
-  const before: Record<string, string> = {};
-  const contents: Record<string, string> = { [unitHash(content)]: content };
-  for (const unit of new Set([...units, name.name])) {
-    const known = view.units.get(unit)?.value;
-    if (known === undefined) continue;
-    before[unit] = known.hash;
-    contents[known.hash] = known.content;
-  }
-  // One that is, or becomes, no global unit has one place only.
-  const byMachine =
-    own !== undefined &&
-    !name.isTemplate &&
-    [own.value.content, content].every((text) => parseUnit(name.name, text).model?.fleet.global);
-  // Machines keep what a rollout that failed gave them until it is their turn.
-  const files = byMachine && last !== undefined ? givenIn(last, name.name, view) : {};
-  for (const hash of Object.values(files)) {
-    const kept = last?.contents[hash];
-    if (kept !== undefined) contents[hash] = kept;
-  }
-  await registry.putRollout(name.name, {
-    hash: unitHash(content),
-    units,
-    before,
-    contents,
-    strategy,
-    ...(byMachine ? { given: { over: own.modRevision, files } } : {}),
-    phase: "running",
-    reason: "",
-  });
+  await registry.putRollout(name.name, newRollout(name, content, strategy, view));
 }
 
 function rolloutInfo(
