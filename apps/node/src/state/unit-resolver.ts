@@ -6,6 +6,8 @@ import { parseUnit } from "./unit-models.js";
 export interface ResolveRequest {
   readonly name: string;
   readonly model: UnitModel;
+  /** The unit file as it was submitted. */
+  readonly content: string;
   /** Pins that the file already has, as when an instance is made from a stored template. Keep them. */
   readonly pins: Pins;
 }
@@ -22,6 +24,8 @@ export async function resolveUnit(
   const { model } = parseUnit(name, content);
   if (model === undefined) return content;
   const { pins } = splitPins(content);
-  const resolved = await Promise.all(resolvers.map((resolve) => resolve({ name, model, pins })));
+  const resolved = await Promise.all(
+    resolvers.map((resolve) => resolve({ name, model, content, pins })),
+  );
   return withPins(content, Object.assign({}, ...resolved));
 }
