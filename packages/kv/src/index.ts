@@ -1,3 +1,4 @@
+export type * from "./access/types.js";
 export * from "./api/errors.js";
 export type * from "./api/types.js";
 export { API_VERSION } from "./api/version.js";

@@ -16,6 +16,9 @@ const KEEP_REVISIONS = 50_000;
 /** More than etcd's 1.5 MiB, so that the places of some 6,000 units are one transaction. */
 const REQUEST_BYTES = 4 * 2 ** 20;
 
+/** Managers wait as learners until they can make an odd number of voters. */
+const LEARNERS_MAX = 8;
+
 /** A store member in this process. */
 export async function openEmbeddedStore(
   config: Config,
@@ -37,6 +40,8 @@ export async function openEmbeddedStore(
     listenPeerUrls: [`${peers}://${config["listen-peer"]}`],
     initialClusterState: config.join.length > 0 ? "existing" : "new",
     joinEndpoints: config.join,
+    learnersServe: true,
+    maxLearners: LEARNERS_MAX,
     keepRevisions: KEEP_REVISIONS,
     maxRequestBytes: REQUEST_BYTES,
     heartbeatMs: config["heartbeat-interval"],
@@ -46,6 +51,7 @@ export async function openEmbeddedStore(
   return {
     keyValue: member.local,
     members: member.cluster,
+    member,
     requestBytes: REQUEST_BYTES,
     describe() {
       const { members: known, leader } = member.status();

@@ -1,5 +1,5 @@
 import type { ClusterInfo } from "@flotilla/client";
-import type { KeyValue, MemberAdmin } from "@flotilla/kv";
+import type { KeyValue, MemberAdmin, StoreMember } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
@@ -12,6 +12,8 @@ export interface NodeStore {
   readonly keyValue: KeyValue;
   /** Lists and changes the store's members. A worker may only list them. */
   readonly members: MemberAdmin;
+  /** The member in this process; absent with an external store. */
+  readonly member?: StoreMember;
   /** What it takes in one request, bytes. */
   readonly requestBytes: number;
   /** What `/flotilla/v1/cluster` tells of it. */

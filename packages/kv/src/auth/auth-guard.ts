@@ -1,3 +1,5 @@
+import { denied } from "../access/checks.js";
+import type { AccessPolicy } from "../access/types.js";
 import { KvError } from "../api/errors.js";
 import { TOKEN } from "../api/metadata.js";
 import type { Author, Bytes, TxnRequest } from "../api/types.js";
@@ -19,6 +21,8 @@ export interface Caller {
   metadata(name: string): string | undefined;
   /** The common name of the caller's certificate, where that names a user. */
   readonly commonName: string | undefined;
+  /** The limits that the member's authorizer set for the connection; undefined for none. */
+  readonly policy?: AccessPolicy | undefined;
 }
 
 /** What the guard needs of a member. */
@@ -82,6 +86,7 @@ export class AuthGuard {
   }
 
   async checkAdmin(caller: Caller | undefined): Promise<void> {
+    if (caller?.policy !== undefined) throw denied(caller.policy);
     if (!this.enabled || caller === undefined) return;
     checkAdmin(this.#store.auth, await this.author(caller));
   }

@@ -59,10 +59,13 @@ export function grpcFailure(failure: unknown, address: string): CallFailure {
     .replace(/\.?\s*Resolution note:\s*$/, "")
     .replace(/\w+:error:\w+:SSL routines:[^:]*:([^:]+):[^\n]*\n/, "$1");
   // A watch's reason to cancel names the status too.
-  const known = CODE_OF_MESSAGE.get(details.replace(/^rpc error: code = \w+ desc = /, ""));
+  const message = details.replace(/^rpc error: code = \w+ desc = /, "");
+  // An authorizer adds its reason to etcd's message.
+  const isDenied = message.startsWith(`${KV_ERRORS["permission-denied"][1]}: `);
+  const known = isDenied ? "permission-denied" : CODE_OF_MESSAGE.get(message);
   if (known !== undefined) {
     return {
-      error: new KvError(known),
+      error: new KvError(known, message),
       unexecuted: UNEXECUTED.has(known),
       endpointDown: ENDPOINT_DOWN.has(known),
       permanent: PERMANENT.has(code),

@@ -1,3 +1,4 @@
+import type { Authorizer } from "../access/types.js";
 import { KvError } from "../api/errors.js";
 import { TIMER_MS_MAX } from "../api/timer.js";
 import { API_VERSION } from "../api/version.js";
@@ -71,6 +72,8 @@ export interface MemberSettings {
   readonly browserRules: BrowserRules;
   readonly bcryptCost: number;
   readonly audit: AuditOptions | null;
+  readonly authorizer: Authorizer | null;
+  readonly learnersServe: boolean;
 }
 
 /** Fills in the defaults; throws KvError `invalid-options` for what cannot be. */
@@ -116,6 +119,8 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
     corruptCheckMs: interval(options.corruptCheckMs ?? 0),
     watchProgressMs: interval(options.watchProgressMs ?? 600_000),
     audit: options.audit ?? null,
+    authorizer: options.authorizer ?? null,
+    learnersServe: options.learnersServe ?? false,
     bcryptCost: resolveCost(options.bcryptCost),
     browserRules: {
       corsOrigins: options.corsOrigins ?? [],

@@ -1,5 +1,6 @@
 import { RaftError } from "@flotilla/raft";
 import { type Member, RaftGroup, type TlsOptions } from "@flotilla/raft/node";
+import { ConnectionGate } from "../access/connection-gate.js";
 import { KvError } from "../api/errors.js";
 import type { Command, CommandResult } from "../api/types.js";
 import { AuditTrail } from "../audit/audit-trail.js";
@@ -114,7 +115,8 @@ async function startGroup(
   // Of one that was started before its directory knows the token.
   const { identity, tls } = peerSecurity(settings, start.identity.token);
   const { memberId, clusterId } = start.identity;
-  const peers = new PeerPort({ identity, onRefused });
+  const gate = settings.authorizer === null ? undefined : new ConnectionGate(settings.authorizer);
+  const peers = new PeerPort({ identity, onRefused, gate });
   const metrics = new RaftMeters();
   const known: KnownMembers = { members: () => start.members ?? [] };
   // By the scheme of each URL, so that TLS can be switched on one member after the other. Where all were switched
@@ -143,7 +145,7 @@ async function startGroup(
       clientUrls: settings.advertiseClientUrls ?? boundClientUrls,
       ...(settings.advertisePeerUrls === null ? { listened } : {}),
     };
-    const ports = { ...clientPorts, transport, peers, peerTls: tls, metrics, known };
+    const ports = { ...clientPorts, transport, peers, peerTls: tls, metrics, known, gate };
     return await openMember(settings, start, attributes, ports);
   } catch (error) {
     await transport[Symbol.asyncDispose]();
@@ -177,13 +179,14 @@ interface Ports {
   /** How other members are dialled; null in plain text. */
   readonly peerTls: (() => TlsOptions) | null;
   readonly metrics: RaftMeters;
+  readonly gate: ConnectionGate | undefined;
 }
 
 async function openMember(
   settings: MemberSettings,
   start: Start,
   attributes: MemberAttributes,
-  { transport, peers, binding, status, peerTls, metrics, known }: Ports,
+  { transport, peers, binding, status, peerTls, metrics, known, gate }: Ports,
 ): Promise<StoreMember> {
   const { limits, electionMs, memoryBytes } = settings;
   const { memberId, clusterId } = start.identity;
@@ -221,6 +224,9 @@ async function openMember(
   const { tokens, version } = settings;
   const shared = { store, hub, lessor, log: group, limits, electionMs, tokens, version };
   const backend = new Backend({ clusterId, memberId: id, ...shared });
+  backend.learnersServe = settings.learnersServe;
+  gate?.attach(backend);
+  group.on("members", () => gate?.recheck());
   const leaderClient = new LeaderClient(backend, peerTls);
   const services = createServices(backend, leaderClient, tokens, settings.bcryptCost);
   const counts = new RpcCounts();
@@ -230,11 +236,12 @@ async function openMember(
     (caller) => new LocalKeyValue(backend, services.kv, services.lease, caller),
     counts,
     audit,
+    gate !== undefined,
   );
   const connected = (): readonly number[] => transport.connected;
   const health = statusRoutes(backend, { rpc: counts, raft: metrics, connected });
   const routes = httpRoutes(new Gateway(methods, limits), health);
-  binding.serve(methods, withBrowserRules(routes, settings.browserRules));
+  binding.serve(methods, withBrowserRules(routes, settings.browserRules), gate);
   status.serve(health);
   peers.route(peerRoutes(backend, services));
   const removalCheck = new RemovalCheck(backend, peerTls);

@@ -6,7 +6,7 @@ import type { AuditTrail } from "../audit/audit-trail.js";
 import type { KeyValue } from "../client/key-value.js";
 import type { MemberAdmin } from "../client/member-admin.js";
 import type { PrefixLimiter } from "../client/prefix-limiter.js";
-import type { Backend } from "../server/backend.js";
+import { type Backend, toKvError } from "../server/backend.js";
 import type { StatusPort } from "../server/client-port/status-port.js";
 import type { GrpcBinding } from "../server/grpc/binding.js";
 import type { MemberAttributes } from "../server/member-record.js";
@@ -19,6 +19,7 @@ import {
   publicId,
   renewed,
 } from "../server/member-record.js";
+import { membersInSync } from "../server/services/reconfiguration.js";
 import type { Services } from "../server/services/services.js";
 import type { Belonging } from "./belonging.js";
 import type { LeaderClient } from "./leader-client.js";
@@ -27,7 +28,7 @@ import { LocalLimiter } from "./local/local-limiter.js";
 import { localMemberAdmin } from "./local/local-member-admin.js";
 import type { RemovalCheck } from "./routines/removal-check.js";
 import type { Routine } from "./routines/routine.js";
-import type { StoreMember, StoreStatus } from "./types.js";
+import type { MemberChanges, StoreMember, StoreStatus } from "./types.js";
 
 /** Between two attempts to publish the member's attributes at most, in milliseconds: drawn anew each time. */
 const PUBLISH_RETRY_MS = 200;
@@ -102,7 +103,8 @@ export class RunningMember implements StoreMember {
 
   status(): StoreStatus {
     const { group, backend } = this.#parts;
-    const { leader, term, commit, applied, diskFull = false } = group.status();
+    const status = group.status();
+    const { leader, term, commit, applied, diskFull = false } = status;
     return {
       leader: publicId(leader),
       isLeader: group.isLeader,
@@ -112,9 +114,26 @@ export class RunningMember implements StoreMember {
       revision: backend.store.revision,
       dbSize: backend.store.dbSize,
       members: group.members().map(memberInfo),
+      inSync: group.isLeader ? membersInSync(status).map(publicId) : [],
       alarms: backend.store.alarms.list(),
       diskFull,
     };
+  }
+
+  async changeMembers(
+    changes: MemberChanges,
+    options: { readonly signal?: AbortSignal; readonly asOf?: number } = {},
+  ): Promise<void> {
+    const steps = (["promote", "demote", "remove"] as const).flatMap((type) =>
+      (changes[type] ?? []).map((id) => ({ type, id: consensusId(id) })),
+    );
+    await this.#parts.group.changeMembers(steps, options).catch((error: unknown) => {
+      throw toKvError(error);
+    });
+  }
+
+  async transferLeadership(id: bigint): Promise<void> {
+    await this.#parts.services.maintenance.moveLeader(id);
   }
 
   async ready(options: { readonly signal?: AbortSignal } = {}): Promise<void> {

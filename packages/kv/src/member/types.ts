@@ -1,3 +1,4 @@
+import type { Authorizer } from "../access/types.js";
 import type { RaisedAlarm, StoreMemberInfo } from "../api/types.js";
 import type { AuditOptions } from "../audit/types.js";
 import type { JwtOptions } from "../auth/jwt.js";
@@ -90,6 +91,8 @@ export interface MemberOptions {
   readonly watchProgressMs?: number;
   /** Learners that the cluster may have at a time; 1 by default. */
   readonly maxLearners?: number;
+  /** A learner serves all requests, as a follower does. Off by default, as in etcd. */
+  readonly learnersServe?: boolean;
   /** The leader promotes a learner as soon as it has started and has nearly all of the log; off by default. */
   readonly autoPromoteLearners?: boolean;
   /**
@@ -110,6 +113,8 @@ export interface MemberOptions {
   readonly memoryBytes?: number;
   /** Tells who did what to which keys, when, from where and with what outcome; off by default. */
   readonly audit?: AuditOptions;
+  /** Limits what each connection may do. Without one, all connections have full access, as in etcd. */
+  readonly authorizer?: Authorizer;
   /** Calls and streams that one connection may have open at a time; no bound by default. */
   readonly maxConcurrentStreams?: number;
   /** Finds clients that are gone, and keeps off those that ping too much. */
@@ -165,6 +170,16 @@ export interface StoreMember extends AsyncDisposable {
   /** Lists and changes the cluster's members without a network hop. */
   readonly cluster: MemberAdmin;
   status(): StoreStatus;
+  /**
+   * Makes several membership changes at once, by joint consensus. It does not check that the new voters
+   * are healthy. With `asOf`, a `raftAppliedIndex`, it is refused if the members have changed since.
+   */
+  changeMembers(
+    changes: MemberChanges,
+    options?: { readonly signal?: AbortSignal; readonly asOf?: number },
+  ): Promise<void>;
+  /** Hands leadership to a voter, and resolves when it leads. Only the leader can. */
+  transferLeadership(id: bigint): Promise<void>;
   /** Resolves when a leader is known. */
   ready(options?: { readonly signal?: AbortSignal }): Promise<void>;
   /** Rejects with the reason when the member can no longer go on (a failed fsync); the process should exit. */
@@ -177,6 +192,15 @@ export interface StoreMember extends AsyncDisposable {
   stop(): Promise<void>;
 }
 
+/** Member IDs for {@link StoreMember.changeMembers}. */
+export interface MemberChanges {
+  /** Learners that become voters. */
+  readonly promote?: readonly bigint[];
+  /** Voters that become learners. */
+  readonly demote?: readonly bigint[];
+  readonly remove?: readonly bigint[];
+}
+
 /** The store as this member has it. `dbSize` is in bytes; `leader` is 0n while it knows none. */
 export interface StoreStatus {
   readonly leader: bigint;
@@ -187,6 +211,8 @@ export interface StoreStatus {
   readonly revision: number;
   readonly dbSize: number;
   readonly members: readonly StoreMemberInfo[];
+  /** On the leader: itself and the members that answer and have nearly all of its log. Empty elsewhere. */
+  readonly inSync: readonly bigint[];
   /** What is raised in the cluster, in order of members. */
   readonly alarms: readonly RaisedAlarm[];
   /** This member's log has no space left on its disk: it writes nothing until it has. */

@@ -95,6 +95,8 @@ export class Backend {
   readonly leadership: LeaderWatch;
   /** True while this member has no vote; kept by the member likewise. */
   learner = false;
+  /** Whether it serves all requests even then. */
+  learnersServe = false;
   /** Answers of `/health`. */
   readonly health: { passed: number; failed: number } = { passed: 0, failed: 0 };
   #header: ResponseHeader;
@@ -245,7 +247,7 @@ export class Backend {
 
   /** A learner answers only Status, Snapshot and serializable ranges. */
   checkNotLearner(): void {
-    if (this.learner) throw new KvError("learner-not-supported");
+    if (this.learner && !this.learnersServe) throw new KvError("learner-not-supported");
   }
 }
 

@@ -68,6 +68,11 @@ export class LeaseTable {
     this.#leases.get(id)?.keys.delete(key);
   }
 
+  /** The lease's keys in no order, without a copy. */
+  keySet(id: LeaseId): ReadonlySet<Key> {
+    return this.#leases.get(id)?.keys ?? new Set();
+  }
+
   /** The lease's keys in order. */
   keys(id: LeaseId): Key[] {
     return [...(this.#leases.get(id)?.keys ?? [])].sort();

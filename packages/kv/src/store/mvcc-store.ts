@@ -239,6 +239,11 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
     return ttl === undefined ? undefined : { id, ttl, keys: leases.keys(id).map(keyBytes) };
   }
 
+  /** The keys attached to a lease, as latin1 strings in no order. Valid until the next change. */
+  leaseKeys(id: LeaseId): ReadonlySet<string> {
+    return this.#keyspace.leases.keySet(id);
+  }
+
   leases(): readonly LeaseRecord[] {
     return [...this.#keyspace.leases].map(({ id }) => this.lease(id)!);
   }

@@ -1,3 +1,4 @@
+import { allowUnmasked } from "../../access/checks.js";
 import { KvError } from "../../api/errors.js";
 import type {
   DeleteRangeResult,
@@ -20,6 +21,7 @@ import type {
   WatchBatch,
   WatchOptions,
 } from "../../client/key-value.js";
+import { toInterval } from "../../client/keys.js";
 import {
   deleteRequest,
   leaseGrantRequest,
@@ -44,7 +46,7 @@ export class LocalKeyValue implements KeyValue {
   readonly #lease: LeaseService;
   readonly #caller: Caller | undefined;
 
-  /** In the name of `caller`; without one everything is permitted. Watches are not checked. */
+  /** In the name of `caller`; without one everything is permitted. Watches are checked only against its policy. */
   constructor(backend: Backend, kv: KvService, lease: LeaseService, caller?: Caller) {
     this.#backend = backend;
     this.#kv = kv;
@@ -93,6 +95,10 @@ export class LocalKeyValue implements KeyValue {
   }
 
   watch(key: BytesLike, options: WatchOptions = {}): AsyncIterable<WatchBatch> {
+    if (this.#caller?.policy !== undefined) {
+      const interval = toInterval(key, options);
+      allowUnmasked(this.#caller.policy, interval.key, interval.rangeEnd);
+    }
     return {
       [Symbol.asyncIterator]: () => new LocalWatch(this.#backend.hub, key, options),
     };

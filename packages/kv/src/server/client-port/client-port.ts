@@ -29,7 +29,9 @@ export interface ClientPortHandlers {
   /** Answers HTTP/1 requests. */
   readonly http1: RequestListener;
   /** Takes a connection whose certificate is not let in; it is cut without. */
-  readonly refused?: (connection: TLSSocket, why: string) => void;
+  readonly refused?: (connection: Socket, why: string) => void;
+  /** Called before a connection is served. Resolves to why it is refused, or to null. */
+  readonly admit?: (connection: Socket) => Promise<string | null>;
 }
 
 /**
@@ -101,7 +103,7 @@ export class ClientPort {
   }
 
   readonly #servePlain = (socket: Socket): void => {
-    this.#listenTo(socket, (first) => this.#route(socket, first, null));
+    this.#listenTo(socket, (first) => this.#admit(socket, first, null));
   };
 
   /** Connections go through a TLS server that never listens by itself. */
@@ -121,7 +123,7 @@ export class ClientPort {
         return;
       }
       const name = identity.namesUsers ? commonNameOf(socket) : undefined;
-      this.#listenTo(socket, (first) => this.#route(socket, first, name ?? null));
+      this.#listenTo(socket, (first) => this.#admit(socket, first, name ?? null));
     });
     // A handshake that fails is the client's affair: it is told by an alert.
     server.on("tlsClientError", (_error, socket) => socket.destroy());
@@ -150,16 +152,40 @@ export class ClientPort {
     socket.resume();
   }
 
-  #route(socket: Socket, first: Buffer, commonName: string | null): void {
+  #admit(socket: Socket, first: Buffer, commonName: string | null): void {
     const known = Math.min(first.length, NOT_HTTP1.length);
     const isHttp2 = first.subarray(0, known).equals(NOT_HTTP1.subarray(0, known));
     socket.unshift(first);
+    const { admit, refused } = this.#handlers ?? {};
+    if (admit === undefined) {
+      this.#route(socket, isHttp2, commonName);
+      return;
+    }
+    socket.on("error", () => {});
+    admit(socket)
+      .then((refusal) => {
+        if (socket.destroyed) return;
+        if (refusal === null) this.#route(socket, isHttp2, commonName);
+        else if (isHttp2 && refused !== undefined) refused(socket, refusal);
+        else refuseHttp1(socket, refusal);
+      })
+      .catch(() => socket.destroy());
+  }
+
+  #route(socket: Socket, isHttp2: boolean, commonName: string | null): void {
     if (isHttp2) this.#handlers?.http2(socket, commonName);
     else {
       this.#http1?.emit("connection", socket);
       socket.resume();
     }
   }
+}
+
+function refuseHttp1(socket: Socket, why: string): void {
+  socket.resume();
+  const body = JSON.stringify({ code: "permission-denied", message: why });
+  const head = "HTTP/1.1 403 Forbidden\r\ncontent-type: application/json\r\nconnection: close";
+  socket.write(`${head}\r\n\r\n${body}`, () => socket.destroySoon());
 }
 
 function commonNameOf(socket: TLSSocket): string | undefined {

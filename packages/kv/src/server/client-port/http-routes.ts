@@ -1,4 +1,5 @@
 import type { RequestListener, ServerResponse } from "node:http";
+import { policyOf } from "../../access/connection-gate.js";
 import { clusterVersion } from "../../api/version.js";
 import type { Backend } from "../backend.js";
 import type { Gateway } from "../gateway/gateway.js";
@@ -11,7 +12,11 @@ import { requestUrl } from "./request-url.js";
 export function httpRoutes(gateway: Gateway, status: RequestListener): RequestListener {
   return (request, response) => {
     const path = requestUrl(request).pathname;
-    if (!gateway.handle(request, response, path)) status(request, response);
+    if (gateway.handle(request, response, path)) return;
+    const policy = policyOf(request.socket);
+    if (policy?.features.includes("status") === false)
+      answer(response, 403, { error: policy.reason });
+    else status(request, response);
   };
 }
 

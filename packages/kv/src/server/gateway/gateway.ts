@@ -1,5 +1,7 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { JsonObject, JsonValue } from "@bufbuild/protobuf";
+import { policyOf } from "../../access/connection-gate.js";
+import type { AccessPolicy } from "../../access/types.js";
 import type { StatusName } from "../../api/errors.js";
 import { KvError } from "../../api/errors.js";
 import type { Limits } from "../backend.js";
@@ -158,10 +160,12 @@ class HttpCall implements RpcCall {
   readonly signal: AbortSignal;
   /** The gateway's callers are known by their token only. */
   readonly commonName: undefined;
+  readonly policy: AccessPolicy | undefined;
 
   constructor(request: IncomingMessage, response: ServerResponse) {
     this.request = request;
     this.response = response;
+    this.policy = policyOf(request.socket);
     const controller = new AbortController();
     this.signal = controller.signal;
     response.once("close", () => controller.abort());
@@ -278,6 +282,10 @@ class HttpStream implements RpcStream {
     return new Promise((resolve) => {
       this.#changed = resolve;
     });
+  }
+
+  get policy(): AccessPolicy | undefined {
+    return this.#call.policy;
   }
 
   get address(): string {

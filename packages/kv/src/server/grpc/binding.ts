@@ -1,5 +1,7 @@
 import type { RequestListener } from "node:http";
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { type ConnectionGate, policyOf } from "../../access/connection-gate.js";
 import { KvError } from "../../api/errors.js";
 import { addressOf } from "../../member/options.js";
 import type { ServerIdentity } from "../../tls/server-identity.js";
@@ -56,13 +58,17 @@ export class GrpcBinding {
     }
   }
 
-  serve(methods: readonly RpcMethod[], http1: RequestListener): void {
+  serve(methods: readonly RpcMethod[], http1: RequestListener, gate?: ConnectionGate): void {
     for (const method of methods) {
       this.#methods.set(method.path, method);
       this.#services.add(method.path.slice(1, method.path.lastIndexOf("/")));
     }
     const http2 = (socket: Duplex, name: string | null): void => this.#connect(socket, name);
-    this.#port.open({ http2, http1 });
+    const admit = async (socket: Socket): Promise<null> => {
+      await gate?.admit(socket, "client");
+      return null;
+    };
+    this.#port.open({ http2, http1, ...(gate && { admit }) });
   }
 
   /** Lets what is under way end for a moment, then cuts it. */
@@ -91,7 +97,11 @@ export class GrpcBinding {
       socket.destroy();
       return;
     }
-    const origin = { commonName: commonName ?? undefined, address: callerAddress(socket) };
+    const origin = {
+      commonName: commonName ?? undefined,
+      address: callerAddress(socket),
+      policy: policyOf(socket),
+    };
     const connection = new ServerConnection(socket, {
       kept: this.#kept,
       keepAlive: this.#keepAlive,

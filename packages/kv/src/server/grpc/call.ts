@@ -1,4 +1,5 @@
 import type { Buffer } from "node:buffer";
+import type { AccessPolicy } from "../../access/types.js";
 import { encodeHeaders } from "../http2/hpack/encoder.js";
 import type { ServerStream, StreamHandler } from "../http2/server-stream.js";
 import type { RpcCall } from "../rpc/rpc.js";
@@ -13,6 +14,7 @@ const DONE_BLOCK = encodeHeaders({ "grpc-status": "0" });
 export interface CallOrigin {
   /** The common name of the client's certificate, where that names a user. */
   readonly commonName: string | undefined;
+  readonly policy?: AccessPolicy | undefined;
   /** `host:port`; empty for a Unix socket. */
   readonly address: string;
 }
@@ -33,6 +35,10 @@ export abstract class GrpcCall implements RpcCall, StreamHandler {
 
   get commonName(): string | undefined {
     return this.#origin.commonName;
+  }
+
+  get policy(): AccessPolicy | undefined {
+    return this.#origin.policy;
   }
 
   get address(): string {

@@ -1,3 +1,4 @@
+import type { AccessPolicy } from "../../access/types.js";
 import type { KvError, StatusName } from "../../api/errors.js";
 import { toKvError } from "../backend.js";
 import type { RpcMessage, RpcMethod, RpcStream } from "../rpc/rpc.js";
@@ -180,6 +181,10 @@ class CountedStream implements RpcStream {
 
   get commonName(): string | undefined {
     return this.#stream.commonName;
+  }
+
+  get policy(): AccessPolicy | undefined {
+    return this.#stream.policy;
   }
 
   get address(): string {

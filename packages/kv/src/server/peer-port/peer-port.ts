@@ -1,7 +1,9 @@
 import type { RequestListener } from "node:http";
+import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { RaftError } from "@flotilla/raft";
 import type { ConnectionSource } from "@flotilla/raft/node";
+import { type ConnectionGate, policyOf } from "../../access/connection-gate.js";
 import { addressOf, type Listener } from "../../member/options.js";
 import type { ServerIdentity } from "../../tls/server-identity.js";
 import { ClientPort } from "../client-port/client-port.js";
@@ -14,6 +16,8 @@ export interface PeerPortOptions {
   readonly identity: ServerIdentity | null;
   /** A member was refused for its certificate. */
   readonly onRefused: (error: Error) => void;
+  /** Admits only connections with full access. */
+  readonly gate?: ConnectionGate | undefined;
 }
 
 /**
@@ -48,7 +52,13 @@ export class PeerPort implements ConnectionSource {
   }
 
   open(accept: (connection: Duplex) => void): void {
+    const { gate } = this.#options;
+    const admit = async (socket: Socket): Promise<string | null> => {
+      const access = (await gate?.admit(socket, "peer")) ?? "full";
+      return access === "full" ? null : access.reason;
+    };
     this.#port.open({
+      ...(gate && { admit }),
       http2: accept,
       http1: (request, response) => {
         if (this.#routes === null) response.writeHead(503).end();
@@ -56,12 +66,16 @@ export class PeerPort implements ConnectionSource {
       },
       refused: (connection, why) => {
         const peer = connection.remoteAddress ?? "a socket";
-        const reason = `client certificate authentication failed: ${why}`;
+        const isLimited = policyOf(connection) !== undefined;
+        const reason = isLimited ? why : `client certificate authentication failed: ${why}`;
         this.#options.onRefused(
           new RaftError("bad-certificate", `rejected connection from ${peer}: ${reason}`),
         );
         // As Go's TLS tells a client that its certificate is not taken.
-        refuseConnection(connection, `remote error: tls: bad certificate: ${why}`);
+        refuseConnection(
+          connection,
+          isLimited ? `permission denied: ${why}` : `remote error: tls: bad certificate: ${why}`,
+        );
       },
     });
   }

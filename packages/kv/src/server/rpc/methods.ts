@@ -1,3 +1,4 @@
+import { methodCheck } from "../../access/methods.js";
 import { HAS_LEADER } from "../../api/metadata.js";
 import type { AuditTrail } from "../../audit/audit-trail.js";
 import type { Backend } from "../backend.js";
@@ -22,6 +23,7 @@ export function rpcMethods(
   storeFor: StoreFor,
   counts: RpcCounts,
   audit: AuditTrail | null,
+  hasAuthorizer = false,
 ): readonly RpcMethod[] {
   const methods = [
     ...kvMethods(backend, services.kv),
@@ -35,7 +37,8 @@ export function rpcMethods(
     ...lockMethods(backend, storeFor),
     ...electionMethods(backend, storeFor),
   ]
-    .map((method) => counts.counted(requireLeader(backend, requireVoter(backend, method))))
+    .map((method) => requireLeader(backend, requireVoter(backend, method)))
+    .map((method) => counts.counted(hasAuthorizer ? requirePolicy(method) : method))
     .map((method) => audit?.audited(method, backend.guard) ?? method);
   return [...methods, ...HEALTH_METHODS.map((method) => counts.counted(method))];
 }
@@ -74,6 +77,14 @@ function checked(method: RpcMethod, check: (call: RpcCall) => void): RpcMethod {
       return method.open(stream);
     },
   };
+}
+
+/** Refuses callers whose policy does not include the method. */
+function requirePolicy(method: RpcMethod): RpcMethod {
+  const check = methodCheck(method.path);
+  return checked(method, ({ policy }) => {
+    if (policy !== undefined) check(policy);
+  });
 }
 
 /** Refuses clients of a learner. */

@@ -1,3 +1,4 @@
+import type { AccessPolicy } from "../../access/types.js";
 import type { KvError } from "../../api/errors.js";
 
 /**
@@ -9,6 +10,8 @@ export interface RpcCall {
   readonly signal: AbortSignal;
   /** The common name of the caller's certificate, where that names a user. */
   readonly commonName: string | undefined;
+  /** The limits that the member's authorizer set for the connection; undefined for none. */
+  readonly policy: AccessPolicy | undefined;
   /** Where the caller connects from, `host:port`; empty for a Unix socket. */
   readonly address: string;
   /** The first value of a header. */

@@ -1,3 +1,13 @@
+import {
+  allowDelete,
+  allowPut,
+  allowRange,
+  allowTxn,
+  coversMasked,
+  type LeaseKeys,
+  maskPair,
+} from "../../access/checks.js";
+import type { AccessPolicy } from "../../access/types.js";
 import { puts } from "../../alarms/alarm-state.js";
 import { KvError } from "../../api/errors.js";
 import type {
@@ -30,6 +40,7 @@ export interface RequestOptions {
 /** etcd's KV service, free of any RPC library. Every method rejects with KvError. */
 export class KvService {
   readonly #backend: Backend;
+  readonly #leaseKeys: LeaseKeys = (id) => this.#backend.store.leaseKeys(id);
 
   constructor(backend: Backend) {
     this.#backend = backend;
@@ -53,6 +64,8 @@ export class KvService {
   > {
     await this.#admitRead(request, options);
     const { store } = this.#backend;
+    const masking = maskingPolicy(request, options);
+    if (masking !== undefined) return { chunks: masked(masking, store.rangeChunks(request)) };
     const result = store.shortRange(request);
     if (result === null) return { chunks: store.rangeChunks(request) };
     return { result, revision: store.revision };
@@ -69,12 +82,15 @@ export class KvService {
     const { sortOrder = "none", sortTarget = "key" } = request;
     if (sortOrder === "descend" || sortTarget !== "key") throw new KvError("unsupported-sort");
     await this.#admitRead(request, options);
-    yield* this.#backend.store.rangeChunks(request);
+    const chunks = this.#backend.store.rangeChunks(request);
+    const masking = maskingPolicy(request, options);
+    yield* masking === undefined ? chunks : masked(masking, chunks);
   }
 
   /** Waits until a read may be answered here, and refuses it to who may not. */
   async #admitRead(request: RangeRequest, options: RequestOptions | undefined): Promise<void> {
     checkRange(request);
+    if (options?.caller?.policy !== undefined) allowRange(options.caller.policy, request);
     const { guard, gate } = this.#backend;
     if (options?.caller !== undefined) gate.admit(request);
     if (request.serializable !== true) {
@@ -88,7 +104,8 @@ export class KvService {
   }
 
   put(request: PutRequest, options?: RequestOptions): Promise<Result<"put">> {
-    return this.#write(options, () => {
+    const allow = (policy: AccessPolicy): void => allowPut(policy, request, this.#leaseKeys);
+    return this.#allowedWrite(options, allow, () => {
       checkPut(request);
       if (options?.caller !== undefined) this.#backend.gate.admit({ key: request.key });
       const bytes = options?.bytes ?? request.key.length + request.value.length;
@@ -99,7 +116,8 @@ export class KvService {
   }
 
   deleteRange(request: DeleteRangeRequest, options?: RequestOptions): Promise<Result<"delete">> {
-    return this.#write(options, () => {
+    const allow = (policy: AccessPolicy): void => allowDelete(policy, request);
+    return this.#allowedWrite(options, allow, () => {
       checkDelete(request);
       if (options?.caller !== undefined) this.#backend.gate.admit(request);
       const { key, rangeEnd } = request;
@@ -109,7 +127,8 @@ export class KvService {
   }
 
   txn(request: TxnRequest, options?: RequestOptions): Promise<Result<"txn">> {
-    return this.#write(options, async () => {
+    const allow = (policy: AccessPolicy): void => allowTxn(policy, request, this.#leaseKeys);
+    return this.#allowedWrite(options, allow, async () => {
       checkTxn(request, this.#backend.limits.maxTxnOps);
       if (options?.caller !== undefined) this.#backend.gate.admitTxn(request);
       const bytes = options?.bytes ?? txnBytes(request);
@@ -142,6 +161,25 @@ export class KvService {
     });
   }
 
+  /** A policy may depend on state that this member has yet to apply, so a refusal is checked twice. */
+  #allowedWrite<T>(
+    options: RequestOptions | undefined,
+    allow: (policy: AccessPolicy) => void,
+    write: () => Promise<T>,
+  ): Promise<T> {
+    const policy = options?.caller?.policy;
+    if (policy === undefined) return this.#write(options, write);
+    try {
+      allow(policy);
+    } catch {
+      return this.#backend.readBarrier(options?.signal).then(() => {
+        allow(policy);
+        return this.#write(options, write);
+      });
+    }
+    return this.#write(options, write);
+  }
+
   #write<T>(options: RequestOptions | undefined, write: () => Promise<T>): Promise<T> {
     try {
       options?.signal?.throwIfAborted();
@@ -150,6 +188,24 @@ export class KvService {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+}
+
+/** The caller's policy, if it masks a key of the range. */
+function maskingPolicy(
+  { key, rangeEnd }: RangeRequest,
+  options: RequestOptions | undefined,
+): AccessPolicy | undefined {
+  const policy = options?.caller?.policy;
+  return policy !== undefined && coversMasked(policy, key, rangeEnd) ? policy : undefined;
+}
+
+async function* masked(
+  policy: AccessPolicy,
+  chunks: AsyncIterable<RangeChunk>,
+): AsyncGenerator<RangeChunk, void, undefined> {
+  for await (const chunk of chunks) {
+    yield { ...chunk, kvs: chunk.kvs.map((kv) => maskPair(policy, kv)) };
   }
 }
 

@@ -1,4 +1,6 @@
 import { randomBytes } from "node:crypto";
+import { requireFeature } from "../../access/checks.js";
+import { LeaseAccess } from "../../access/lease-access.js";
 import { KvError } from "../../api/errors.js";
 import type { Bytes, CommandResult, LeaseId } from "../../api/types.js";
 import type { LeaseGrantRequest } from "../../codec/index.js";
@@ -29,10 +31,12 @@ export interface LeaseOptions extends RequestOptions {
 export class LeaseService {
   readonly #backend: Backend;
   readonly #leader: LeaderPort;
+  readonly #access: LeaseAccess;
 
   constructor(backend: Backend, leader: LeaderPort) {
     this.#backend = backend;
     this.#leader = leader;
+    this.#access = new LeaseAccess(backend);
   }
 
   /** `id` 0n: one is chosen, positive and below 2^53 so that every client's numbers hold it. */
@@ -42,10 +46,14 @@ export class LeaseService {
   ): Promise<Extract<CommandResult, { type: "lease-grant" }>> {
     this.#backend.checkNotLearner();
     await this.#backend.guard.user(options?.caller, options?.signal);
+    const policy = options?.caller?.policy;
+    requireFeature(policy, request.id === 0n ? "leases" : "lease-ids");
     const ttl = this.#backend.lessor.grantedTtl(request.ttl, request.exact);
     if (this.#backend.exceedsQuota(0)) return await this.#backend.alarms.refuseGrowth();
     const id = request.id === 0n ? this.#freeId() : request.id;
-    return await this.#backend.proposeFor({ type: "lease-grant", id, ttl }, options);
+    const result = await this.#backend.proposeFor({ type: "lease-grant", id, ttl }, options);
+    if (policy !== undefined) this.#access.granted(policy, id);
+    return result;
   }
 
   /** Deletes the lease's keys in one revision. */
@@ -55,6 +63,8 @@ export class LeaseService {
   ): Promise<Extract<CommandResult, { type: "lease-revoke" }>> {
     this.#backend.checkNotLearner();
     await this.#backend.guard.user(options?.caller, options?.signal);
+    const policy = options?.caller?.policy;
+    if (policy !== undefined) await this.#access.requireOwner(policy, id, options?.signal);
     return await this.#backend.proposeFor({ type: "lease-revoke", id }, options);
   }
 
@@ -64,6 +74,8 @@ export class LeaseService {
    * promise what the new one does not keep. It is for users who may write all keys on the lease.
    */
   async keepAlive(id: LeaseId, options?: LeaseOptions): Promise<number> {
+    const policy = options?.caller?.policy;
+    if (policy !== undefined) await this.#access.requireOwner(policy, id, options?.signal);
     return await this.#atLeader(
       options,
       async () => {
@@ -93,7 +105,9 @@ export class LeaseService {
   async leases(options?: RequestOptions): Promise<readonly LeaseId[]> {
     this.#backend.checkNotLearner();
     await this.#backend.readBarrier(options?.signal);
-    const ids = Array.from(this.#backend.store.leaseTtls(), ({ id }) => id);
+    const policy = options?.caller?.policy;
+    const all = Array.from(this.#backend.store.leaseTtls(), ({ id }) => id);
+    const ids = policy === undefined ? all : all.filter((id) => this.#access.isListed(policy, id));
     await this.#checkKeys("read", ids, options);
     return ids;
   }
@@ -149,6 +163,8 @@ export class LeaseService {
     const { guard, store } = this.#backend;
     await this.#backend.readBarrier(options?.signal);
     const author = await guard.author(options?.caller, options?.signal);
+    const policy = options?.caller?.policy;
+    if (policy !== undefined) this.#access.requireReader(policy, id);
     const keys = store.lease(id)?.keys ?? [];
     for (const key of keys) guard.checkRead(author, key);
     return keys;

@@ -74,6 +74,14 @@ export function mayRemove(
   return active - 1 >= 1 + Math.floor((voters.length - 1) / 2);
 }
 
+/** On the leader: itself and the members that it has heard from recently and that are in sync. */
+export function membersInSync(status: GroupStatus): number[] {
+  const others = [...(status.progress ?? [])].filter(
+    ([id, { recentActive }]) => id !== status.id && recentActive && isInSync(status, id),
+  );
+  return [status.id, ...others.map(([id]) => id)];
+}
+
 /** Whether a learner has nearly all of the leader's log. Throws `not-leader` where that is not known. */
 export function isInSync({ progress, lastIndex }: GroupStatus, learner: number): boolean {
   if (progress === undefined || progress.size === 0) throw new KvError("not-leader");

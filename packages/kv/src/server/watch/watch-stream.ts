@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { allowRange, maskBatch } from "../../access/checks.js";
 import { KvError } from "../../api/errors.js";
 import type { ResponseHeader } from "../../api/types.js";
 import type { AuthGuard, Caller } from "../../auth/auth-guard.js";
@@ -178,7 +179,7 @@ export class WatchStream {
     } catch (error) {
       if (!KvError.is(error)) throw error;
       this.#told?.(request, this.#user, error);
-      this.#refuse(error.message);
+      this.#refuse(error.code === "permission-denied" ? grpcText(error) : error.message);
     }
   }
 
@@ -191,6 +192,7 @@ export class WatchStream {
     }
     // As etcd, though a range takes it for the newest.
     if (request.startRevision < 0) throw new KvError("compacted");
+    if (this.#caller?.policy !== undefined) allowRange(this.#caller.policy, range);
     const { noPut, noDelete } = request;
     const left = this.#backend.gate.openWatch(range);
     const watcher = this.#backend.hub.watch(
@@ -257,7 +259,8 @@ export class WatchStream {
   #deliver(entry: Entry, batch: WatchBatch): boolean {
     if (entry.allowedBy !== this.#backend.guard.stamp && !this.#isStillAllowed(entry)) return true;
     if (batch.events.length === 0 && this.#answered(entry.id)) return true;
-    const hasRoom = this.#write(entry, batch);
+    const policy = this.#caller?.policy;
+    const hasRoom = this.#write(entry, policy?.masked ? maskBatch(policy, batch) : batch);
     if (!hasRoom) this.#full.add(entry);
     return hasRoom;
   }
