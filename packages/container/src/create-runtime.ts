@@ -1,13 +1,18 @@
 import { createHash } from "node:crypto";
 import { mkdir, realpath } from "node:fs/promises";
+import { dirname, join } from "node:path";
 import { Cgroups } from "./cgroup/cgroups.js";
 import { ContainerError } from "./errors.js";
 import { HelperHost } from "./helper/host.js";
+import { helperScript } from "./helper/script.js";
+import { IdRanges } from "./image/id-ranges.js";
+import { MemoryDirectory } from "./image/memory-directory.js";
 import { HelperRuntime, type LocalRuntime } from "./local-runtime.js";
 import { NotifyDirectory } from "./notify-directory.js";
 import { findOciRuntime } from "./oci/detect.js";
 import { openOciHost } from "./oci/launcher.js";
 import type { Warning } from "./process/sandbox.js";
+import { defaultPerl } from "./programs.js";
 
 /** What a runtime needs to know. */
 export interface RuntimeOptions {
@@ -36,7 +41,7 @@ export interface RuntimeOptions {
   readonly adoptMs?: number;
   /** How long to wait for a predecessor that still kills its units. Default 10,000. */
   readonly lockWaitMs?: number;
-  /** The Perl interpreter. Default `/usr/bin/perl`. */
+  /** The Perl interpreter. Default: `perl` in the system directories or on PATH. */
   readonly perl?: string;
   /** The helper script, where a bundler has moved it. Default: the one in this package. */
   readonly helper?: string;
@@ -70,6 +75,7 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
   const oci = await findOciRuntime(options.oci ?? "auto");
   const { adoptMs = 0 } = options;
   const cgroups = await Cgroups.open(parent, options.cgroups ?? "auto", adoptMs > 0);
+  const perl = options.perl ?? defaultPerl();
   const host = new HelperHost({
     locks: [directory, ...cgroups.locks],
     directory,
@@ -77,7 +83,7 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
     adoptMs: cgroups.mode === "none" ? 0 : adoptMs,
     graceMs: options.graceMs ?? 0,
     lockWaitMs: options.lockWaitMs ?? 10_000,
-    perl: options.perl ?? "/usr/bin/perl",
+    perl,
     script: options.helper,
   });
   const kept = await host.open();
@@ -88,8 +94,18 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
     const hidden = oci?.program === "crun" ? cgroups.hybridMounts : [];
     const containers =
       oci && (await openOciHost(oci, { directory, keep }, hidden, () => host.shared()));
+    const bundles = await MemoryDirectory.open(directory, keep);
+    const images = containers && {
+      runtime: containers.runtime,
+      commands: containers.commands,
+      perl,
+      script: join(dirname(options.helper ?? (await helperScript())), "container.pl"),
+      bundles,
+      ids: new IdRanges(),
+      layout: cgroups.layout,
+    };
     const warn = (warning: Warning): void => options.onWarning?.(warning);
-    return new HelperRuntime({ cgroups, host, notify, containers, kept, warn });
+    return new HelperRuntime({ cgroups, host, notify, containers, images, kept, warn });
   } catch (error) {
     await host.close();
     throw error;

@@ -7,9 +7,11 @@ import { ContainerError } from "./errors.js";
 import type { HelperHost } from "./helper/host.js";
 import type { KeptThings } from "./helper/kept.js";
 import type { Listeners } from "./helper/listeners.js";
+import type { ImageHost } from "./image/host.js";
 import type { NotifyDirectory } from "./notify-directory.js";
 import { type OciHost, OciLauncher } from "./oci/launcher.js";
 import { checkRoot } from "./oci/root.js";
+import { DispatchingLauncher } from "./process/dispatch.js";
 import { processLauncher } from "./process/launcher.js";
 import { HelperSandbox, type Launcher, type Warning } from "./process/sandbox.js";
 import type {
@@ -67,6 +69,7 @@ export interface RuntimeParts {
   readonly host: HelperHost;
   readonly notify: NotifyDirectory;
   readonly containers: OciHost | undefined;
+  readonly images: ImageHost | undefined;
   /** What an earlier runtime of the same directory left. */
   readonly kept: KeptThings | undefined;
   readonly warn: (warning: Warning) => void;
@@ -202,7 +205,7 @@ export class HelperRuntime implements LocalRuntime {
 
   /** The sandbox's means on this machine; the helper makes them, unless it is adopted. */
   async #make(spec: SandboxSpec): Promise<HelperSandbox> {
-    const { cgroups, host, notify, warn } = this.#parts;
+    const { cgroups, host, images, notify, warn } = this.#parts;
     const makeLauncher = await this.#launcherFor(spec);
     const cgroup = await cgroups.plan(spec);
     const socket = spec.notify ? await notify.pathOf(spec.id) : undefined;
@@ -215,7 +218,12 @@ export class HelperRuntime implements LocalRuntime {
       namespaceGroup: spec.namespaceGroup,
       track: cgroup === undefined ? "tree" : "cgroup",
       notify: socket,
-      launcher: makeLauncher(socket),
+      launcher: new DispatchingLauncher(makeLauncher(socket), images, {
+        id: spec.id,
+        cgroup,
+        notify: socket,
+        warn: (message) => warn({ sandbox: spec.id, pid: 0, step: "NAMESPACE", message }),
+      }),
       helper: () => (cgroup === undefined ? host.single() : host.shared()),
       release: async (helper) => {
         this.#sandboxes.delete(spec.id);
@@ -263,5 +271,6 @@ export class HelperRuntime implements LocalRuntime {
     await host.close();
     await cgroups.close();
     await notify.close();
+    await this.#parts.images?.bundles.remove();
   }
 }

@@ -4,6 +4,7 @@ import { dirname, join } from "node:path";
 import type { Duplex, Readable, Writable } from "node:stream";
 import { ContainerError } from "./errors.js";
 import { helperScript } from "./helper/script.js";
+import { defaultPerl } from "./programs.js";
 
 /** In characters. */
 export interface TerminalSize {
@@ -47,7 +48,7 @@ export interface PseudoTerminalOptions {
  */
 export async function openPseudoTerminal(
   { rows, columns }: TerminalSize,
-  { perl = "/usr/bin/perl", onWithheld }: PseudoTerminalOptions = {},
+  { perl = defaultPerl(), onWithheld }: PseudoTerminalOptions = {},
 ): Promise<PseudoTerminal> {
   const script = join(dirname(await helperScript()), "pseudo-terminal.pl");
   const child = spawn(perl, [script, String(rows), String(columns)], {

@@ -48,6 +48,11 @@ export function answer(value: 0 | 1): readonly Instruction[] {
 
 /** The program as the helper attaches it: type, place, and hexadecimal digits. */
 export function encode(place: keyof typeof PLACES, program: readonly Instruction[]): string {
+  return [...PLACES[place], instructionDigits(program)].join(" ");
+}
+
+/** The instructions as the kernel reads them, in hexadecimal digits. */
+export function instructionDigits(program: readonly Instruction[]): string {
   const bytes = Buffer.alloc(8 * program.length);
   program.forEach(([code, to, from, offset, value], index) => {
     bytes.writeUInt8(code, 8 * index);
@@ -55,5 +60,5 @@ export function encode(place: keyof typeof PLACES, program: readonly Instruction
     bytes.writeInt16LE(offset, 8 * index + 2);
     bytes.writeInt32LE(value | 0, 8 * index + 4);
   });
-  return [...PLACES[place], bytes.toString("hex")].join(" ");
+  return bytes.toString("hex");
 }

@@ -75,6 +75,11 @@ export class Cgroups {
     return none;
   }
 
+  /** Where the machine's cgroup trees are mounted. */
+  get layout(): CgroupLayout {
+    return this.#layout;
+  }
+
   /** What to lock, so that no other runtime uses the same parent. */
   get locks(): readonly string[] {
     return this.#parent === undefined ? [] : [this.#parent];

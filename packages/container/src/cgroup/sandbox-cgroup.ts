@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ResourceUsage } from "../runtime.js";
-import { killCgroup, removeTree } from "./tree.js";
+import { childCgroups, killCgroup, removeTree } from "./tree.js";
 import { usageOf } from "./usage.js";
 
 /** The kernel finishes a cgroup's last process a moment after it was reaped. */
@@ -39,6 +39,7 @@ export class SandboxCgroup {
   readonly everywhere: readonly string[];
   #ignored: readonly string[];
   #oomBaseline = 0;
+  readonly #oomKillsByCgroup = new Map<string, number>();
   #oomWatch: FSWatcher | undefined;
   #wasKilled = false;
 
@@ -148,11 +149,15 @@ export class SandboxCgroup {
   async #oomKills(): Promise<number> {
     const directory = this.#memoryDirectory;
     if (directory === undefined) return 0;
-    return (
-      (await readNumber(join(directory, "memory.events"), /^oom_kill (\d+)/m)) ??
-      (await readNumber(join(directory, "memory.oom_control"), /^oom_kill (\d+)/m)) ??
-      0
-    );
+    const total = await readNumber(join(directory, "memory.events"), /^oom_kill (\d+)/m);
+    if (total !== undefined) return total;
+    // v1 counts a kill only in the victim's own cgroup, which may be one that runc made.
+    for (const name of [".", ...(await childCgroups(directory))]) {
+      const file = join(directory, name, "memory.oom_control");
+      const kills = await readNumber(file, /^oom_kill (\d+)/m);
+      if (kills) this.#oomKillsByCgroup.set(name, kills);
+    }
+    return [...this.#oomKillsByCgroup.values()].reduce((sum, kills) => sum + kills, 0);
   }
 
   /** v1's cpuacct, in nanoseconds. */

@@ -341,6 +341,7 @@ export class Helper {
     if (waiting === undefined) return;
     if (verdict === "ok") {
       if (waiting.process) this.#processes.set(Number(values[0]), waiting.process);
+      waiting.process?.started?.(Number(values[0]));
       waiting.resolve(values);
     } else waiting.reject(requestError(values[0] ?? "", values[1] ?? ""));
   }

@@ -11,6 +11,8 @@ export interface SandboxEvents {
 
 /** What the helper tells of one process. */
 export interface ProcessEvents {
+  /** Called with the PID before any output of the process is delivered. */
+  started?(pid: number): void;
   executed(failure: HelperFailure | undefined): void;
   /** The raw wait status. */
   exited(status: number): void;

@@ -6,6 +6,8 @@ export interface KeptProcess {
   readonly pid: number;
   /** What the earlier daemon called it. */
   readonly tag: string;
+  /** Whether it had exited when the helper was taken over. */
+  readonly hasEnded: boolean;
   readonly executed: Promise<HelperFailure | undefined>;
   /** The raw wait status. */
   readonly exited: Promise<number>;
@@ -27,7 +29,7 @@ export class KeptThings {
     const execution = deferred<HelperFailure | undefined>();
     const exit = deferred<number>();
     const process = { pid: Number(pid), tag, executed: execution.promise, exited: exit.promise };
-    this.sandboxes.get(id)?.push(process);
+    this.sandboxes.get(id)?.push({ ...process, hasEnded: status !== "" });
     if (executed === "1") execution.resolve(toFailure(failed));
     if (status !== "") {
       exit.resolve(Number(status));

@@ -48,9 +48,13 @@ export function findInit(): string | undefined {
   return findProgram("catatonit") ?? findProgram("tini-static") ?? findProgram("docker-init");
 }
 
+/** The effective capabilities of this process, one bit each. */
+export function availableCapabilities(): bigint {
+  return BigInt(`0x${/^CapEff:\s*(\w+)/m.exec(read("/proc/self/status"))?.[1] ?? "0"}`);
+}
+
 function isPrivileged(): boolean {
-  const effective = /^CapEff:\s*(\w+)/m.exec(read("/proc/self/status"))?.[1] ?? "0";
-  return process.geteuid?.() === 0 && ((BigInt(`0x${effective}`) >> CAP_SYS_ADMIN) & 1n) === 1n;
+  return process.geteuid?.() === 0 && ((availableCapabilities() >> CAP_SYS_ADMIN) & 1n) === 1n;
 }
 
 function isKernelAtLeast(major: number, minor: number): boolean {

@@ -1,3 +1,4 @@
+import { deferred } from "../deferred.js";
 import type { Helper } from "../helper/client.js";
 import { processSettings } from "../process/settings.js";
 
@@ -5,6 +6,15 @@ import { processSettings } from "../process/settings.js";
 const SANDBOX = "//oci";
 
 const OUTPUT_CREDIT = 1 << 20;
+
+/** A program that {@link RuntimeCommands.start} started. It is killed if the daemon exits. */
+export interface Command {
+  readonly pid: number;
+  /** Resolves when it has exited. */
+  readonly succeeded: Promise<boolean>;
+  /** Kills it and waits for its exit. */
+  kill(): Promise<void>;
+}
 
 /** Runs the container runtime's short commands through the helper, as children of no sandbox. */
 export class RuntimeCommands {
@@ -14,6 +24,8 @@ export class RuntimeCommands {
   readonly #detachMounts: readonly string[];
   readonly #helper: () => Promise<Helper>;
   readonly #attached = new WeakMap<Helper, Promise<void>>();
+  /** Receives the output of each started program, by PID. */
+  readonly #readers = new Map<number, (text: string) => void>();
 
   constructor(options: {
     path: string;
@@ -29,10 +41,7 @@ export class RuntimeCommands {
 
   /** Runs one command to its end; true when it succeeded. */
   async run(command: readonly string[]): Promise<boolean> {
-    const helper = await this.#helper();
-    const attached = this.#attached.get(helper) ?? this.#attach(helper);
-    this.#attached.set(helper, attached);
-    await attached;
+    const helper = await this.#attachedHelper();
     const settings = processSettings({
       path: this.#path,
       argv: [this.#path, ...this.global, ...command],
@@ -48,13 +57,48 @@ export class RuntimeCommands {
     });
   }
 
+  /** Starts any program. `onOutput` gets its standard output and standard error. */
+  async start(
+    program: { readonly path: string; readonly argv: readonly string[] },
+    onOutput: (text: string) => void,
+  ): Promise<Command> {
+    const helper = await this.#attachedHelper();
+    const exit = deferred<boolean>();
+    let isRunning = true;
+    const pid = await helper.exec(SANDBOX, processSettings({ ...program, environment: {} }), {
+      started: (started) => this.#readers.set(started, onOutput),
+      executed: (failure) => failure && onOutput(failure.message),
+      exited: (status) => {
+        isRunning = false;
+        exit.resolve(status === 0);
+      },
+    });
+    const succeeded = exit.promise.finally(() => this.#readers.delete(pid));
+    const kill = async (): Promise<void> => {
+      // It fails only if the process has just exited or the helper is lost.
+      if (isRunning) await helper.request("signal", SANDBOX, [String(pid), "9"]).catch(() => {});
+      await succeeded;
+    };
+    return { pid, succeeded, kill };
+  }
+
+  async #attachedHelper(): Promise<Helper> {
+    const helper = await this.#helper();
+    const attached = this.#attached.get(helper) ?? this.#attach(helper);
+    this.#attached.set(helper, attached);
+    await attached;
+    return helper;
+  }
+
   async #attach(helper: Helper): Promise<void> {
     await helper.addSandbox(
       SANDBOX,
       { track: "none", notify: "", credit: OUTPUT_CREDIT, clone: false },
       {
-        // Read and dropped: the command's status says what matters.
-        output: (_pid, _stream, data) => helper.credit(SANDBOX, data.length),
+        output: (pid, _stream, data) => {
+          this.#readers.get(pid)?.(String(data));
+          helper.credit(SANDBOX, data.length);
+        },
         notify: () => {},
         warning: () => {},
         empty: () => {},

@@ -11,9 +11,18 @@ export const NOTIFY_MOUNT = "/dev/flotilla";
 /** What the root itself has to have for the mounts. */
 export const MOUNT_POINTS = ["dev", "proc", "sys"] as const;
 
+/** An entry of `mounts` in the OCI runtime specification. */
+export interface OciMount {
+  readonly destination: string;
+  readonly type: string;
+  readonly source: string;
+  readonly options: readonly string[];
+}
+
 const SAFE = ["nosuid", "noexec", "nodev"];
 
-const MOUNTS = [
+/** The kernel's file systems in every container. */
+export const MOUNTS: readonly OciMount[] = [
   { destination: "/proc", type: "proc", source: "proc", options: SAFE },
   {
     destination: "/dev",
@@ -40,7 +49,7 @@ const MOUNTS = [
 /** Changes the root's options. For crun `/` alone is no destination. */
 const ROOT = { destination: "/.", type: "bind", source: "/", options: ["remount", "bind"] };
 
-const MASKED_PATHS = [
+export const MASKED_PATHS: readonly string[] = [
   "/proc/acpi",
   "/proc/asound",
   "/proc/interrupts",
@@ -57,7 +66,13 @@ const MASKED_PATHS = [
   "/sys/fs/cgroup",
 ];
 
-const READONLY_PATHS = ["/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger"];
+export const READONLY_PATHS: readonly string[] = [
+  "/proc/bus",
+  "/proc/fs",
+  "/proc/irq",
+  "/proc/sys",
+  "/proc/sysrq-trigger",
+];
 
 /** What a bundle is made of. */
 export interface BundleSpec {
@@ -156,7 +171,7 @@ function processArguments(
 }
 
 /** As sd_listen_fds(3) reads them. A container's process is its first; the runtimes do not all say so. */
-function listenerVariables({ listeners = [] }: ProcessSpec): string[] {
+export function listenerVariables({ listeners = [] }: ProcessSpec): string[] {
   return listeners.length > 0 ? ["LISTEN_PID=1", `LISTEN_FDS=${listeners.length}`] : [];
 }
 

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { Helper } from "../helper/client.js";
 import type { Launch, Launcher } from "../process/sandbox.js";
@@ -8,6 +8,7 @@ import type { ProcessSpec, SpawnFailure } from "../runtime.js";
 import { RuntimeCommands } from "./commands.js";
 import { bundleConfig, MOUNT_POINTS, NOTIFY_MOUNT } from "./config.js";
 import type { OciRuntime } from "./detect.js";
+import { runtimeFailure } from "./log.js";
 import { outerProtection } from "./protection.js";
 import { makeFolders, resolveInRoot } from "./root.js";
 import { plainRules } from "./seccomp.js";
@@ -114,7 +115,7 @@ export class OciLauncher implements Launcher {
       root: this.#root,
       identity,
       started: await prepareStarter(spec, this.#root, bundle),
-      hostname: hostname(this.#id),
+      hostname: defaultHostname(this.#id),
       notifyDirectory: this.#notify === undefined ? undefined : dirname(this.#notify),
       mountsRootAnew: this.#host.runtime.program === "crun",
       // runc wants a cgroup that holds nothing else: one below the sandbox's.
@@ -179,7 +180,8 @@ export class OciLauncher implements Launcher {
   }
 }
 
-function inheritedOf(spec: ProcessSpec): Partial<ProcessSpec> {
+/** The settings that a container inherits from its runtime's process. */
+export function inheritedOf(spec: ProcessSpec): Partial<ProcessSpec> {
   const entries = INHERITED.filter((key) => spec[key] !== undefined).map((key) => [key, spec[key]]);
   // Reset on fork, nothing would reach the container.
   const { resetOnFork: _ignored, ...scheduling } = spec.scheduling ?? {};
@@ -187,12 +189,13 @@ function inheritedOf(spec: ProcessSpec): Partial<ProcessSpec> {
 }
 
 /** A launch that fails in the helper's child, with the code and words given. */
-function failedLaunch(failure: SpawnFailure): Launch {
+export function failedLaunch(failure: SpawnFailure): Launch {
   const spec: ProcessSpec = { path: "/nonexistent", argv: ["-"], environment: {} };
   return { settings: processSettings(spec), explain: async () => failure };
 }
 
-function hostname(id: string): string {
+/** A host name made from a unit's name. */
+export function defaultHostname(id: string): string {
   const name = id.replace(/\.[a-z]+$/, "").replace(/[^A-Za-z0-9-]+/g, "-");
   return name.replace(/^-+/, "").slice(0, HOSTNAME_MAX) || "container";
 }
@@ -206,12 +209,5 @@ async function explainFailure(
   if (failure.step === "CHDIR")
     return { ...failure, message: `${directory}: not in the container` };
   if (failure.step !== "RUNTIME") return failure;
-  const log = await readFile(join(bundle, "log"), "utf8").catch(() => "");
-  const messages = [...log.matchAll(/"msg":("(?:[^"\\]|\\.)*")/g)].map(
-    (match) => JSON.parse(match[1] ?? '""') as string,
-  );
-  const message = messages.at(-1) ?? failure.message;
-  return /executable|exec[: ]|execve/i.test(message)
-    ? { step: "EXEC", exitCode: 203, message }
-    : { step: "NAMESPACE", exitCode: 226, message };
+  return runtimeFailure(join(bundle, "log"), failure);
 }

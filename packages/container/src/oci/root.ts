@@ -1,9 +1,12 @@
-import { lstat, mkdir, readFile, readlink, realpath, stat } from "node:fs/promises";
+import { constants } from "node:fs";
+import { lstat, mkdir, open, readlink, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { ContainerError } from "../errors.js";
 
 /** As many links as the kernel follows in one path (path_resolution(7)). */
 const LINKS_MAX = 40;
+
+const TEXT_BYTES_MAX = 16 << 20;
 
 /** Checks that a container's root is a directory, and gives it without symbolic links. */
 export async function checkRoot(directory: string): Promise<string> {
@@ -58,9 +61,22 @@ export async function resolveInRoot(root: string, path: string): Promise<string 
   return join(root, ...done);
 }
 
-/** A text file of the container; empty where there is none. */
+/**
+ * A text file of the container; empty where there is none. A FIFO, a device or a file of more than
+ * 16 MiB counts as none, so that an image cannot block or exhaust the daemon.
+ */
 export async function readInRoot(root: string, path: string): Promise<string> {
   const host = await resolveInRoot(root, path);
-  if (host === undefined) return "";
-  return readFile(host, "utf8").catch(() => "");
+  if (host === undefined || !(await lstat(host).catch(() => undefined))?.isFile()) return "";
+  const flags = constants.O_RDONLY | constants.O_NONBLOCK | constants.O_NOFOLLOW;
+  const file = await open(host, flags).catch(() => undefined);
+  if (file === undefined) return "";
+  try {
+    const { size } = await file.stat();
+    if (size > TEXT_BYTES_MAX) return "";
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(size), 0, size, 0);
+    return buffer.toString("utf8", 0, bytesRead);
+  } finally {
+    await file.close();
+  }
 }

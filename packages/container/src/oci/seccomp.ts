@@ -76,15 +76,27 @@ export function plainRules({
   return arePlain && !architectures ? systemCalls.flatMap(({ rules }) => rules) : undefined;
 }
 
+/** The architectures that a filter covers. A program of any other one is killed with SIGSYS. */
+export function filteredArchitectures(): readonly string[] {
+  return FILTERED_ARCHITECTURES[process.arch] ?? [];
+}
+
+const FILTERED_ARCHITECTURES: Readonly<Record<string, readonly string[]>> = {
+  x64: ["SCMP_ARCH_X86_64", "SCMP_ARCH_X86"],
+  arm64: ["SCMP_ARCH_AARCH64", "SCMP_ARCH_ARM"],
+};
+
 /** The `linux.seccomp` object of a bundle: the usual filter with more rules. */
 export function seccompObject(more: readonly SystemCallRule[]): object {
   return {
     defaultAction: "SCMP_ACT_ALLOW",
+    architectures: filteredArchitectures(),
     syscalls: [...USUAL_FILTER.rules, ...more].map(ruleOf),
   };
 }
 
-function ruleOf({ calls, outcome, when }: SystemCallRule): object {
+/** A rule as an entry of `linux.seccomp.syscalls`. */
+export function ruleOf({ calls, outcome, when }: SystemCallRule): object {
   const args = when?.map(({ argument, mask, values: [value] }) => ({
     index: argument,
     value: mask,
@@ -92,8 +104,10 @@ function ruleOf({ calls, outcome, when }: SystemCallRule): object {
     op: "SCMP_CMP_MASKED_EQ",
   }));
   const action =
-    outcome === "kill"
-      ? { action: "SCMP_ACT_KILL_PROCESS" }
-      : { action: "SCMP_ACT_ERRNO", errnoRet: outcome };
+    outcome === "allow"
+      ? { action: "SCMP_ACT_ALLOW" }
+      : outcome === "kill"
+        ? { action: "SCMP_ACT_KILL_PROCESS" }
+        : { action: "SCMP_ACT_ERRNO", errnoRet: outcome };
   return { names: calls, ...action, ...(args && { args }) };
 }

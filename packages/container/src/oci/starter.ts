@@ -1,5 +1,5 @@
 import { chmod, stat, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import type { ProcessSpec } from "../runtime.js";
 import { resolveInRoot } from "./root.js";
 
@@ -38,15 +38,21 @@ export async function prepareStarter(
   return { starter, path };
 }
 
+/** The starter that takes standard input as the terminal; undefined on an unknown architecture. */
+export function terminalStarter(): Buffer | undefined {
+  const machine = MACHINES[process.arch];
+  return machine && executable(machine.number, machine.takeTerminal + machine.execute);
+}
+
 /** As execvp(3) looks for it. */
-async function findProgram(spec: ProcessSpec, root: string): Promise<string | undefined> {
+export async function findProgram(spec: ProcessSpec, root: string): Promise<string | undefined> {
   const { path, environment, protection } = spec;
   // What is bound is not in the root yet.
   const isBound = protection?.mounts?.some((rule) => rule.kind === "bind") ?? false;
   if (isBound && path.startsWith("/")) return path;
   const folders = path.includes("/") ? [""] : (environment["PATH"] ?? SEARCH_PATH).split(":");
   for (const folder of folders) {
-    const candidate = join("/", folder, path);
+    const candidate = resolve("/", spec.workingDirectory ?? "/", folder, path);
     const found = await resolveInRoot(root, candidate);
     const entry = found === undefined ? undefined : await stat(found).catch(() => undefined);
     if (entry?.isFile() && (entry.mode & 0o111) !== 0) return candidate;
@@ -60,7 +66,7 @@ export const SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/s
 /** ELF's number of an architecture, and code for it. */
 interface Machine {
   readonly number: number;
-  /** `ioctl(0, TIOCSCTTY, 0)`. */
+  /** `setsid()`, which `crun exec` leaves out, then `ioctl(0, TIOCSCTTY, 0)`. */
   readonly takeTerminal: string;
   /**
    * `execve(argv[1], &argv[2], environment)`, and `exit(203)` where that fails. The stack begins with argc, argv
@@ -73,6 +79,8 @@ const MACHINES: Readonly<Partial<Record<NodeJS.Architecture, Machine>>> = {
   x64: {
     number: 62,
     takeTerminal: `
+      b870000000   mov $112, %eax
+      0f05         syscall
       31ff         xor %edi, %edi
       be0e540000   mov $0x540e, %esi
       31d2         xor %edx, %edx
@@ -94,6 +102,8 @@ const MACHINES: Readonly<Partial<Record<NodeJS.Architecture, Machine>>> = {
   arm64: {
     number: 183,
     takeTerminal: `
+      a81380d2     mov x8, #157
+      010000d4     svc #0
       000080d2     mov x0, #0
       c1818ad2     mov x1, #0x540e
       020080d2     mov x2, #0
@@ -116,6 +126,8 @@ const MACHINES: Readonly<Partial<Record<NodeJS.Architecture, Machine>>> = {
   riscv64: {
     number: 243,
     takeTerminal: `
+      9308d009     li a7, 157
+      73000000     ecall
       13050000     li a0, 0
       b7550000     lui a1, 0x5
       9385e540     addi a1, a1, 0x40e

@@ -6,19 +6,22 @@ export interface Identity {
   readonly uid: number;
   readonly gid: number;
   readonly additionalGids: readonly number[];
+  readonly home?: string | undefined;
 }
 
 /** Looks the specification's names up in the root; a failure has systemd's code. */
 export async function resolveIdentity(
   root: string,
   spec: ProcessSpec,
+  /** The group of a UID that has no entry. Default: the same number. */
+  unlistedGid?: number,
 ): Promise<Identity | SpawnFailure> {
   const { user = "0", group, supplementaryGroups = [] } = spec;
   const users = parseDatabase(await readInRoot(root, "/etc/passwd"));
   const groups = parseDatabase(await readInRoot(root, "/etc/group"));
   const isNumber = /^\d+$/.test(user);
   const entry = users.find((fields) => fields[isNumber ? 2 : 0] === user);
-  if (entry === undefined && !isNumber) {
+  if (!/^\d+$/.test(entry?.[2] ?? user)) {
     return { step: "USER", exitCode: 217, message: `user ${user} is not known in the container` };
   }
   const name = entry?.[0];
@@ -27,7 +30,7 @@ export async function resolveIdentity(
     if (/^\d+$/.test(wanted)) return Number(wanted);
     return Number(groups.find((fields) => fields[0] === wanted)?.[2] ?? Number.NaN);
   };
-  const gid = group === undefined ? Number(entry?.[3] ?? uid) : groupId(group);
+  const gid = group === undefined ? Number(entry?.[3] ?? unlistedGid ?? uid) : groupId(group);
   const extra = supplementaryGroups.map(groupId);
   if ([gid, ...extra].some(Number.isNaN)) {
     const message = `a group of ${[group, ...supplementaryGroups].join(", ")} is not known in the container`;
@@ -37,7 +40,8 @@ export async function resolveIdentity(
     .filter((fields) => name !== undefined && fields[3]?.split(",").includes(name))
     .map((fields) => Number(fields[2]));
   // As initgroups(3), which lists the primary group as well.
-  return { uid, gid, additionalGids: [...new Set([gid, ...memberships, ...extra])] };
+  const additionalGids = [...new Set([gid, ...memberships.filter(Number.isInteger), ...extra])];
+  return { uid, gid, additionalGids, home: entry?.[5] || undefined };
 }
 
 function parseDatabase(text: string): string[][] {

@@ -4,7 +4,7 @@ import { compileArchitectures, compileFilter, isStrict } from "../seccomp/compil
 import { encode, type Program } from "../seccomp/program.js";
 
 /** In the order of their numbers; see capabilities(7). */
-const CAPABILITIES: readonly string[] = [
+export const CAPABILITIES: readonly string[] = [
   "CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE",
   "NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO",
   "SYS_CHROOT SYS_PTRACE SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME",

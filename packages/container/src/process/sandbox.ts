@@ -38,7 +38,7 @@ export interface Launcher {
   notifyPath(hostPath: string): string;
   launch(spec: ProcessSpec): Promise<Launch>;
   /** Learns what the launches of an earlier daemon left. */
-  adopt(): Promise<void>;
+  adopt(processes: readonly KeptProcess[]): Promise<void>;
   /** Removes what the launches left. */
   delete(): Promise<void>;
 }
@@ -122,7 +122,7 @@ export class HelperSandbox implements Sandbox {
    */
   async adopt(kept: readonly KeptProcess[]): Promise<void> {
     const helper = await this.#parts.helper();
-    await this.#parts.launcher.adopt();
+    await this.#parts.launcher.adopt(kept);
     this.#helper = helper;
     this.#adopted = kept.map(({ pid, tag, executed, exited }) => {
       this.#processes++;
@@ -281,7 +281,11 @@ export class HelperSandbox implements Sandbox {
     );
     // The exit is told at once; clearing up after it happens beside, and its failure is harmless:
     // the sandbox's deletion does it again.
-    void ended.then(() => launch.finished?.().catch(() => {}));
+    void ended.then(async () => {
+      // runc's cgroup goes with its container, and in cgroup v1 so does its count of OOM kills.
+      if (this.#parts.launcher.makesCgroups) await this.oomKilled();
+      await launch.finished?.().catch(() => {});
+    });
     return { pid, executed: explained, exited: ended };
   }
 

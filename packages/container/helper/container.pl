@@ -1,0 +1,216 @@
+#!/usr/bin/perl
+# Prepares the mounts of a container in a private mount namespace, then executes crun or runc.
+# The host never sees these mounts, so no crash can leak them.
+#
+# This is a program of its own, not a part of spawner.pl, so that a helper left running by an older
+# release can start containers. It loads no modules because it runs at every container start.
+#
+# Arguments: ERROR-FILE CALLS STEP... CALLS is `name=number,...` for the system calls used here.
+# Each step is a name from %step followed by its arguments; src/image/steps.ts builds them.
+use strict;
+
+my ($error_file, $calls, @steps) = @ARGV;
+my %call = split /[=,]/, $calls;
+
+my ($AT_FDCWD, $AT_EMPTY_PATH, $AT_RECURSIVE) = (-100, 0x1000, 0x8000);
+my ($READ_ONLY, $NO_SUID, $NO_DEV, $NO_EXEC, $ID_MAP) = (1, 2, 4, 8, 0x100000);
+my $PORTS_PROGRAM = 'flotilla_ports';
+
+# The user namespace whose mapping the `m` flag of `bind` applies, and the host ID of its root.
+my ($user_namespace, $root_id);
+
+# Name => [number of arguments, function].
+my %step = (
+  unshare     => [0, \&enter_mount_namespace],
+  stage       => [1, \&stage],
+  users       => [2, \&create_user_namespace],
+  probe       => [1, \&probe],
+  bind        => [3, \&bind_mount],
+  link        => [2, sub { symlink $_[0], $_[1] or die "cannot link $_[1]: $!\n" }],
+  overlay     => [2, \&mount_overlay],
+  sysfs       => [1, \&mount_sysfs],
+  device      => [5, \&create_device],
+  detach      => [1, sub { call('umount2', $_[0], 2) == 0 or die "cannot unmount $_[0]: $!\n" }],
+  'read-only' => [1, \&make_read_only],
+  ports       => [2, \&allow_low_ports],
+  pipes       => [0, \&share_pipes],
+  hold        => [0, sub { syswrite STDOUT, "ready\n"; sleep }],
+  exec        => [0, sub { exec { $steps[0] } @steps or die "cannot execute $steps[0]: $!\n" }],
+);
+
+eval {
+  while (defined(my $name = shift @steps)) {
+    my ($count, $function) = @{ $step{$name} // die "unknown step $name\n" };
+    $function->(splice @steps, 0, $count);
+  }
+  1;
+} or do {
+  my $reason = $@;
+  open(my $file, '>', $error_file) or die $reason;
+  syswrite $file, $reason;
+  exit 1;
+};
+
+# Copies the arguments: syscall needs writable strings.
+sub call {
+  my ($name, @arguments) = @_;
+  return syscall $call{$name}, @arguments;
+}
+
+sub enter_mount_namespace {
+  my ($new_mounts, $recursive_slave) = (0x20000, 0x4000 | 0x80000);
+  call('unshare', $new_mounts) == 0 && call('mount', 'none', '/', 0, $recursive_slave, 0) == 0
+    or die "cannot create a mount namespace: $!\n";
+}
+
+# Mounts a tmpfs and enters it. The targets of later steps are relative to it.
+sub stage {
+  my ($path) = @_;
+  call('mount', 'tmpfs', $path, 'tmpfs', 0, 'mode=711,size=1m') == 0 && chdir $path
+    or die "cannot mount a tmpfs at $path: $!\n";
+}
+
+# Leaves $user_namespace undefined on failure; `probe` reports that.
+sub create_user_namespace {
+  my ($first, $count) = @_;
+  pipe(my $created, my $report) && pipe(my $wait, my $release) or die "pipe: $!\n";
+  my $pid = fork // die "fork: $!\n";
+  if ($pid == 0) {
+    close $release;
+    call('unshare', 0x10000000);
+    close $report;
+    sysread $wait, my $ignored, 1;
+    call('exit_group', 0);
+  }
+  close $report;
+  sysread $created, my $ignored, 1;
+  my $mapped = grep {
+    my $map;
+    open($map, '>', "/proc/$pid/$_") && syswrite $map, "0 $first $count\n";
+  } qw(uid_map gid_map);
+  if ($mapped == 2 && open(my $handle, '<', "/proc/$pid/ns/user")) {
+    ($user_namespace, $root_id) = ($handle, $first + 0);
+  }
+  close $release;
+  waitpid $pid, 0;
+}
+
+# Prints whether a path can be mounted with the ID mapping.
+sub probe {
+  my ($path) = @_;
+  my $tree = clone_tree($path, $AT_RECURSIVE);
+  my $works = $user_namespace && set_attributes($tree, '', $AT_RECURSIVE, $ID_MAP, 0);
+  call('close', $tree);
+  syswrite STDOUT, $works ? "yes\n" : "no\n";
+}
+
+sub clone_tree {
+  my ($path, $recursive) = @_;
+  my $clone_and_close_on_exec = 1 | 02000000;
+  my $tree = call('open_tree', $AT_FDCWD, $path, $clone_and_close_on_exec | $recursive);
+  return $tree >= 0 ? $tree : die "cannot mount $path: $!\n";
+}
+
+sub set_attributes {
+  my ($fd, $path, $flags, $set, $clear) = @_;
+  my $attributes = pack 'Q4', $set, $clear, 0, $set & $ID_MAP ? fileno $user_namespace : 0;
+  return call('mount_setattr', $fd, $path, $flags | $AT_EMPTY_PATH, $attributes, 32) == 0;
+}
+
+# Flags: m ID-mapped, r read-only, d no devices, x executable, R with the mounts below it.
+sub bind_mount {
+  my ($source, $target, $flags) = @_;
+  my %has = map { $_ => 1 } split //, $flags;
+  die "cannot create a user namespace\n" if $has{m} && !$user_namespace;
+  my $recursive = $has{R} ? $AT_RECURSIVE : 0;
+  my $tree = clone_tree($source, $recursive);
+  my $set = ($has{m} ? $ID_MAP : 0) | ($has{r} ? $READ_ONLY : 0) | ($has{d} ? $NO_DEV : 0);
+  my $from_descriptor = 4;
+  set_attributes($tree, '', $recursive, $set, $has{x} ? $NO_EXEC : 0)
+    && (-d "/proc/self/fd/$tree" ? mkdir $target : open(my $file, '>', $target))
+    && call('move_mount', $tree, '', $AT_FDCWD, $target, $from_descriptor) == 0
+    or die "cannot mount $source: $!\n";
+  call('close', $tree);
+}
+
+# Overlayfs writes with the credentials of the process that mounted it, and an ID-mapped upper
+# directory accepts only mapped IDs. So this mounts as the container's root, keeping its capabilities.
+sub mount_overlay {
+  my ($target, $options) = @_;
+  my ($get_bits, $set_bits, $no_setuid_fixup) = (27, 28, 4);
+  my $bits = call('prctl', $get_bits, 0, 0, 0, 0);
+  mkdir $target;
+  if ($user_namespace) {
+    call('prctl', $set_bits, $bits | $no_setuid_fixup, 0, 0, 0) == 0 or die "prctl: $!\n";
+    call($_, $root_id) for qw(setfsuid setfsgid);
+  }
+  call('mount', 'overlay', $target, 'overlay', $NO_DEV, $options) == 0
+    or die "cannot mount the overlay file system: $!\n";
+  call($_, 0) for qw(setfsuid setfsgid);
+  call('prctl', $set_bits, $bits, 0, 0, 0);
+}
+
+sub mount_sysfs {
+  my ($target) = @_;
+  mkdir $target;
+  call('mount', 'sysfs', $target, 'sysfs', $READ_ONLY | $NO_SUID | $NO_DEV | $NO_EXEC, 0) == 0
+    or die "cannot mount sysfs: $!\n";
+}
+
+sub create_device {
+  my ($target, $mode, $device, $uid, $gid) = @_;
+  call('mknodat', $AT_FDCWD, $target, $mode + 0, $device + 0) == 0
+    && chown($uid, $gid, $target) && chmod($mode & 0777, $target)
+    or die "cannot create a device node: $!\n";
+}
+
+sub make_read_only {
+  my ($path) = @_;
+  set_attributes($AT_FDCWD, $path, $AT_RECURSIVE, $READ_ONLY, 0)
+    or die "cannot make $path read-only: $!\n";
+}
+
+# Opening /dev/stdout checks the pipe's mode, which must not depend on the user. A read-only
+# /dev/null becomes a private copy, because crun changes the owner of the standard streams.
+sub share_pipes {
+  for my $fd (0 .. 2) {
+    my $path = "/proc/self/fd/$fd";
+    chmod $fd ? 0666 : 0444, $path if readlink($path) =~ /^pipe:/;
+  }
+  return unless readlink('/proc/self/fd/0') eq '/dev/null';
+  create_device('null', 020666, 0x103, 0, 0);
+  open(STDIN, '<', 'null') or die "cannot open a copy of /dev/null: $!\n";
+}
+
+# Replaces this program's bind hooks on a cgroup; an empty program only removes them. See bpf(2).
+sub allow_low_ports {
+  my ($path, $digits) = @_;
+  my ($load, $attach, $socket_address, $allow_multi) = (5, 8, 18, 2);
+  my ($program, $license) = (pack('H*', $digits), 'Apache-2.0');
+  open(my $cgroup, '<', $path) or die "cannot open $path: $!\n";
+  for my $hook (8, 9) {
+    remove_hooks($cgroup, $hook);
+    next if $program eq '';
+    my $fd = bpf($load, pack 'L2 P P x24 a16 x4 L',
+      $socket_address, length($program) / 8, $program, $license, $PORTS_PROGRAM, $hook);
+    next if $fd >= 0 && bpf($attach, pack 'L4', fileno $cgroup, $fd, $hook, $allow_multi) == 0;
+    syswrite STDERR, "flotilla: this container cannot bind the host's privileged ports: bpf: $!\n";
+    return;
+  }
+}
+
+sub remove_hooks {
+  my ($cgroup, $hook) = @_;
+  my ($detach, $open_by_id, $describe, $query) = (9, 13, 15, 16);
+  my $ids = pack 'L64';
+  bpf($query, pack 'L4 P L x36', fileno $cgroup, $hook, 0, 0, $ids, 64) == 0 or return;
+  for my $id (grep { $_ } unpack 'L*', $ids) {
+    my $fd = bpf($open_by_id, pack 'L3', $id, 0, 0);
+    my $info = pack 'x80';
+    next unless $fd >= 0 && bpf($describe, pack 'L2 P', $fd, 80, $info) == 0;
+    next unless unpack('x64 Z16', $info) eq $PORTS_PROGRAM;
+    bpf($detach, pack 'L3', fileno $cgroup, $fd, $hook);
+  }
+}
+
+sub bpf { return call('bpf', $_[0], $_[1], length $_[1]) }

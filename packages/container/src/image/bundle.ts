@@ -1,0 +1,71 @@
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
+import type { Identity } from "../oci/users.js";
+import type { ProcessSpec } from "../runtime.js";
+import type { Capabilities } from "./capabilities.js";
+
+/** What a process needs to enter a running container, even after a daemon restart. */
+export interface ContainerState {
+  /** The host ID of the container's root; 0 without a user namespace. */
+  readonly firstId: number;
+  readonly identity: Identity;
+  /** Without the variables that the runtime adds. */
+  readonly environment: Readonly<Record<string, string>>;
+  readonly hostname: string;
+  readonly workingDirectory: string;
+  readonly capabilities: Capabilities;
+  readonly noNewPrivileges: boolean;
+  readonly limits: NonNullable<ProcessSpec["limits"]>;
+}
+
+/**
+ * The directory of one container or entering process, on tmpfs and accessible to root only. It
+ * also holds the container runtime's state, so removing it is all the cleanup there is.
+ */
+export class Bundle {
+  readonly path: string;
+  /** The container's name for crun and runc. */
+  readonly name: string;
+  /** The directory at which `helper/container.pl` assembles mounts in its own namespace. */
+  readonly stage: string;
+  readonly errorFile: string;
+  readonly pidFile: string;
+
+  constructor(path: string) {
+    this.path = path;
+    this.name = basename(path);
+    this.stage = join(dirname(path), "stage");
+    this.errorFile = join(path, "error");
+    this.pidFile = join(path, "pid");
+  }
+
+  static async create(directory: string, prefix: string): Promise<Bundle> {
+    return new Bundle(await mkdtemp(join(directory, prefix)));
+  }
+
+  /** The host PID of the process, once it has started. */
+  async pid(): Promise<number | undefined> {
+    return readFile(this.pidFile, "utf8").then(Number, () => undefined);
+  }
+
+  async write(name: string, value: object): Promise<string> {
+    const path = join(this.path, name);
+    await writeFile(path, JSON.stringify(value), { mode: 0o600 });
+    return path;
+  }
+
+  async saveState(state: ContainerState): Promise<void> {
+    await this.write("container.json", state);
+  }
+
+  /** Undefined for the bundle of an entering process. */
+  async loadState(): Promise<ContainerState | undefined> {
+    return readFile(join(this.path, "container.json"), "utf8")
+      .then((text) => JSON.parse(text) as ContainerState)
+      .catch(() => undefined);
+  }
+
+  async remove(): Promise<void> {
+    await rm(this.path, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,94 @@
+import { join } from "node:path";
+import {
+  listenerVariables,
+  MASKED_PATHS,
+  MOUNTS,
+  type OciMount,
+  READONLY_PATHS,
+} from "../oci/config.js";
+import type { OciProgram } from "../oci/detect.js";
+import { SEARCH_PATH } from "../oci/starter.js";
+import { environmentEntries } from "../process/settings.js";
+import type { ContainerSpec, ProcessSpec } from "../runtime.js";
+import type { ContainerState } from "./bundle.js";
+import { capabilitySets } from "./capabilities.js";
+import { ID_COUNT } from "./id-ranges.js";
+import { seccompConfig } from "./seccomp.js";
+
+/** The `process` object of the OCI runtime specification, for the first and for entering processes. */
+export function processConfig(
+  spec: ProcessSpec,
+  state: ContainerState,
+  args: readonly string[],
+): object {
+  const { uid, gid, additionalGids, home } = state.identity;
+  const defaults = { PATH: SEARCH_PATH, HOME: home ?? "/", HOSTNAME: state.hostname };
+  const environment = { ...defaults, ...state.environment };
+  const files = state.limits["NOFILE"];
+  return {
+    terminal: false,
+    user: { uid, gid, additionalGids, umask: spec.umask ?? 0o022 },
+    args,
+    env: [...environmentEntries({ ...spec, environment }), ...listenerVariables(spec)],
+    cwd: state.workingDirectory,
+    capabilities: capabilitySets(state.capabilities, uid),
+    noNewPrivileges: state.noNewPrivileges,
+    // The other limits are inherited. runc changes this one for itself.
+    ...(files && { rlimits: [{ type: "RLIMIT_NOFILE", ...files }] }),
+  };
+}
+
+/** The inputs of {@link containerConfig}. */
+export interface ConfigInput {
+  readonly program: OciProgram;
+  readonly container: ContainerSpec;
+  readonly state: ContainerState;
+  readonly process: object;
+  readonly stage: string;
+  readonly mounts: readonly OciMount[];
+}
+
+/** The `config.json` of an image container. It names no cgroup: the container stays in the sandbox's. */
+export function containerConfig(input: ConfigInput): object {
+  const { container, state, mounts } = input;
+  const isPrivate = container.network !== "host";
+  const namespaces = ["pid", "mount", "ipc", "uts", "cgroup"];
+  if (isPrivate) namespaces.push("network");
+  if (state.firstId > 0) namespaces.push("user");
+  const mappings = [{ containerID: 0, hostID: state.firstId, size: ID_COUNT }];
+  const filter =
+    container.seccomp === "unconfined"
+      ? undefined
+      : seccompConfig(input.program, state.capabilities.bounding);
+  const isProvided = (path: string): boolean => mounts.some((mount) => mount.destination === path);
+  return {
+    ociVersion: "1.0.2",
+    process: input.process,
+    root: { path: join(input.stage, "root"), readonly: container.readOnly ?? false },
+    hostname: state.hostname,
+    mounts: [
+      ...kernelMounts(container).filter((mount) => !isProvided(mount.destination)),
+      ...mounts,
+    ],
+    linux: {
+      namespaces: namespaces.map((type) => ({ type })),
+      ...(state.firstId > 0 && { uidMappings: mappings, gidMappings: mappings }),
+      sysctl: {
+        ...(isPrivate && { "net.ipv4.ip_unprivileged_port_start": "0" }),
+        ...container.sysctls,
+      },
+      seccomp: filter?.seccomp,
+      maskedPaths: MASKED_PATHS.filter((path) => !isProvided(path)),
+      readonlyPaths: READONLY_PATHS,
+    },
+    annotations: filter?.annotations,
+  };
+}
+
+function kernelMounts({ shmSizeBytes }: ContainerSpec): readonly OciMount[] {
+  return MOUNTS.map((mount) => {
+    if (mount.destination !== "/dev/shm" || shmSizeBytes === undefined) return mount;
+    const others = mount.options.filter((option) => !option.startsWith("size="));
+    return { ...mount, options: [...others, `size=${shmSizeBytes}`] };
+  });
+}

@@ -1,0 +1,62 @@
+import { stat } from "node:fs/promises";
+import { resolve } from "node:path";
+import { resolveInRoot } from "../oci/root.js";
+import type { Launch } from "../process/sandbox.js";
+import type { ProcessSpec } from "../runtime.js";
+import type { Bundle, ContainerState } from "./bundle.js";
+import { processConfig } from "./config.js";
+import type { ImageHost } from "./host.js";
+import { identityIn, limitsOf, runtimeLaunch, withTerminal } from "./process.js";
+import { StartFailure } from "./start-failure.js";
+
+/** A container whose PID 1 runs. */
+export interface RunningContainer {
+  readonly bundle: Bundle;
+  readonly state: ContainerState;
+  readonly pid: number;
+}
+
+/** Prepares a process that joins a running container, with that container's restrictions. */
+export async function enterContainer(
+  host: ImageHost,
+  container: RunningContainer,
+  bundle: Bundle,
+  spec: ProcessSpec,
+): Promise<Launch> {
+  const root = `/proc/${container.pid}/root`;
+  const inherited = container.state;
+  const { user, group, supplementaryGroups } = spec;
+  const identity =
+    (user ?? group ?? supplementaryGroups) === undefined
+      ? inherited.identity
+      : await identityIn(root, { user: `${inherited.identity.uid}`, ...spec }, inherited.firstId);
+  const workingDirectory = resolve(inherited.workingDirectory, spec.workingDirectory ?? ".");
+  if (spec.workingDirectory !== undefined) await checkDirectory(root, workingDirectory);
+  const environment = { ...inherited.environment, ...spec.environment };
+  const limits = limitsOf(spec, inherited.limits);
+  const state = { ...inherited, identity, workingDirectory, environment, limits };
+  const args = await withTerminal({ ...spec, environment }, root, [
+    spec.path,
+    ...spec.argv.slice(1),
+  ]);
+  const file = await bundle.write("process.json", processConfig(spec, state, args));
+  const command = ["exec", "--process", file];
+  return runtimeLaunch(host, {
+    spec,
+    state,
+    container: container.bundle,
+    bundle,
+    // runc changes to the path that the container's root had when it started.
+    steps: [["link", ".", "root"]],
+    command,
+  });
+}
+
+/** Also refuses /proc/self/fd/N, which older container runtimes resolve on the host. */
+async function checkDirectory(root: string, path: string): Promise<void> {
+  const found = await resolveInRoot(root, path).catch(() => undefined);
+  const entry = found === undefined ? undefined : await stat(found).catch(() => undefined);
+  if (!entry?.isDirectory()) {
+    throw new StartFailure("CHDIR", `${path} is not a directory in the container`);
+  }
+}

@@ -1,0 +1,46 @@
+import { readFile } from "node:fs/promises";
+import type { ContainerSpec } from "../runtime.js";
+
+const LOOPBACK = ["127.0.0.1\tlocalhost", "::1\tlocalhost ip6-localhost ip6-loopback"];
+
+/** The generated files of a container, by their path in it. */
+export async function etcFiles(
+  spec: ContainerSpec,
+  hostname: string,
+): Promise<ReadonlyMap<string, string>> {
+  const linesOfHost = async (path: string): Promise<string[]> => {
+    const text = spec.network === "host" ? await readFile(path, "utf8").catch(() => "") : "";
+    const lines = text.split("\n").map((line) => line.trim());
+    return lines.filter((line) => line !== "" && !/^[#;]/.test(line));
+  };
+  const [hosts, resolver] = await Promise.all([
+    linesOfHost("/etc/hosts"),
+    linesOfHost("/etc/resolv.conf"),
+  ]);
+  const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
+  return new Map([
+    ["/etc/hostname", text([hostname])],
+    ["/etc/hosts", text(hostsLines(spec, hostname, hosts))],
+    ["/etc/resolv.conf", text(resolverLines(spec, resolver))],
+  ]);
+}
+
+/** The first match wins, so the specification's entries come before the host's. */
+function hostsLines(spec: ContainerSpec, hostname: string, host: readonly string[]): string[] {
+  const own = (spec.hosts ?? []).map(({ address, name }) => `${address}\t${name}`);
+  const lines = [...new Set([...LOOPBACK, ...own, ...host])];
+  const isListed = lines.some((line) => line.split(/\s+/).includes(hostname));
+  return isListed ? lines : [...lines, `127.0.1.1\t${hostname}`];
+}
+
+function resolverLines({ dns = {} }: ContainerSpec, host: readonly string[]): string[] {
+  const { servers, search, options } = dns;
+  const inherited = (keyword: RegExp): string[] => host.filter((line) => keyword.test(line));
+  const line = (keyword: string, values: readonly string[]): string[] =>
+    values.length > 0 ? [`${keyword} ${values.join(" ")}`] : [];
+  return [
+    ...(servers?.map((server) => `nameserver ${server}`) ?? inherited(/^nameserver\s/)),
+    ...(search ? line("search", search) : inherited(/^(?:search|domain)\s/)),
+    ...(options ? line("options", options) : inherited(/^options\s/)),
+  ];
+}

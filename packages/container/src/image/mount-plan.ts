@@ -1,0 +1,179 @@
+import type { Stats } from "node:fs";
+import { chmod, chown, copyFile, mkdir, readdir, stat, writeFile } from "node:fs/promises";
+import { basename, dirname, join, resolve } from "node:path";
+import type { OciMount } from "../oci/config.js";
+import { resolveInRoot } from "../oci/root.js";
+import type { Identity } from "../oci/users.js";
+import type { ContainerDevice, ContainerMount } from "../runtime.js";
+import type { Bundle } from "./bundle.js";
+import { createInRoot, replace } from "./mount-points.js";
+import { failing } from "./start-failure.js";
+import { isWithin, type Step } from "./steps.js";
+import type { ImageView } from "./view.js";
+
+type MountOf<Kind> = Extract<ContainerMount, { kind: Kind }>;
+
+/**
+ * Collects a container's mounts and creates their mount points. Each host path is first mounted in
+ * the staging directory with its final flags: the container runtime could not reach most host paths
+ * from the user namespace, and the kernel locks flags that were set outside of it.
+ */
+export class MountPlan {
+  readonly steps: Step[] = [];
+  readonly #mounts: OciMount[] = [];
+  readonly #bundle: Bundle;
+  readonly #view: ImageView;
+  readonly #firstId: number;
+  #next = 0;
+
+  constructor(bundle: Bundle, view: ImageView, firstId: number) {
+    this.#bundle = bundle;
+    this.#view = view;
+    this.#firstId = firstId;
+  }
+
+  /** Parents first. */
+  get mounts(): readonly OciMount[] {
+    return this.#mounts.toSorted((a, b) => depthOf(a.destination) - depthOf(b.destination));
+  }
+
+  /** Whether a mount hides the image's content at this path. */
+  covers(path: string): boolean {
+    return this.#mounts.some(({ destination }) => isWithin(resolve(path), destination));
+  }
+
+  /** Adds the mounts of a specification. */
+  async addAll(mounts: readonly ContainerMount[], identity: Identity): Promise<void> {
+    for (const mount of mounts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path))) {
+      const adding =
+        mount.kind === "bind"
+          ? this.#addBind(mount)
+          : mount.kind === "tmpfs"
+            ? this.#addTmpfs(mount)
+            : this.#addSecret(mount, identity);
+      const source = mount.kind === "tmpfs" ? "a tmpfs" : mount.source;
+      await adding.catch(failing(`cannot mount ${source} at ${mount.path}`));
+    }
+  }
+
+  /** Adds a generated file that the container's root can edit, unless a mount provides it. */
+  async addGenerated(path: string, content: string): Promise<void> {
+    if (this.covers(path)) return;
+    const directory = await createInRoot(this.#view.root, dirname(path), "directory");
+    const destination = join(directory, basename(path));
+    const file = join(this.#bundle.path, basename(path));
+    await Promise.all([
+      // Often a link to a file that only a booted system has.
+      replace(join(this.#view.root, destination), "file"),
+      writeFile(file, content).then(() => this.#own(file, 0, 0, 0o644)),
+    ]);
+    this.addHostPath(file, destination, "d");
+  }
+
+  /** Adds a copy of a device node, because the host's node has an owner that is not mapped. */
+  async addDevice({ source, path = source, readOnly }: ContainerDevice): Promise<void> {
+    const node = await stat(source);
+    if (!isDevice(node)) throw new Error("it is not a device node");
+    const name = this.#name();
+    // Root in a user namespace cannot override the mode of a node that the host's root owns.
+    const [mode, uid, gid] = readOnly
+      ? [(node.mode & ~0o777) | 0o444, 0, 0]
+      : [node.mode, this.#firstId + node.uid, this.#firstId + node.gid];
+    this.steps.push(["device", name, ...[mode, node.rdev, uid, gid].map(String)]);
+    this.#addStaged(name, await this.#mountPoint(path, "file"));
+  }
+
+  /** Adds a host path at a mount point that exists or is on a tmpfs. `flags` are those of `bind`. */
+  addHostPath(source: string, destination: string, flags: string): void {
+    const name = this.#name();
+    this.steps.push(["bind", source, name, flags]);
+    this.#addStaged(name, destination);
+  }
+
+  /** Adds the host's sysfs, which only the owner of the network namespace can mount. */
+  addHostSysfs(): void {
+    const name = this.#name();
+    this.steps.push(["sysfs", name]);
+    this.#addStaged(name, "/sys");
+  }
+
+  /** Adds a mount that the container runtime makes by itself. */
+  add(mount: OciMount): void {
+    this.#mounts.push(mount);
+  }
+
+  async #addBind({ source, path, readOnly }: MountOf<"bind">): Promise<void> {
+    const entry = await stat(source);
+    const destination = await this.#mountPoint(path, entry.isDirectory() ? "directory" : "file");
+    const isMapped = this.#firstId > 0 && this.#view.mappable.has(source);
+    // A volume may hold device nodes that were copied from the image.
+    const allowsDevices = isDevice(entry) || isWithin(resolve(source), "/dev");
+    const flags = ["R", isMapped && "m", readOnly && "r", !allowsDevices && "d"];
+    this.addHostPath(source, destination, flags.filter(Boolean).join(""));
+  }
+
+  async #addTmpfs({ path, options = [], populate }: MountOf<"tmpfs">): Promise<void> {
+    const original = await resolveInRoot(this.#view.root, path);
+    const { mode, uid, gid } = original ? await stat(original) : { mode: 0o1777, uid: 0, gid: 0 };
+    const destination = await this.#mountPoint(path, "directory");
+    const inherited = [`mode=${(mode & 0o7777).toString(8)}`, `uid=${uid}`, `gid=${gid}`].filter(
+      (option) => !options.some((given) => given.startsWith(option.slice(0, 4))),
+    );
+    const copy = populate && original ? ["tmpcopyup"] : [];
+    const all = ["nosuid", "nodev", ...inherited, ...options, ...copy];
+    this.add({ destination, type: "tmpfs", source: "tmpfs", options: all });
+  }
+
+  async #addSecret(secret: MountOf<"secret">, identity: Identity): Promise<void> {
+    const { uid = identity.uid, gid = identity.gid, mode = 0o400 } = secret;
+    const copy = async (from: string, to: string): Promise<"file" | "directory"> => {
+      const entry = await stat(from);
+      if (entry.isFile()) {
+        await copyFile(from, to);
+        await this.#own(to, uid, gid, mode & 0o777);
+        return "file";
+      }
+      if (!entry.isDirectory()) throw new Error(`${from} is not a regular file`);
+      await mkdir(to);
+      for (const name of await readdir(from)) await copy(join(from, name), join(to, name));
+      await this.#own(to, uid, gid, 0o555);
+      return "directory";
+    };
+    const path = join(this.#bundle.path, `secret-${this.#name()}`);
+    const kind = await copy(secret.source, path);
+    this.addHostPath(path, await this.#mountPoint(secret.path, kind), "rdx");
+  }
+
+  async #mountPoint(path: string, kind: "file" | "directory"): Promise<string> {
+    // Inside another mount, the container runtime creates it.
+    const destination = this.covers(path)
+      ? resolve(path)
+      : await createInRoot(this.#view.root, path, kind);
+    if (destination === "/" || destination === "/dev" || isWithin(destination, "/proc")) {
+      throw new Error(`${destination} cannot be a mount target`);
+    }
+    return destination;
+  }
+
+  #addStaged(name: string, destination: string): void {
+    const source = join(this.#bundle.stage, name);
+    this.add({ destination, type: "bind", source, options: ["rbind"] });
+  }
+
+  async #own(path: string, uid: number, gid: number, mode: number): Promise<void> {
+    await chown(path, this.#firstId + uid, this.#firstId + gid);
+    await chmod(path, mode);
+  }
+
+  #name(): string {
+    return `m${this.#next++}`;
+  }
+}
+
+function isDevice(entry: Stats): boolean {
+  return entry.isCharacterDevice() || entry.isBlockDevice();
+}
+
+function depthOf(path: string): number {
+  return resolve(path).split("/").length;
+}

@@ -1,0 +1,95 @@
+import type { OciProgram } from "../oci/detect.js";
+import { filteredArchitectures, ruleOf } from "../oci/seccomp.js";
+import type { SystemCallRule } from "../runtime.js";
+import { ARCHITECTURES } from "../seccomp/call-numbers.js";
+import { compileFilter } from "../seccomp/compile.js";
+import { encode } from "../seccomp/program.js";
+
+const EPERM = 1;
+const ENOSYS = 38;
+const CLONE_NEWUSER = 0x1000_0000;
+
+/** Obsolete calls, and calls that expose much of the kernel without needing a capability. */
+const ALWAYS_DENIED = `add_key afs_syscall bdflush break create_module ftime get_kernel_syms getpmsg gtty
+  idle io_uring_enter io_uring_register io_uring_setup kexec_file_load kexec_load keyctl lock mpx
+  nfsservctl prof profil putpmsg query_module request_key security stty swapoff swapon _sysctl sysfs
+  tuxcall ulimit uselib userfaultfd ustat vm86 vm86old vmsplice vserver`;
+
+/** Calls that are allowed only with a capability, after the profiles of podman and moby. */
+const GUARDED: Readonly<Record<string, string>> = {
+  CAP_SYS_ADMIN: `bpf fanotify_init fsconfig fsmount fsopen fspick lookup_dcookie mount mount_setattr
+    move_mount open_tree perf_event_open pivot_root quotactl quotactl_fd setdomainname sethostname
+    setns umount umount2`,
+  CAP_BPF: "bpf",
+  CAP_DAC_READ_SEARCH: "open_by_handle_at",
+  CAP_PERFMON: "perf_event_open",
+  CAP_SYS_BOOT: "reboot",
+  CAP_SYS_MODULE: "delete_module finit_module init_module",
+  CAP_SYS_NICE: "migrate_pages move_pages",
+  CAP_SYS_PACCT: "acct",
+  CAP_SYS_PTRACE: "kcmp pidfd_getfd process_madvise",
+  CAP_SYS_RAWIO: "ioperm iopl",
+  CAP_SYS_TIME: "clock_settime clock_settime64 settimeofday stime",
+  CAP_SYS_TTY_CONFIG: "vhangup",
+  CAP_SYSLOG: "syslog",
+};
+
+/** The parts of a bundle's configuration that install the filter. */
+export interface SeccompConfig {
+  readonly seccomp: object;
+  readonly annotations?: Readonly<Record<string, string>>;
+}
+
+/** At most one entry per program and combination of the capabilities in {@link GUARDED}. */
+const cache = new Map<string, SeccompConfig>();
+
+/**
+ * The filter of an image container: an allow list of the known calls that are not denied above.
+ * Newer calls fail with ENOSYS. crun gets it compiled, which saves libseccomp's work at each start.
+ */
+export function seccompConfig(program: OciProgram, capabilities: readonly string[]): SeccompConfig {
+  const relevant = capabilities.filter((name) => name in GUARDED);
+  const key = [program, ...relevant].join(" ");
+  const config = cache.get(key) ?? configOf(program, rulesFor(relevant));
+  cache.set(key, config);
+  return config;
+}
+
+function configOf(program: OciProgram, rules: readonly SystemCallRule[]): SeccompConfig {
+  const seccomp = {
+    defaultAction: "SCMP_ACT_ERRNO",
+    defaultErrnoRet: ENOSYS,
+    architectures: filteredArchitectures(),
+    syscalls: rules.map(ruleOf),
+  };
+  if (program === "runc") return { seccomp };
+  const compiled = Buffer.from(encode(compileFilter({ rules, otherwise: ENOSYS })), "hex");
+  return { seccomp, annotations: { "run.oci.seccomp_bpf_data": compiled.toString("base64") } };
+}
+
+function rulesFor(capabilities: readonly string[]): SystemCallRule[] {
+  const names = (lists: readonly (string | undefined)[]): string[] => lists.join(" ").split(/\s+/);
+  const granted = new Set(names(capabilities.map((name) => GUARDED[name])));
+  const restricted = new Set(names([ALWAYS_DENIED, ...Object.values(GUARDED)]));
+  const denied = [...restricted].filter((name) => !granted.has(name));
+  // A new user namespace would give every capability back. The flags of clone3 are behind a
+  // pointer, so it gets ENOSYS and the C library falls back to clone.
+  const special = capabilities.includes("CAP_SYS_ADMIN") ? [] : ["clone", "clone3", "unshare"];
+  const excluded = new Set([...denied, ...special]);
+  const byFlag = (value: number, outcome: "allow" | number): SystemCallRule => ({
+    calls: ["clone", "unshare"],
+    outcome,
+    when: [{ argument: 0, mask: CLONE_NEWUSER, values: [value] }],
+  });
+  return [
+    { calls: knownCalls().filter((name) => !excluded.has(name)), outcome: "allow" },
+    { calls: denied, outcome: EPERM },
+    ...(special.length > 0 ? [byFlag(0, "allow"), byFlag(CLONE_NEWUSER, EPERM)] : []),
+  ];
+}
+
+function knownCalls(): string[] {
+  const machine = ARCHITECTURES[process.arch];
+  const tables = machine ? [machine.own, ...Object.values(machine.others)] : [];
+  return [...new Set(tables.flatMap(({ calls }) => [...calls.keys()]))];
+}

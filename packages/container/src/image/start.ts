@@ -1,0 +1,266 @@
+import { existsSync } from "node:fs";
+import { chmod, stat, writeFile } from "node:fs/promises";
+import { basename, join, resolve } from "node:path";
+import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
+import { NOTIFY_MOUNT } from "../oci/config.js";
+import { defaultHostname } from "../oci/launcher.js";
+import { resolveInRoot } from "../oci/root.js";
+import { STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
+import type { Launch } from "../process/sandbox.js";
+import { findProgram } from "../programs.js";
+import type { ContainerSpec, ProcessSpec } from "../runtime.js";
+import type { Bundle, ContainerState } from "./bundle.js";
+import { capabilitiesOf } from "./capabilities.js";
+import { containerConfig, processConfig } from "./config.js";
+import { etcFiles } from "./etc-files.js";
+import type { ImageHost } from "./host.js";
+import { ID_COUNT } from "./id-ranges.js";
+import { lowPortsProgram } from "./low-ports.js";
+import { MountPlan } from "./mount-plan.js";
+import { createInRoot, createKernelDirectories } from "./mount-points.js";
+import { populateVolume } from "./populate.js";
+import { identityIn, limitsOf, runtimeLaunch, terminalOf, withTerminal } from "./process.js";
+import { failing, StartFailure } from "./start-failure.js";
+import { isWithin, overlaySteps, type Step } from "./steps.js";
+import { findInit, hasUserNamespaces } from "./support.js";
+import { containerOverlay, type ImageView, openView } from "./view.js";
+
+const INIT_MOUNT = "/dev/flotilla-init";
+const CGROUP_MOUNT = "/sys/fs/cgroup";
+
+/** The path of the notify socket in a container. */
+export const NOTIFY_SOCKET: string = join(NOTIFY_MOUNT, "notify");
+
+/** The sandbox that a container runs in. */
+export interface ImageSandbox {
+  readonly id: string;
+  readonly cgroup: SandboxCgroup | undefined;
+  /** The notify socket's path on the host. */
+  readonly notify: string | undefined;
+  warn(message: string): void;
+}
+
+/** One start of a container. */
+export interface Start {
+  readonly host: ImageHost;
+  readonly sandbox: ImageSandbox;
+  readonly bundle: Bundle;
+  readonly spec: ProcessSpec;
+  readonly container: ContainerSpec;
+  /** The range of host IDs that the container gets if it has a user namespace. */
+  readonly firstId: number;
+  readonly signal: AbortSignal;
+}
+
+/** Writes the bundle of a container. Throws {@link StartFailure}. */
+export async function prepareContainer(
+  start: Start,
+): Promise<{ readonly launch: Launch; readonly state: ContainerState }> {
+  const { host, bundle, spec, container } = start;
+  const view = await openView(host, bundle, container.root, {
+    firstId: start.firstId,
+    probed: pathsToProbe(container),
+  });
+  try {
+    const state = await stateOf(start, view);
+    const plan = await planMounts(start, view, state);
+    const workingDirectory = await createWorkingDirectory(view, plan, state.workingDirectory);
+    const command = [spec.path, ...spec.argv.slice(1)];
+    const args = container.init
+      ? withInit(spec, command)
+      : await withTerminal(spec, view.root, command);
+    const config = containerConfig({
+      program: host.runtime.program,
+      container,
+      state,
+      process: processConfig(spec, { ...state, workingDirectory }, args),
+      stage: bundle.stage,
+      mounts: plan.mounts,
+    });
+    await Promise.all([bundle.write("config.json", config), bundle.saveState(state)]);
+    const isMapped = state.firstId > 0;
+    const steps = [
+      ...(isMapped ? [["users", String(state.firstId), String(ID_COUNT)]] : []),
+      ...overlaySteps(containerOverlay(container.root, isMapped)),
+      ...plan.steps,
+      ...lowPortSteps(start, state),
+    ];
+    const run = ["run", "--bundle", bundle.path];
+    const call = { spec, state, container: bundle, bundle, steps, command: run };
+    return { launch: runtimeLaunch(host, call), state };
+  } finally {
+    await view.close();
+  }
+}
+
+function rootPaths({ root }: ContainerSpec): string[] {
+  return [root.upper, ...root.layers];
+}
+
+function bindSources({ mounts = [] }: ContainerSpec): string[] {
+  return mounts.flatMap((mount) => (mount.kind === "bind" ? [mount.source] : []));
+}
+
+function pathsToProbe(container: ContainerSpec): string[] {
+  if (container.userNamespace === "host" || !hasUserNamespaces()) return [];
+  return [...rootPaths(container), ...bindSources(container)];
+}
+
+/** Decides whether the container gets a user namespace. Returns its first host ID, or 0. */
+function chooseFirstId({ container, sandbox, firstId }: Start, view: ImageView): number {
+  if (container.userNamespace === "host") return 0;
+  const unmappable = rootPaths(container).find((path) => !view.mappable.has(path));
+  if (unmappable === undefined) {
+    for (const source of bindSources(container).filter((path) => !view.mappable.has(path))) {
+      sandbox.warn(
+        `${source} does not support ID-mapped mounts; its files belong to nobody in the container`,
+      );
+    }
+    return firstId;
+  }
+  const reason = hasUserNamespaces()
+    ? `${unmappable} cannot be mounted with an ID mapping`
+    : "it needs Linux 5.19 and user.max_user_namespaces > 0";
+  if (container.userNamespace === "private") {
+    throw new StartFailure("NAMESPACE", `cannot use a user namespace: ${reason}`);
+  }
+  sandbox.warn(`the container runs without a user namespace: ${reason}`);
+  return 0;
+}
+
+async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {
+  const { spec, container, sandbox } = start;
+  const firstId = chooseFirstId(start, view);
+  return {
+    firstId,
+    identity: await identityIn(view.root, spec, firstId),
+    environment: spec.environment,
+    hostname: container.hostname ?? defaultHostname(sandbox.id),
+    workingDirectory: resolve("/", spec.workingDirectory ?? "/"),
+    capabilities: capabilitiesOf(container),
+    noNewPrivileges: container.noNewPrivileges ?? true,
+    limits: limitsOf(spec),
+  };
+}
+
+async function planMounts(
+  start: Start,
+  view: ImageView,
+  state: ContainerState,
+): Promise<MountPlan> {
+  const { bundle, container, sandbox } = start;
+  await populateVolumes(start, view);
+  await createKernelDirectories(view.root).catch(failing("cannot create mount points"));
+  const plan = new MountPlan(bundle, view, state.firstId);
+  await plan.addAll(container.mounts ?? [], state.identity);
+  for (const device of container.devices ?? []) {
+    await plan.addDevice(device).catch(failing(`cannot add device ${device.source}`));
+  }
+  for (const [path, content] of await etcFiles(container, state.hostname)) {
+    await plan.addGenerated(path, content).catch(failing(`cannot create ${path}`));
+  }
+  if (!plan.covers(CGROUP_MOUNT)) addCgroups(plan, start);
+  if (container.network === "host" && !plan.covers("/sys")) plan.addHostSysfs();
+  if (sandbox.notify !== undefined) plan.addHostPath(sandbox.notify, NOTIFY_SOCKET, "");
+  if (container.init) plan.addHostPath(initProgram(), INIT_MOUNT, "r");
+  // Always there, because a process with a terminal may enter later.
+  const starter = terminalStarter();
+  if (starter !== undefined) {
+    const path = join(bundle.path, "start");
+    await writeFile(path, starter);
+    await chmod(path, 0o755);
+    plan.addHostPath(path, STARTER_MOUNT, "rx");
+  }
+  return plan;
+}
+
+async function populateVolumes({ host, container, signal }: Start, view: ImageView): Promise<void> {
+  const copy = async (from: string, to: string): Promise<void> => {
+    const path = findProgram("cp") ?? "/bin/cp";
+    let output = "";
+    const argv = ["cp", "-a", "--", from, to];
+    const command = await host.commands.start({ path, argv }, (text) => {
+      output = (output + text).slice(-500);
+    });
+    const abort = (): void => void command.kill();
+    if (signal.aborted) abort();
+    signal.addEventListener("abort", abort);
+    const succeeded = await command.succeeded;
+    signal.removeEventListener("abort", abort);
+    if (!succeeded) throw new Error(output.trim().split("\n").at(-1) || "the copy was interrupted");
+  };
+  for (const mount of container.mounts ?? []) {
+    if (mount.kind !== "bind" || !mount.populate) continue;
+    const content = await resolveInRoot(view.root, mount.path);
+    if (content === undefined || !(await stat(content)).isDirectory()) continue;
+    await populateVolume(content, mount.source, copy).catch(
+      failing(`cannot copy the image's ${mount.path} to ${mount.source}`),
+    );
+  }
+}
+
+/** Shows the sandbox's cgroups read-only: Java, Go and Node size themselves by the limits there. */
+function addCgroups(plan: MountPlan, { host, sandbox }: Start): void {
+  if (sandbox.cgroup === undefined) return;
+  const { track, limits } = sandbox.cgroup;
+  if (host.layout.mode === "v2") {
+    plan.addHostPath(track, CGROUP_MOUNT, "r");
+    return;
+  }
+  const options = ["nosuid", "nodev", "noexec", "mode=755", "size=64k"];
+  plan.add({ destination: CGROUP_MOUNT, type: "tmpfs", source: "tmpfs", options });
+  for (const mount of host.layout.mounts) {
+    const directory = limits.find((limit) => isWithin(limit.join, mount))?.join;
+    if (directory === undefined || !existsSync(directory)) continue;
+    plan.addHostPath(directory, join(CGROUP_MOUNT, basename(mount)), "r");
+  }
+}
+
+/** Returns the path without symbolic links, so that it cannot lead to /proc/self/fd/N. */
+async function createWorkingDirectory(
+  view: ImageView,
+  plan: MountPlan,
+  path: string,
+): Promise<string> {
+  if (plan.covers(path)) return path;
+  const resolved = await createInRoot(view.root, path, "directory").catch((error: Error) => {
+    throw new StartFailure(
+      "CHDIR",
+      `cannot create the working directory ${path}: ${error.message}`,
+    );
+  });
+  if (isWithin(resolved, "/proc") || isWithin(resolved, "/dev/fd")) {
+    throw new StartFailure("CHDIR", `the working directory ${path} must not be in /proc`);
+  }
+  return resolved;
+}
+
+function initProgram(): string {
+  const path = findInit();
+  if (path !== undefined) return path;
+  throw new StartFailure("EXEC", "no init for the container; install the package catatonit");
+}
+
+function withInit(spec: ProcessSpec, command: readonly string[]): readonly string[] {
+  const args = [INIT_MOUNT, "--", ...command];
+  return terminalOf(spec) && terminalStarter() ? [STARTER_MOUNT, INIT_MOUNT, ...args] : args;
+}
+
+/** Lets those users bind the host's ports below 1024 who could without a user namespace. */
+function lowPortSteps({ host, sandbox, container }: Start, state: ContainerState): Step[] {
+  const { firstId, identity, capabilities } = state;
+  if (firstId === 0 || container.network !== "host") return [];
+  const uids = new Set([
+    ...(capabilities.bounding.includes("CAP_NET_BIND_SERVICE") ? [firstId] : []),
+    ...(capabilities.added.includes("CAP_NET_BIND_SERVICE") ? [firstId + identity.uid] : []),
+  ]);
+  if (sandbox.cgroup !== undefined && host.layout.unified !== undefined) {
+    return [["ports", sandbox.cgroup.track, uids.size > 0 ? lowPortsProgram([...uids]) : ""]];
+  }
+  if (uids.size > 0) {
+    sandbox.warn(
+      "without cgroup v2, binding the host's ports below 1024 needs the host's user namespace",
+    );
+  }
+  return [];
+}

@@ -1,0 +1,42 @@
+import { readFile } from "node:fs/promises";
+import type { SpawnFailure } from "../runtime.js";
+
+/** Explains a failed start with the last error in the JSON log of crun or runc. */
+export async function runtimeFailure(log: string, failure: SpawnFailure): Promise<SpawnFailure> {
+  const message = lastError(await readFile(log, "utf8").catch(() => "")) ?? failure.message;
+  if (/executable|exec: |execve|exec container process|exec \//i.test(message)) {
+    return { step: "EXEC", exitCode: 203, message };
+  }
+  return { step: "NAMESPACE", exitCode: 226, message };
+}
+
+/**
+ * The message of the last error in a log, or of the last entry if there is no error. Entries are
+ * JSON objects, on one line or several, with or without a line break between them.
+ */
+export function lastError(log: string): string | undefined {
+  const entries = objectsIn(log).filter((entry) => typeof entry.msg === "string");
+  const entry = entries.findLast(({ level }) => level === "error" || level === "fatal");
+  return (entry ?? entries.at(-1))?.msg?.trim();
+}
+
+interface LogEntry {
+  readonly msg?: string;
+  readonly level?: string;
+}
+
+function objectsIn(text: string): LogEntry[] {
+  const entries: LogEntry[] = [];
+  let [start, depth] = [0, 0];
+  // Strings are matched whole, so that braces in them do not count.
+  for (const { 0: token, index } of text.matchAll(/"(?:[^"\\]|\\.)*"|[{}]/g)) {
+    if (token === "{" && depth++ === 0) start = index;
+    if (token !== "}" || depth === 0 || --depth > 0) continue;
+    try {
+      entries.push(JSON.parse(text.slice(start, index + 1)) as LogEntry);
+    } catch {
+      // Not an entry. The others still count.
+    }
+  }
+  return entries;
+}

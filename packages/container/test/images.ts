@@ -1,0 +1,89 @@
+import { execFileSync } from "node:child_process";
+import { mkdir, symlink } from "node:fs/promises";
+import { join } from "node:path";
+import type {
+  ContainerSpec,
+  ProcessSpec,
+  RuntimeOptions,
+  SandboxSpec,
+  Warning,
+} from "../src/index.js";
+import { checkContainerSupport } from "../src/index.js";
+import { busyboxRoot, CONTAINER_CASES } from "./containers.js";
+import { observe, temporaryDirectory, testRuntime, until } from "./support.js";
+
+const { available, limitations } = await checkContainerSupport();
+
+/** The container runtimes to test. OCI_RUNTIMES=/path/crun,/path/runc tests other builds. */
+export const IMAGE_RUNTIMES: string[] =
+  !available || limitations.some((text) => text.includes("user namespaces"))
+    ? []
+    : (process.env["OCI_RUNTIMES"]?.split(",") ?? [
+        ...new Set(CONTAINER_CASES.map(({ oci }) => oci)),
+      ]);
+
+/** A busybox layer with every applet. */
+export async function busyboxLayer(): Promise<string> {
+  const root = await busyboxRoot();
+  const applets = execFileSync("/bin/busybox", ["--list"], { encoding: "utf8" }).trim().split("\n");
+  await Promise.all(
+    applets.map((name) => symlink("busybox", join(root, "bin", name)).catch(() => {})),
+  );
+  return root;
+}
+
+/** A directory with the content that a shell script creates in it. */
+export async function layerOf(script: string): Promise<string> {
+  const directory = join(await temporaryDirectory(), "layer");
+  await mkdir(directory);
+  execFileSync("sh", ["-ec", `umask 022; chmod 755 .; ${script}`], { cwd: directory });
+  return directory;
+}
+
+type Options = Partial<Omit<ContainerSpec, "root">> & { process?: Partial<ProcessSpec> };
+
+/** A sandbox, and shorthands to run shell scripts in a container of the given layers. */
+export async function observeImage(
+  options: Partial<RuntimeOptions>,
+  { layers, ...sandboxSpec }: Partial<SandboxSpec> & { layers?: string[] } = {},
+) {
+  const scratch = await temporaryDirectory();
+  const root = {
+    layers: layers ?? [await busyboxLayer()],
+    upper: join(scratch, "upper"),
+    work: join(scratch, "work"),
+  };
+  const directory = options.directory ?? (await temporaryDirectory());
+  const warnings: Warning[] = [];
+  const runtime = await testRuntime({ ...options, directory, onWarning: (w) => warnings.push(w) });
+  const observed = await observe(runtime, sandboxSpec);
+  const { sandbox, output } = observed;
+  const specOf = (script: string, { process, ...container }: Options = {}): ProcessSpec => ({
+    path: "sh",
+    argv: ["sh", "-c", script],
+    environment: {},
+    container: { root, network: "none", ...container },
+    ...process,
+  });
+  /** Runs to the end and returns both output streams. Throws if the process cannot start. */
+  const text = async (script: string, more?: Options): Promise<string> => {
+    output.stdout = output.stderr = "";
+    const running = await sandbox.exec(specOf(script, more));
+    const failure = await running.executed;
+    if (failure) throw Object.assign(new Error(failure.message), failure);
+    await running.exited;
+    return output.stdout + output.stderr;
+  };
+  /** Starts a container that stays up. */
+  const start = async (more?: Options, script = "echo ready; exec sleep 1000") => {
+    output.stdout = "";
+    const running = await sandbox.exec(specOf(script, more));
+    const failure = await running.executed;
+    if (failure) throw new Error(failure.message);
+    await until(() => output.stdout.includes("ready\n"));
+    return running;
+  };
+  const enter = (script: string, process: Partial<ProcessSpec> = {}) =>
+    text(script, { process: { container: "enter", ...process } });
+  return { ...observed, runtime, directory, root, warnings, specOf, text, start, enter };
+}
