@@ -1,4 +1,5 @@
 export { type Clock, systemClock } from "./clock.js";
+export { healthCommand } from "./container/until-healthy.js";
 export { createSupervisor } from "./create-supervisor.js";
 export type { EmergencyAction } from "./emergency-actions.js";
 export { SupervisorError, type SupervisorErrorCode } from "./errors.js";

@@ -1,6 +1,7 @@
 import type { MachineSpecifiers } from "@flotilla/units";
 import type { Clock } from "./clock.js";
 import type { EmergencyAction } from "./emergency-actions.js";
+import type { PreparationHook } from "./preparation/hook.js";
 import type { Runtime } from "./runtime.js";
 
 /** How much of the units' output is kept on disk. */
@@ -38,6 +39,11 @@ export interface SupervisorOptions {
    * the answer any more.
    */
   readonly mayStart?: (unit: string, signal: AbortSignal) => boolean | Promise<boolean>;
+  /**
+   * Run in this order before a service starts, while it is `activating (preparing)`. Container units
+   * need one that provides their image; without any hooks they are refused.
+   */
+  readonly hooks?: readonly PreparationHook[];
   /**
    * Does what FailureAction=, SuccessAction=, StartLimitAction= and JobTimeoutAction= ask for: ends the supervisor, or
    * its machine. Without it the units' journals say that nobody does.

@@ -10,12 +10,14 @@ import type { LocalSupervisor } from "./local-supervisor.js";
 import { machineSpecifiers } from "./machine-identity.js";
 import type { SupervisorOptions } from "./options.js";
 import { orLate } from "./or-late.js";
+import { Preparer } from "./preparation/preparer.js";
 import { Reactions } from "./reactions.js";
 import type { ProcessExit } from "./runtime.js";
 import { NamespaceGroups } from "./service/namespace-groups.js";
 import { ServedConnections } from "./socket/served-connections.js";
 import { StatusListeners } from "./status-listeners.js";
 import { adoptSandboxes } from "./survival/adopt-sandboxes.js";
+import { foreignStates } from "./survival/foreign-state.js";
 import { Remembrance, readKeptUnits } from "./survival/remembrance.js";
 import { type KernelTables, kernelTables } from "./table/kernel-table.js";
 import { triggeringOver } from "./triggering.js";
@@ -35,6 +37,8 @@ import { UnitLoader } from "./unit-loader.js";
 import { UnitLog } from "./unit-log.js";
 
 const SHUTDOWN_TIMEOUT_MS = 120_000;
+/** How long a shutdown waits for hooks to release what they hold. */
+const RELEASE_TIMEOUT_MS = 5_000;
 
 /** Puts the parts together: units, their jobs, what they do to one another, journal and successor. */
 export class UnitSupervisor implements LocalSupervisor {
@@ -50,6 +54,7 @@ export class UnitSupervisor implements LocalSupervisor {
   readonly #triggering: Triggering;
   readonly #tables: KernelTables;
   readonly #groups: NamespaceGroups;
+  readonly #preparer: Preparer;
   readonly #served: ServedConnections;
   readonly #log: UnitLog;
   readonly #listeners = new StatusListeners();
@@ -83,10 +88,12 @@ export class UnitSupervisor implements LocalSupervisor {
       units,
       remembrance,
       specifiers: { ...machineSpecifiers(), ...options.specifiers },
+      hasHooks: (options.hooks ?? []).length > 0,
       surroundingsOf: (entry) => this.#surroundingsOf(entry),
     });
     this.#remembrance = remembrance;
     this.#jobs = jobs;
+    this.#preparer = new Preparer(options.hooks ?? [], clock);
     this.#tables = kernelTables(clock);
     this.#groups = new NamespaceGroups((name) => units.dependencies.get(name, "joinsNamespaceOf"));
     this.#served = new ServedConnections({
@@ -244,12 +251,13 @@ export class UnitSupervisor implements LocalSupervisor {
     if (!runtime.remains) return;
     const { units, jobs } = readKeptUnits(runtime.remains);
     const sandboxes = await adoptSandboxes(runtime, units);
+    const running = await foreignStates(sandboxes);
     for (const [name, { ofTemplate }] of units) {
       if (ofTemplate === undefined) await this.#journal.open(name);
     }
     for (const [name, kept] of units) {
       const sandbox = sandboxes.get(name);
-      this.#loader.adopt(name, kept, sandbox);
+      this.#loader.adopt(name, kept, sandbox, running.get(name));
       if (sandbox) this.#log.write(name, "Adopted from an earlier supervisor.");
     }
     this.#jobs.restore(jobs);
@@ -277,6 +285,7 @@ export class UnitSupervisor implements LocalSupervisor {
       triggering: this.#triggering,
       tables: this.#tables,
       groups: this.#groups,
+      preparer: this.#preparer,
       slicesAround: (inside) => this.#units.slicesAround(inside),
     };
   }
@@ -344,6 +353,7 @@ export class UnitSupervisor implements LocalSupervisor {
     await orLate(this.#jobs.stopAll(), ms, this.#clock);
     this.#jobs.cancelAll();
     await Promise.allSettled(this.#units.all().map(({ managed }) => managed?.dispose()));
+    await orLate(this.#preparer.finished(), RELEASE_TIMEOUT_MS, this.#clock);
     await this.#journal.closeAll();
     this.#listeners.clear();
     await this.#options.runtime[Symbol.asyncDispose]();

@@ -10,6 +10,8 @@ export type ActiveState =
   | "deactivating";
 export type ServiceSubState =
   | "dead"
+  /** Preparation hooks are running. systemd has no such state. */
+  | "preparing"
   | "condition"
   | "start-pre"
   | "start"
@@ -127,6 +129,19 @@ export interface JobOptions {
   readonly mode?: JobMode;
 }
 
+/** The health check of a container: the unit's Health…= keys over the image's. Times are milliseconds. */
+export interface ContainerHealthCheck {
+  readonly argv: readonly string[];
+  /** The command is the image's, so the unit's variables are not replaced in it. */
+  readonly isFromImage: boolean;
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  readonly startPeriodMs: number;
+  readonly retries: number;
+  /** An unhealthy container is to be restarted. */
+  readonly restarts: boolean;
+}
+
 /** A unit as `systemctl show` would tell it. Times are milliseconds since the epoch. */
 export interface UnitStatus {
   readonly name: string;
@@ -151,6 +166,10 @@ export interface UnitStatus {
   readonly tasks?: number;
   readonly cpuUsec?: number;
   readonly diagnostics: readonly Diagnostic[];
+  /** The digest of the image of a container unit's latest run. */
+  readonly imageDigest?: string;
+  /** The health check of that run. The supervisor's owner runs it, with `exec`. */
+  readonly healthCheck?: ContainerHealthCheck;
   /** The template that it was made of for one connection (Accept=yes); it goes when that is over. */
   readonly ofTemplate?: string;
 }

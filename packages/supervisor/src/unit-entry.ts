@@ -1,9 +1,12 @@
 import { join } from "node:path";
 import {
+  type Assignment,
   type Diagnostic,
+  findKey,
   loadUnit,
   type MachineSpecifiers,
   parseUnitFile,
+  serviceNameOf,
   UNIT_TYPES,
   type UnitModel,
   type UnitName,
@@ -103,9 +106,8 @@ export function readDefinition(
     };
   }
   const owner = ownerOfProcesses(unit.name, file.assignments);
-  const assignments = owner
-    ? [...file.assignments, ...processSettings(owner, file.assignments)]
-    : file.assignments;
+  const given = unit.container ? file.assignments.map(withServiceNames) : file.assignments;
+  const assignments = owner ? [...given, ...processSettings(owner, file.assignments)] : given;
   const settings = new UnitSettings(unit.name, { assignments }, specifiers);
   if (unit.name.isTemplate) {
     const message = `${name} is a template: a socket with Accept=yes makes units of it`;
@@ -126,6 +128,21 @@ export function readDefinition(
     ...{ load: "loaded", model, settings, content, diagnostics, refusal: undefined },
     ...(logFields && { logFields }),
   };
+}
+
+/** Turns the definition of a container unit into a refusal. Others are returned unchanged. */
+export function withoutContainers(definition: Definition, reason: string): Definition {
+  const { model } = definition;
+  if (model?.container === undefined) return definition;
+  const message = `${model.name.name} is a container unit: ${reason}`;
+  const refusal = new SupervisorError("unsupported", message);
+  return { ...definition, load: "error", model: undefined, settings: undefined, refusal };
+}
+
+/** The dependencies of a container unit may name `.container` files. */
+function withServiceNames({ section, key, value }: Assignment): Omit<Assignment, `${string}Span`> {
+  const isNames = section === "Unit" && findKey(section, key)?.type.name === "unit names";
+  return { section, key, value: isNames ? value.replace(/\S+/g, serviceNameOf) : value };
 }
 
 /** Undefined for a service, and for what runs nothing. */
@@ -215,6 +232,8 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     stateChangedAt: state.stateChangedAt || loadedAt,
     ...(state.statusErrno && { statusErrno: state.statusErrno }),
     ...(state.nextTriggerAt !== undefined && { nextTriggerAt: state.nextTriggerAt }),
+    ...(state.container && { imageDigest: state.container.digest }),
+    ...(state.container?.healthCheck && { healthCheck: state.container.healthCheck }),
     ...(state.willRestart && { willRestart: true }),
     ...(ofTemplate !== undefined && { ofTemplate }),
     ...(exit?.type === "exited" && { exitCode: exit.code }),

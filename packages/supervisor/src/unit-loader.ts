@@ -1,9 +1,15 @@
 import type { MachineSpecifiers } from "@flotilla/units";
 import type { LoadedUnits } from "./loaded-units.js";
 import type { Sandbox } from "./runtime.js";
+import { type ForeignState, PLACEHOLDER_SERVICE } from "./survival/foreign-state.js";
 import type { KeptUnit, Remembrance } from "./survival/remembrance.js";
 import type { UnitSurroundings } from "./unit.js";
-import { type Definition, readDefinition, type UnitEntry } from "./unit-entry.js";
+import {
+  type Definition,
+  readDefinition,
+  type UnitEntry,
+  withoutContainers,
+} from "./unit-entry.js";
 import { makeUnit } from "./unit-kinds.js";
 
 /** What loading needs of the supervisor. */
@@ -11,6 +17,8 @@ export interface UnitLoaderOptions {
   readonly units: LoadedUnits;
   readonly remembrance: Remembrance;
   readonly specifiers: MachineSpecifiers;
+  /** Some hook may provide images. */
+  readonly hasHooks: boolean;
   readonly surroundingsOf: (entry: UnitEntry) => UnitSurroundings;
 }
 
@@ -23,7 +31,9 @@ export class UnitLoader {
   }
 
   read(name: string, content: string): Definition {
-    return readDefinition(name, content, this.#options.specifiers);
+    const definition = readDefinition(name, content, this.#options.specifiers);
+    if (this.#options.hasHooks) return definition;
+    return withoutContainers(definition, "this supervisor has no images; start it on a cluster");
   }
 
   /** The definition takes the place of the unit's last one. `ofTemplate`: it is made for a connection. */
@@ -55,13 +65,20 @@ export class UnitLoader {
     return needless;
   }
 
-  /** First on the definition that it runs on, then with the newest. */
-  adopt(name: string, kept: KeptUnit, sandbox: Sandbox | undefined): void {
-    const { content, state, loadedAt, ofTemplate } = kept;
-    const old = (state as { readonly content?: string } | undefined)?.content ?? content;
-    const entry = this.take(name, this.read(name, old), loadedAt, ofTemplate);
+  /**
+   * First on the definition that it runs on, then with the newest. A service whose state or file
+   * this version cannot read goes on from `running`, which is what its sandbox shows.
+   */
+  adopt(name: string, kept: KeptUnit, sandbox: Sandbox | undefined, running?: ForeignState): void {
+    const { content, loadedAt, ofTemplate } = kept;
+    const old = (kept.state as { readonly content?: string } | undefined)?.content ?? content;
+    const own = this.read(name, old);
+    const isForeign = running !== undefined && (kept.isUnreadable || own.model === undefined);
+    const first = isForeign && !own.model ? this.read(name, PLACEHOLDER_SERVICE) : own;
+    const state = isForeign ? running : kept.state;
+    const entry = this.take(name, first, loadedAt, ofTemplate);
     if (state !== undefined) entry.managed?.adopt(state, sandbox);
-    if (old !== content) this.take(name, this.read(name, content), loadedAt);
+    if (first.content !== content) this.take(name, this.read(name, content), loadedAt);
   }
 
   #remember({ name, definition, loadedAt, ofTemplate }: UnitEntry): void {

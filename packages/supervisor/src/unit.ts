@@ -1,6 +1,8 @@
 import type { ExecCommand, UnitModel } from "@flotilla/units";
 import type { Clock } from "./clock.js";
+import type { ImageSettings } from "./container/image-settings.js";
 import type { GivenEntry } from "./journal/entry.js";
+import type { Preparer } from "./preparation/preparer.js";
 import type { ProcessExit, ResourceUsage, Runtime, Sandbox } from "./runtime.js";
 import type { NamespaceGroups } from "./service/namespace-groups.js";
 import type { UnitSettings } from "./settings/unit-settings.js";
@@ -43,6 +45,7 @@ export interface UnitSurroundings {
   readonly triggering: Triggering;
   readonly tables: KernelTables;
   readonly groups: NamespaceGroups;
+  readonly preparer: Preparer;
   /** The slices that a unit of this definition runs in, outermost first. */
   readonly slicesAround: (definition: UnitDefinition) => readonly SliceControl[];
 }
@@ -99,6 +102,8 @@ export interface UnitState {
   readonly willRestart: boolean;
   /** Of a service: that of its newest activation. */
   readonly invocationId?: string;
+  /** Of a container unit that has been prepared. */
+  readonly container?: ImageSettings;
   /** Of a timer: when it elapses next. */
   readonly nextTriggerAt?: number;
 }

@@ -15,6 +15,8 @@ export {
   parseTimestamp,
   type TimestampOptions,
 } from "./calendar/timestamp.js";
+export { healthTestCommand } from "./container/commands.js";
+export { checkContainerIntent } from "./container/detect.js";
 export { containerNameOf, serviceNameOf } from "./container/names.js";
 export type * from "./container/types.js";
 export { formatDiagnostic } from "./diagnostics.js";

@@ -17,6 +17,7 @@ import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
 import { gaveUp } from "./gave-up.js";
 import { HealthMonitor } from "./health/health-monitor.js";
+import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
 import type { MachinePresence } from "./machine-presence.js";
 import { type ServiceEndpoint, ServiceRegistrar } from "./service-registrar.js";
@@ -66,6 +67,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     presence,
     isElsewhere: (name) => isElsewhere(name, machineId, view),
     mayStart: (name, signal) => held.ask(name, signal),
+    hooks: options.hooks,
     log,
   });
   const { supervisor, launches } = host;
@@ -77,7 +79,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
   const health = new HealthMonitor({
     supervisor,
     host: config["public-ip"],
-    settingsOf: (name) => parsed(name)?.health,
+    settingsOf: (name, status) => healthSettings(parsed(name)?.health, status.healthCheck),
     wasWell: (name) => view.states.get(name)?.get(machineId)?.value.health === "healthy",
     onChange(name) {
       publisher.changed(name);

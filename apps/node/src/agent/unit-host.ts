@@ -46,6 +46,7 @@ export async function startUnitHost(options: {
   /** A unit is another machine's: whoever requires it was held back until it was active there. */
   readonly isElsewhere: (unit: string) => boolean;
   readonly mayStart: NonNullable<SupervisorOptions["mayStart"]>;
+  readonly hooks?: SupervisorOptions["hooks"];
   readonly log: Logger;
 }): Promise<UnitHost> {
   const { config, directory, presence, isElsewhere, mayStart, log } = options;
@@ -68,6 +69,7 @@ export async function startUnitHost(options: {
     specifiers: { m: directory.machineId, H: config.name, l: config.name },
     activeUnits: { has: isElsewhere },
     mayStart,
+    hooks: options.hooks ?? [],
   });
   return {
     supervisor,

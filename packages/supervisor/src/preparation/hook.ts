@@ -75,6 +75,8 @@ export interface Prepared {
   readonly files?: PreparedFiles | undefined;
   /** Required if the model has a `container`. */
   readonly image?: PreparedImage | undefined;
+  /** Existing files or FIFOs to which a container's main process appends, in place of the journal. */
+  readonly output?: { readonly stdout: string; readonly stderr: string } | undefined;
 }
 
 /** Provides something that a service needs before it starts, such as an image or a secret. */

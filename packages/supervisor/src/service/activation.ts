@@ -1,7 +1,12 @@
 import { strict as assert } from "node:assert";
 import { rm } from "node:fs/promises";
-import type { ExecCommand, ServiceSection } from "@flotilla/units";
+import type { ContainerSection, ExecCommand, ServiceSection } from "@flotilla/units";
 import type { Clock } from "../clock.js";
+import { containerProcess, enteringProcess } from "../container/container-process.js";
+import { stemOf } from "../container/container-spec.js";
+import { CONTAINER_COMMAND } from "../container/image-settings.js";
+import { WrittenFiles } from "../preparation/files.js";
+import type { Prepared } from "../preparation/hook.js";
 import type {
   AdoptedProcess,
   ProcessExit,
@@ -26,7 +31,7 @@ import { guessMain, readPidFile } from "./main-process.js";
 import { type NamespaceGroups, sharesNamespaces } from "./namespace-groups.js";
 import { OutputLog } from "./output-log.js";
 import { PrivateTmp } from "./private-tmp.js";
-import { canProtect, processSpec } from "./process-spec.js";
+import { type CommandContext, canProtect, processSpec } from "./process-spec.js";
 import type { ExecSection, ServiceEvent, ServiceSnapshot, SpawnAction } from "./protocol.js";
 import { runBeside } from "./run-beside.js";
 
@@ -64,6 +69,10 @@ export interface ActivationOptions {
   readonly listeners: () => readonly HandedListener[];
   /** The slices that it runs in, outermost first. */
   readonly slices: readonly SliceControl[];
+  /** Of a container unit. Only its main process and `exec` run in the container. */
+  readonly container?: ContainerSection | undefined;
+  /** The results of the preparation hooks. */
+  readonly prepared?: () => Prepared | undefined;
 }
 
 /** What another activation has to know to go on with this one's processes. */
@@ -94,6 +103,8 @@ export class Activation {
   /** The notification that is looked at, while one is. */
   #notified: Promise<void> | undefined;
   #released = false;
+  #isAdopted = false;
+  #files: Promise<WrittenFiles> | undefined;
 
   constructor(options: ActivationOptions) {
     this.#options = options;
@@ -151,6 +162,7 @@ export class Activation {
 
   /** Goes on with the sandbox that another activation left. */
   adopt(sandbox: Sandbox, image: ActivationImage | undefined): void {
+    this.#isAdopted = true;
     for (const [pid, identifier] of image?.identifiers ?? []) {
       this.#output.identify(pid, identifier);
     }
@@ -202,9 +214,17 @@ export class Activation {
     const tag = String(number);
     const adopted = this.#adopted.get(tag);
     if (adopted) return adopted.pid;
-    const spec = await this.#specOf(sandbox, section, command, snapshot);
-    const running = await this.#output.during(command, () => sandbox.exec({ ...spec, tag }));
-    this.#follow(sandbox, running, command.path, spec.waitsMs !== undefined);
+    const isContainer = command === CONTAINER_COMMAND;
+    const spec = isContainer
+      ? await this.#containerSpec(sandbox)
+      : await this.#specOf(sandbox, section, command, snapshot);
+    const { container, settings } = this.#options;
+    // The entrypoint is often a script with a generic name.
+    const named = isContainer
+      ? { ...command, path: container?.name ?? stemOf(settings.name) }
+      : command;
+    const running = await this.#output.during(named, () => sandbox.exec({ ...spec, tag }));
+    this.#follow(sandbox, running, spec.path, spec.waitsMs !== undefined);
     return running.pid;
   }
 
@@ -222,6 +242,11 @@ export class Activation {
   ): Promise<ProcessExit | undefined> {
     const sandbox = this.#sandbox;
     if (!sandbox) return undefined;
+    const { container } = this.#options;
+    if (container) {
+      if (snapshot.mainPid === 0) return undefined;
+      return runBeside(sandbox, await enteringProcess(this.#options, container, command), options);
+    }
     const settings = this.#options.settings.with("Service", NO_STREAMS);
     const spec = await this.#specOf(sandbox, "ExecReload", command, snapshot, settings);
     return runBeside(sandbox, spec, options);
@@ -234,11 +259,38 @@ export class Activation {
     snapshot: ServiceSnapshot,
     settings = this.#options.settings,
   ): Promise<ProcessSpec> {
+    // The hooks of a container unit provide for the container, not for its commands on the host.
+    const prepared = this.#options.container ? undefined : this.#options.prepared?.();
+    const context = await this.#context(sandbox, settings, prepared);
+    return processSpec(context, sandbox, section, command, snapshot);
+  }
+
+  async #containerSpec(sandbox: Sandbox): Promise<ProcessSpec> {
+    const { container, settings } = this.#options;
+    const prepared = this.#options.prepared?.();
+    if (!container || !prepared?.image) throw new Error("its image has not been prepared");
+    const context = await this.#context(sandbox, settings, prepared);
+    return containerProcess(context, sandbox, container, { ...prepared, image: prepared.image });
+  }
+
+  async #context(
+    sandbox: Sandbox,
+    settings: UnitSettings,
+    prepared: Prepared | undefined,
+  ): Promise<CommandContext> {
     this.#account ??= accountOf(this.#options.service, settings, sandbox);
     const account = await this.#account;
     const privateTmp = new PrivateTmp(settings, this.#group);
-    const context = { ...this.#options, settings, account, privateTmp };
-    return processSpec(context, sandbox, section, command, snapshot);
+    return {
+      ...{ ...this.#options, settings, account, privateTmp },
+      preparedEnvironment: prepared?.environment,
+      preparedFiles: async (owner) => {
+        if (!prepared?.files) return undefined;
+        const isAdopted = this.#isAdopted;
+        this.#files ??= WrittenFiles.write(prepared.files, settings, { owner, isAdopted });
+        return this.#files;
+      },
+    };
   }
 
   /** `isIdle`: it may be long before it executes. */

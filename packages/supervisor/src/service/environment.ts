@@ -98,7 +98,8 @@ function stateVariables(
   return variables;
 }
 
-async function fileVariables(service: ServiceSection): Promise<Record<string, string>> {
+/** Reads the files of EnvironmentFile=. */
+export async function fileVariables(service: ServiceSection): Promise<Record<string, string>> {
   const variables: Record<string, string> = {};
   const files = service.environmentFiles.flatMap(({ path: pattern, optional }) => {
     const found = globPaths(pattern);

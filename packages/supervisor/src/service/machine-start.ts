@@ -39,7 +39,34 @@ export abstract class StartingMachine extends StoppingMachine {
       this.restarts = 0;
       this.forgetRestarts = false;
     }
+    if (this.service.prepares) this.enterPreparing();
+    else this.enterCondition();
+  }
+
+  /** No timeout applies: a hook may take long, as when it pulls an image. */
+  protected enterPreparing(): void {
+    this.setState("preparing");
+    this.push({ type: "prepare" });
+  }
+
+  protected progressed(text: string): void {
+    if (this.sub !== "preparing") return;
+    this.statusText = text;
+    this.changed(false);
+  }
+
+  protected prepared(service: ServiceSettings): void {
+    if (this.sub !== "preparing") return;
+    this.service = service;
+    this.statusText = "";
     this.enterCondition();
+  }
+
+  protected prepareFailed(message: string): void {
+    if (this.sub !== "preparing") return;
+    this.statusText = message;
+    this.warn(`Failed to prepare: ${message}`);
+    this.enterDead("resources", true);
   }
 
   protected enterCondition(): void {
@@ -255,7 +282,7 @@ export abstract class StartingMachine extends StoppingMachine {
     const { sub, service } = this;
     if (sub === "auto-restart") return restartDelay(service, this.restarts + 1);
     if (sub === "running") return service.runtimeMaxMs + (service.runtimeRandomizedExtraMs ?? 0);
-    if (this.idle || sub === "exited") return 0;
+    if (this.idle || sub === "exited" || sub === "preparing") return 0;
     return isKillState(sub) ? this.killTimeout(sub) : this.commandTimeout(sub);
   }
 
@@ -266,6 +293,7 @@ export abstract class StartingMachine extends StoppingMachine {
     this.timer("state", left(this.deadline));
     this.timer("watchdog", left(this.watchdogAt));
     if (this.pending) this.askForPending();
+    else if (this.sub === "preparing") this.push({ type: "prepare" });
     // It may have been killed between deciding to signal and signalling.
     else if (isKillState(this.sub)) this.kill(this.sub);
     if (this.awaitsMain()) this.findMain();

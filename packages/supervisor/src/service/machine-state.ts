@@ -159,7 +159,11 @@ export abstract class MachineState {
   }
 
   /** Becomes what another machine of the same definition was; `handle` it a `resume` then. */
-  restore({ fields, main, control, pending, limit }: MachineImage): void {
+  restore(
+    { fields, main, control, pending, limit }: MachineImage,
+    service: ServiceSettings = this.service,
+  ): void {
+    this.service = service;
     Object.assign(this, Object.fromEntries(KEPT.map((name) => [name, fields[name]])));
     this.main = main && this.#queueOf(main);
     this.control = control && this.#queueOf(control);

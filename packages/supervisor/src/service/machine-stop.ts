@@ -31,6 +31,10 @@ export abstract class StoppingMachine extends MachineState {
         this.restartDue = false;
         this.setState("dead");
         break;
+      case "preparing":
+        this.statusText = "";
+        this.enterDead("success", false);
+        break;
       case "condition":
       case "start-pre":
       case "start":

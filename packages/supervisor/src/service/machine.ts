@@ -41,6 +41,18 @@ export class ServiceMachine extends StartingMachine {
       case "resume":
         this.resume();
         break;
+      case "progress":
+        this.progressed(event.text);
+        break;
+      case "prepared":
+        this.prepared(event.service);
+        break;
+      case "prepare-failed":
+        this.prepareFailed(event.message);
+        break;
+      case "healthy":
+        if (this.sub === "start" && this.mainPid > 0) this.enterStartPost();
+        break;
       case "spawned":
         this.spawned(event.pid);
         break;

@@ -1,6 +1,7 @@
 import { stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type ExecCommand, expandEnvironment, type ServiceSection } from "@flotilla/units";
+import type { WrittenFiles } from "../preparation/files.js";
 import type { ProcessSpec, Sandbox } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import type { HandedListener } from "../socket/socket-unit.js";
@@ -14,6 +15,7 @@ import {
 } from "./directories.js";
 import { buildEnvironment } from "./environment.js";
 import { execSettings } from "./exec-settings.js";
+import type { Owner } from "./folders.js";
 import { findUser } from "./passwd.js";
 import type { PrivateTmp } from "./private-tmp.js";
 import { readProtection, readSurroundings } from "./protection.js";
@@ -38,6 +40,10 @@ export interface CommandContext {
   readonly cause: () => Readonly<Record<string, string>>;
   /** Sockets that the service is started with. */
   readonly listeners: () => readonly HandedListener[];
+  /** The variables that hooks provide. */
+  readonly preparedEnvironment: Readonly<Record<string, string>> | undefined;
+  /** Writes the files that hooks provide, once per activation. */
+  readonly preparedFiles: (owner: Owner | undefined) => Promise<WrittenFiles | undefined>;
 }
 
 /** How a command of a service is to run (systemd.exec(5)); makes the directories that it needs. */
@@ -50,12 +56,18 @@ export async function processSpec(
 ): Promise<ProcessSpec> {
   const { settings, invocationId, account } = context;
   const service = { ...context.service, ...account };
-  const credentials = canProtect() ? credentialsDirectory(settings) : undefined;
   const { owner } = account;
+  const files = owner === "unknown" ? undefined : await filesOf(context, owner);
+  const ownCredentials =
+    canProtect() && files?.credentials === undefined ? credentialsDirectory(settings) : undefined;
+  const hookCredentials = canProtect()
+    ? files?.credentials && files.credentialsPath
+    : files?.credentials;
+  const credentials = hookCredentials ?? ownCredentials;
   // Nothing is made for somebody whom nobody knows: the process will fail for want of its user.
   if (owner !== "unknown") {
     await makeDirectories(settings, owner);
-    if (credentials !== undefined) await context.credentials.write(owner?.uid ?? 0);
+    if (ownCredentials !== undefined) await context.credentials.write(owner?.uid ?? 0);
   }
   const isSocketUsed = usesSocket(settings);
   const listeners = section === "ExecStart" || isSocketUsed ? context.listeners() : [];
@@ -78,6 +90,7 @@ export async function processSpec(
   }
   if (credentials !== undefined) environment["CREDENTIALS_DIRECTORY"] = credentials;
   for (const { variables } of listeners) Object.assign(environment, variables);
+  Object.assign(environment, context.preparedEnvironment);
   return {
     path: command.path,
     argv: expandEnvironment(command, environment),
@@ -102,9 +115,21 @@ export async function processSpec(
     ...(workingDirectory !== undefined && { workingDirectory }),
     ...(service.uMask !== undefined && { umask: service.uMask }),
     ...(service.nice !== undefined && { nice: service.nice }),
-    ...(await protectionOf(context, section, command)),
+    ...(await protectionOf(context, section, command, files)),
     ...userSettings(service, settings, section, command),
   };
+}
+
+/** Only root can give files away and mount them. */
+async function filesOf(
+  context: CommandContext,
+  owner: Owner = { uid: 0, gid: 0 },
+): Promise<WrittenFiles | undefined> {
+  const files = await context.preparedFiles(canProtect() ? owner : undefined);
+  if (files?.hasMounts && !canProtect()) {
+    throw new Error("mounting a secret or config file requires root; use a credential instead");
+  }
+  return files;
 }
 
 /** Only root can do what settings ask for. */
@@ -116,13 +141,17 @@ async function protectionOf(
   { service, settings, privateTmp }: CommandContext,
   section: ExecSection,
   command: ExecCommand,
+  files: WrittenFiles | undefined,
 ): Promise<Pick<ProcessSpec, "protection">> {
   if (!canProtect()) return {};
   const { rootDirectory } = service;
   const root = rootDirectory === undefined ? undefined : resolve(rootDirectory);
   // A container has none of the machine's directories.
-  const bound =
-    root === undefined ? [] : [...boundDirectories(settings), ...boundCredentials(settings)];
+  const credentials = files?.credentials === undefined ? boundCredentials(settings) : [];
+  const bound = [
+    ...(root === undefined ? [] : [...boundDirectories(settings), ...credentials]),
+    ...(files?.rules ?? []),
+  ];
   if (!isSandboxed(settings, section, command)) {
     return { protection: readSurroundings(settings, { root, bound, writable: [] }) };
   }

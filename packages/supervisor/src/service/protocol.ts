@@ -34,6 +34,13 @@ export type ServiceEvent =
   | { readonly type: "redefined"; readonly service: ServiceSettings; readonly limit: StartLimit }
   /** The machine was restored from an image: it goes on. */
   | { readonly type: "resume" }
+  /** A hook's progress, while `preparing`. */
+  | { readonly type: "progress"; readonly text: string }
+  /** The answer to `prepare`. The image of a container may have changed the settings. */
+  | { readonly type: "prepared"; readonly service: ServiceSettings }
+  | { readonly type: "prepare-failed"; readonly message: string }
+  /** Notify=healthy: the container's health check has succeeded. */
+  | { readonly type: "healthy" }
   /** The answer to `spawn`: it runs (exec may still fail, which comes as an exit with 200–243). */
   | { readonly type: "spawned"; readonly role: ProcessRole; readonly pid: number }
   /** The answer to `spawn`: nothing runs. */
@@ -97,6 +104,8 @@ export interface SpawnAction {
 
 export type ServiceAction =
   | SpawnAction
+  /** Run the hooks in the background. `release`, or another `prepare`, cancels them. */
+  | { readonly type: "prepare" }
   /** Send `signals` in turn to the `pids`, or to every process of the unit when undefined. */
   | {
       readonly type: "kill";
@@ -137,6 +146,7 @@ export type ServiceAction =
 
 const ACTIVE: Readonly<Record<ServiceSubState, ActiveState>> = {
   dead: "inactive",
+  preparing: "activating",
   condition: "activating",
   "start-pre": "activating",
   start: "activating",

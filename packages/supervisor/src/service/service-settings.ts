@@ -7,6 +7,8 @@ export type TimeoutMode = "terminate" | "abort" | "kill";
 
 /** [Service] with what its typed model does not carry and its machine goes by. Times are milliseconds. */
 export interface ServiceSettings extends ServiceSection {
+  /** A start begins with the preparation phase. */
+  readonly prepares?: boolean;
   /** `cgroup`: it runs as long as any of its processes does. */
   readonly exitType?: "main" | "cgroup";
   /** What becomes of the rest where the kernel killed a process for want of memory; `stop` when absent. */

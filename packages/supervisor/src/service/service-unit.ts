@@ -3,8 +3,11 @@ import { randomUUID } from "node:crypto";
 import type { ExecCommand, UnitModel } from "@flotilla/units";
 import { type BusName, systemBusAddress, watchBusName } from "../bus/bus-name.js";
 import { momentOf } from "../clock.js";
+import { type ImageSettings, withContainer } from "../container/image-settings.js";
+import { untilHealthy } from "../container/until-healthy.js";
 import { isDown } from "../jobs/job-type.js";
 import type { ProcessExit, ResourceUsage, Sandbox } from "../runtime.js";
+import { isForeignState, runningImage } from "../survival/foreign-state.js";
 import type { ActiveState, ExecOptions } from "../types.js";
 import type { ManagedUnit, UnitDefinition, UnitState, UnitSurroundings } from "../unit.js";
 import { Activation, type ActivationImage } from "./activation.js";
@@ -15,6 +18,7 @@ import { Leavings } from "./leavings.js";
 import { ServiceMachine } from "./machine.js";
 import type { MachineImage } from "./machine-state.js";
 import type { ServiceAction, ServiceEvent, ServiceSnapshot, TimerName } from "./protocol.js";
+import { type PreparationNews, ServicePreparation } from "./service-preparation.js";
 import { readServiceSettings, type ServiceSettings } from "./service-settings.js";
 import { StartLimit } from "./start-limit.js";
 
@@ -27,11 +31,13 @@ export interface ServiceImage {
   readonly content: string;
   readonly machine: MachineImage;
   readonly activation?: ActivationImage;
+  readonly container?: ImageSettings;
 }
 
 interface Mail {
-  readonly event: ServiceEvent;
-  readonly activation: Activation | undefined;
+  readonly event: ServiceEvent | PreparationNews;
+  /** False once the activation or the preparation that it comes from is over. */
+  readonly isCurrent: (() => boolean) | undefined;
   readonly accepted: (() => void) | undefined;
 }
 
@@ -60,13 +66,19 @@ export class ServiceUnit implements ManagedUnit {
   #busName: BusName | undefined;
   readonly #timers = new Map<TimerName, () => void>();
   #disposed = false;
+  readonly #preparation: ServicePreparation;
+  /** Of a container unit, from its latest preparation. */
+  #container: ImageSettings | undefined;
+  /** It runs on state that this version cannot read, which is kept for one that can. */
+  #isForeign = false;
 
   constructor(definition: UnitDefinition, options: UnitSurroundings) {
     const { model } = definition;
     this.name = model.name.name;
     this.#options = options;
     this.#definition = definition;
-    this.#service = serviceOf(definition);
+    this.#service = this.#serviceOf(definition);
+    this.#preparation = new ServicePreparation(options.preparer, (message) => this.#log(message));
     this.#machine = new ServiceMachine(
       this.#service,
       startLimitOf(model),
@@ -83,9 +95,16 @@ export class ServiceUnit implements ManagedUnit {
    * Call it at once after making the unit.
    */
   adopt(given: unknown, sandbox: Sandbox | undefined): void {
-    const image = given as ServiceImage;
-    this.#machine.restore(image.machine);
+    const image = this.#readImage(given);
+    this.#container = image.container;
+    this.#service = this.#serviceOf(this.#definition);
+    this.#machine.restore(image.machine, this.#service);
     this.#snapshot = this.#machine.snapshot();
+    // A preparation that had not finished is begun again by `resume`.
+    const isPrepared = !this.#machine.idle && this.#snapshot.sub !== "preparing";
+    if (this.#service.prepares && (isPrepared || image.machine.pending)) {
+      this.#preparation.adopt(this.#definition);
+    }
     if (sandbox) {
       this.#activation = this.#newActivation(image.activation?.invocationId ?? newInvocationId());
       this.#activation.adopt(sandbox, image.activation);
@@ -95,6 +114,7 @@ export class ServiceUnit implements ManagedUnit {
       this.#watchBusName().catch((error: Error) => this.#log(`BusName=: ${error.message}`));
     }
     if (!sandbox) this.#loseProcesses();
+    else if (this.#snapshot.sub === "start" && !image.machine.pending) this.#awaitHealth();
     // Jobs are adopted after units: one may be about to start it.
     queueMicrotask(() => this.#emptyStoreIfDown());
   }
@@ -113,15 +133,21 @@ export class ServiceUnit implements ManagedUnit {
 
   get state(): UnitState {
     const invocationId = this.#invocationId;
-    return { ...this.#snapshot, ...(invocationId !== undefined && { invocationId }) };
+    return {
+      ...this.#snapshot,
+      ...(invocationId !== undefined && { invocationId }),
+      ...(this.#container && { container: this.#container }),
+    };
   }
 
   replace(definition: UnitDefinition): void {
-    const service = serviceOf(definition);
+    const service = this.#serviceOf(definition);
     const limit = startLimitOf(definition.model);
     this.#post({ type: "redefined", service, limit }, undefined, () => {
+      const isChanged = definition.content !== this.#definition.content;
       this.#definition = definition;
       this.#service = service;
+      if (isChanged && this.#snapshot.sub === "preparing") this.#prepare();
       this.#activation?.redefine(service, withImplied(definition.settings));
     });
   }
@@ -131,6 +157,7 @@ export class ServiceUnit implements ManagedUnit {
   }
 
   stop(accepted: () => void): void {
+    this.#preparation.interrupt();
     this.#post({ type: "stop", restarts: this.#options.willStart() }, undefined, accepted);
   }
 
@@ -147,6 +174,9 @@ export class ServiceUnit implements ManagedUnit {
   }
 
   async exec(command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined> {
+    // Without its file, nothing tells as whom and in which container the command would run.
+    if (this.#isForeign) throw new Error("restart the unit first: another version started it");
+    if (!this.#container) await this.#preparation.before("ExecReload", options.signal);
     return this.#activation?.exec(command, this.#snapshot, options);
   }
 
@@ -155,6 +185,7 @@ export class ServiceUnit implements ManagedUnit {
     await this.#idle;
     await this.#activation?.release(false);
     this.#activation = undefined;
+    this.#preparation.release();
     this.#store.remove();
   }
 
@@ -162,6 +193,48 @@ export class ServiceUnit implements ManagedUnit {
     this.#retire();
     await this.#idle;
     await this.#activation?.abandon();
+    this.#preparation.abandon();
+  }
+
+  #readImage(given: unknown): Omit<ServiceImage, "content"> {
+    if (!isForeignState(given)) return given as ServiceImage;
+    this.#isForeign = true;
+    return { machine: runningImage(this.#machine.image(), given, momentOf(this.#options.clock)) };
+  }
+
+  #serviceOf({ model, settings }: UnitDefinition): ServiceSettings {
+    assert(model.service, "a service unit has a [Service] section");
+    const prepares = this.#options.preparer.isNeeded(model);
+    const service = { ...readServiceSettings(model.service, settings), prepares };
+    return model.container ? withContainer(service, model.container, this.#container) : service;
+  }
+
+  #prepare(): void {
+    this.#preparation.prepare(this.#definition, (event, isCurrent) =>
+      this.#enqueue({ event, isCurrent, accepted: undefined }),
+    );
+  }
+
+  /** The image of a container decides some settings of the machine. */
+  #toEvent(event: Mail["event"]): ServiceEvent {
+    if (!("image" in event)) return event;
+    this.#container = event.image;
+    this.#service = this.#serviceOf(this.#definition);
+    return { type: "prepared", service: this.#service };
+  }
+
+  /** Notify=healthy. */
+  #awaitHealth(): void {
+    const check = this.#container?.healthCheck;
+    const activation = this.#activation;
+    if (!check || !activation || !this.#definition.model.container?.startsWhenHealthy) return;
+    if (this.#service.type !== "notify") return;
+    void untilHealthy(check, {
+      clock: this.#options.clock,
+      isStarting: () =>
+        !this.#disposed && this.#activation === activation && this.#snapshot.sub === "start",
+      exec: (command, signal) => activation.exec(command, this.#snapshot, { signal }),
+    }).then((isHealthy) => isHealthy && this.#post({ type: "healthy" }, activation));
   }
 
   /** Nothing tells how they ended: they count as killed. */
@@ -197,6 +270,7 @@ export class ServiceUnit implements ManagedUnit {
 
   #retire(): void {
     this.#disposed = true;
+    this.#preparation.interrupt();
     this.#forgetBusName();
     this.#mail.length = 0;
     for (const cancel of this.#timers.values()) cancel();
@@ -204,6 +278,12 @@ export class ServiceUnit implements ManagedUnit {
   }
 
   #post(event: ServiceEvent, activation?: Activation, accepted?: () => void): void {
+    const isCurrent = activation && ((): boolean => activation === this.#activation);
+    this.#enqueue({ event, isCurrent, accepted });
+  }
+
+  #enqueue(mail: Mail): void {
+    const { event } = mail;
     if (this.#disposed) return;
     if (event.type === "notify") {
       if (this.#notifyWaiting >= NOTIFY_QUEUE_MAX) {
@@ -212,7 +292,7 @@ export class ServiceUnit implements ManagedUnit {
       }
       this.#notifyWaiting += 1;
     }
-    this.#mail.push({ event, activation, accepted });
+    this.#mail.push(mail);
     if (!this.#working) this.#idle = this.#work();
   }
 
@@ -221,7 +301,7 @@ export class ServiceUnit implements ManagedUnit {
     for (let mail = this.#mail.shift(); mail; mail = this.#mail.shift()) {
       if (mail.event.type === "notify") this.#notifyWaiting -= 1;
       // What belongs to an earlier activation is no news of this one.
-      if (mail.activation && mail.activation !== this.#activation) {
+      if (mail.isCurrent?.() === false) {
         closeSent(mail.event);
         continue;
       }
@@ -229,7 +309,7 @@ export class ServiceUnit implements ManagedUnit {
       this.#isStopping = mail.event.type === "stop";
       mail.accepted?.();
       try {
-        await this.#handle(mail.event);
+        await this.#handle(this.#toEvent(mail.event));
       } catch (error) {
         // A fault of this package must neither end the process nor leave the unit deaf.
         this.#log(`Internal error: ${error instanceof Error ? error.stack : String(error)}`);
@@ -248,8 +328,10 @@ export class ServiceUnit implements ManagedUnit {
       content: this.#definition.content,
       machine: this.#machine.image(),
       ...(this.#activation && { activation: this.#activation.image() }),
+      ...(this.#container && { container: this.#container }),
     };
-    this.#options.onImage(image);
+    if (this.#machine.idle) this.#isForeign = false;
+    if (!this.#isForeign) this.#options.onImage(image);
     for (const action of actions) {
       if (this.#disposed) return;
       await this.#perform(action);
@@ -261,6 +343,10 @@ export class ServiceUnit implements ManagedUnit {
       case "spawn":
         this.#begin(action.section);
         await this.#handle(await this.#spawn(action));
+        if (action.section === "ExecStart") this.#awaitHealth();
+        break;
+      case "prepare":
+        this.#prepare();
         break;
       case "kill":
         await this.#activation?.kill(action.pids, action.signals);
@@ -288,6 +374,7 @@ export class ServiceUnit implements ManagedUnit {
         this.#forgetBusName();
         await this.#activation?.release(action.restarts || this.#options.willStart());
         this.#activation = undefined;
+        this.#preparation.release();
         break;
       case "restart":
         this.#options.onRestart();
@@ -316,6 +403,7 @@ export class ServiceUnit implements ManagedUnit {
   async #spawn(action: ServiceAction & { type: "spawn" }): Promise<ServiceEvent> {
     const { role, section } = action;
     try {
+      await this.#preparation.before(section);
       this.#activation ??= await this.#activate();
       if (section === "ExecStart") await this.#watchBusName();
       const activation = this.#activation;
@@ -358,6 +446,8 @@ export class ServiceUnit implements ManagedUnit {
       post: (event) => this.#post(event, activation),
       listeners: () => [...this.#options.triggering.listenersOf(this.name), ...this.#store.handed],
       slices: this.#options.slicesAround(this.#definition),
+      container: this.#definition.model.container,
+      prepared: () => this.#preparation.value,
     });
     return activation;
   }
@@ -410,17 +500,12 @@ export class ServiceUnit implements ManagedUnit {
 }
 
 /** What came along with a notification and was not stored. For BARRIER=1 that is the answer. */
-function closeSent(event: ServiceEvent): void {
+function closeSent(event: Mail["event"]): void {
   if (event.type === "notify") for (const one of event.descriptors ?? []) one.close();
 }
 
 function newInvocationId(): string {
   return randomUUID().replaceAll("-", "");
-}
-
-function serviceOf({ model, settings }: UnitDefinition): ServiceSettings {
-  assert(model.service, "a service unit has a [Service] section");
-  return readServiceSettings(model.service, settings);
 }
 
 function startLimitOf(model: UnitModel): StartLimit {

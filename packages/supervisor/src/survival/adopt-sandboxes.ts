@@ -10,7 +10,8 @@ export async function adoptSandboxes(
   for (const id of runtime.remains?.sandboxes ?? []) {
     const sandbox = await runtime.adopt?.(id);
     if (!sandbox) continue;
-    if (units.get(id)?.state === undefined) await sandbox.delete();
+    const kept = units.get(id);
+    if (kept?.state === undefined && !kept?.isUnreadable) await sandbox.delete();
     else sandboxes.set(id, sandbox);
   }
   return sandboxes;

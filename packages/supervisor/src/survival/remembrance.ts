@@ -8,6 +8,8 @@ export interface KeptUnit {
   /** Made for a connection. */
   readonly ofTemplate?: string;
   readonly state: unknown;
+  /** The notes are of a newer format, or damaged. `state` is then undefined. */
+  readonly isUnreadable?: boolean;
 }
 
 /** What an earlier supervisor wanted its successor to know. */
@@ -15,6 +17,13 @@ export interface KeptUnits {
   readonly units: ReadonlyMap<string, KeptUnit>;
   readonly jobs: readonly KeptJob[];
 }
+
+/**
+ * The format of a unit's state. A note without a version has format 1. Raise the number only if an
+ * older supervisor would misread the state; it ignores fields that it does not know. The `unit`
+ * note keeps its fields in every version.
+ */
+const STATE_VERSION = 2;
 
 const UNIT = "unit ";
 const STATE = "state ";
@@ -32,12 +41,14 @@ export class Remembrance {
     this.#note = runtime.note;
   }
 
-  unit(name: string, kept: Omit<KeptUnit, "state">): void {
+  unit(name: string, kept: Omit<KeptUnit, "state" | "isUnreadable">): void {
     this.#write(`${UNIT}${name}`, kept);
   }
 
   state(name: string, state: unknown): void {
-    this.#write(`${STATE}${name}`, state);
+    // The state of a target is a plain value, which has no room for a version.
+    const versioned = typeof state === "object" ? { ...state, version: STATE_VERSION } : state;
+    this.#write(`${STATE}${name}`, versioned);
   }
 
   jobs(jobs: readonly KeptJob[]): void {
@@ -69,13 +80,26 @@ export class Remembrance {
 export function readKeptUnits({ notes }: RuntimeRemains): KeptUnits {
   const parse = (key: string): unknown => {
     const text = notes.get(key);
-    return text === undefined ? undefined : JSON.parse(text);
+    try {
+      return text === undefined ? undefined : JSON.parse(text);
+    } catch {
+      return undefined;
+    }
   };
   const names = [...notes.keys()].filter((key) => key.startsWith(UNIT));
   const units = names.map((key): [string, KeptUnit] => {
     const name = key.slice(UNIT.length);
-    const kept = parse(key) as Omit<KeptUnit, "state">;
-    return [name, { ...kept, state: parse(`${STATE}${name}`) }];
+    const kept = { content: "", loadedAt: 0, ...(parse(key) as Partial<KeptUnit> | undefined) };
+    const state = parse(`${STATE}${name}`) as { readonly version?: number } | null | undefined;
+    const isReadable =
+      state !== undefined && state !== null && (state.version ?? 1) <= STATE_VERSION;
+    const isUnreadable = !isReadable && notes.has(`${STATE}${name}`);
+    return [name, { ...kept, state: isReadable ? state : undefined, isUnreadable }];
   });
-  return { units: new Map(units), jobs: (parse(JOBS) ?? []) as readonly KeptJob[] };
+  const jobs = parse(JOBS);
+  const known = (Array.isArray(jobs) ? (jobs as readonly KeptJob[]) : []).filter(
+    // The job of a unit with unreadable state cannot be resumed at the right point.
+    (job) => !units.some(([name, { isUnreadable }]) => isUnreadable && name === job.unit),
+  );
+  return { units: new Map(units), jobs: known };
 }

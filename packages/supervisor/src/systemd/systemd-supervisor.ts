@@ -116,6 +116,10 @@ class SystemdSupervisor implements LocalSupervisor {
 
   async load(name: string, content: string): Promise<UnitStatus> {
     assertUnitName(name);
+    if (readDefinition(name.replace("@.", "@1."), content, {}).model?.container) {
+      const message = `${name} is a container unit, which systemd cannot run; use a cluster or Podman's Quadlet`;
+      throw new SupervisorError("unsupported", message);
+    }
     await mkdir(this.#file(""), { recursive: true });
     await this.#link(name);
     // Dot files are no units: systemd never sees a half of one.

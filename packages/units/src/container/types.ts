@@ -28,7 +28,7 @@ export interface ContainerSection {
   readonly image: string;
   /** The unit is a template whose Image= contains `%i`, so only its instances name an image. */
   readonly imageDependsOnInstance: boolean;
-  readonly pull: PullPolicy;
+  readonly pull?: PullPolicy;
   /** Secret=, in order. The options are `type` (`mount` or `env`), `target`, `uid`, `gid` and `mode`. */
   readonly secrets: readonly SecretUse[];
   readonly name?: string;
@@ -55,6 +55,7 @@ export interface ContainerSection {
   };
   readonly binds: readonly ContainerBind[];
   readonly tmpfs: readonly TmpfsMount[];
+  readonly devices: readonly ContainerBind[];
   readonly readOnly: boolean;
   /** With `readOnly`: /run, /tmp and /var/tmp are writable tmpfs mounts. */
   readonly readOnlyTmpfs: boolean;
@@ -63,12 +64,15 @@ export interface ContainerSection {
   readonly addedCapabilities: readonly string[];
   readonly droppedCapabilities: readonly string[];
   readonly noNewPrivileges: boolean;
-  /** False with UserNS=host. */
-  readonly userNamespace: boolean;
+  /** False with SeccompProfile=unconfined. */
+  readonly seccomp: boolean;
+  /** UserNS=. If absent, the container has a user namespace on machines that can provide one. */
+  readonly userNamespace?: "auto" | "host";
   readonly init: boolean;
   readonly sysctls: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   readonly stopSignal?: string;
-  readonly reloadSignal?: string;
   readonly health: ContainerHealth;
+  /** Notify=healthy: the start is complete when the health check first succeeds. */
+  readonly startsWhenHealthy: boolean;
 }

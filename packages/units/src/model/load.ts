@@ -1,9 +1,22 @@
+import { checkContainer } from "../container/checks.js";
+import { isContainer } from "../container/detect.js";
+import { serviceNameOf } from "../container/names.js";
+import { readContainer } from "../container/read.js";
+import { containerTable } from "../container/table.js";
 import { UnitsError } from "../errors.js";
 import { canBeTemplate, parseUnitName } from "../names/unit-name.js";
 import type { UnitFile } from "../syntax/tree.js";
-import type { Diagnostic, LoadResult, MachineSpecifiers, UnitModel, UnitName } from "../types.js";
+import type {
+  Diagnostic,
+  FleetSection,
+  LoadResult,
+  MachineSpecifiers,
+  UnitModel,
+  UnitName,
+} from "../types.js";
 import { checkFleetSection, readFleetSection, readFlotillaSection } from "./fleet-section.js";
 import type { MachineSize } from "./resource-sections.js";
+import { checkContainerService } from "./service-checks.js";
 import { Settings, type SettingsBySection } from "./settings.js";
 import { checkTypeSection, readTypeSection } from "./type-section.js";
 import { readInstallSection, readUnitSection } from "./unit-section.js";
@@ -46,11 +59,25 @@ export function loadUnit(name: string, file: UnitFile, options: LoadOptions = {}
     name: parsed,
     unit: readUnitSection(settings, parsed),
     install: readInstallSection(settings),
-    fleet: readFleetSection(settings),
+    fleet: withServiceNames(readFleetSection(settings)),
     flotilla: readFlotillaSection(settings),
     ...readTypeSection(settings, parsed, options.machine ?? {}),
   };
-  return { unit, diagnostics };
+  const { containerFiles } = checked;
+  if (containerFiles === undefined || unit.service === undefined) return { unit, diagnostics };
+  const sections = readContainer(settings, parsed, containerFiles, unit.service);
+  return { unit: { ...unit, ...sections }, diagnostics };
+}
+
+/** Placement may name a container unit by its file. */
+function withServiceNames(fleet: FleetSection): FleetSection {
+  const { machineOf, conflicts, replaces } = fleet;
+  return {
+    ...fleet,
+    machineOf: machineOf.map(serviceNameOf),
+    conflicts: conflicts.map(serviceNameOf),
+    ...(replaces !== undefined && { replaces: serviceNameOf(replaces) }),
+  };
 }
 
 /**
@@ -111,6 +138,8 @@ type Checked =
   | {
       readonly settings: Settings;
       readonly parsed: UnitName;
+      /** Present for a container unit. */
+      readonly containerFiles?: readonly UnitFile[];
       readonly diagnostics: readonly Diagnostic[];
     };
 
@@ -118,6 +147,13 @@ function check(name: string, file: UnitFile, options: LoadOptions): Checked {
   const parsed = tryName(name, file);
   if (!("prefix" in parsed)) return { diagnostics: [parsed, ...file.diagnostics] };
   const files = options.dropIns === undefined ? [file] : [file, ...options.dropIns];
+  if (isContainer(parsed, files)) {
+    const settings = new Settings(files, parsed, options.specifiers, containerTable());
+    checkFleetSection(settings);
+    checkContainerService(settings, options.machine ?? {});
+    checkContainer(settings, parsed, files);
+    return { settings, parsed, containerFiles: files, diagnostics: settings.sorted() };
+  }
   const settings = new Settings(files, parsed, options.specifiers);
   checkFleetSection(settings);
   checkTypeSection(settings, parsed, options.machine ?? {});

@@ -17,6 +17,17 @@ export function checkService(settings: Settings, machine: MachineSize): void {
   if (!settings.isPlain) checkPercentages(settings, machine);
 }
 
+/** The checks of {@link checkService} that apply to a container unit, which has no ExecStart=. */
+export function checkContainerService(settings: Settings, machine: MachineSize): void {
+  if (settings.fills("Service", "Type") && readType(settings) === "oneshot") checkOneshot(settings);
+  checkPercentages(settings, machine);
+}
+
+/** Tells whether systemd accepts this service, which has no ExecStart=. */
+export function loadsWithoutExecStart(settings: Settings): boolean {
+  return checkCommands(readType(settings), settings);
+}
+
 function refuse(
   settings: Settings,
   code: string,

@@ -203,6 +203,23 @@ export class Settings {
     this.#report(problem, span);
   }
 
+  /** Reports a problem at the key of one line. */
+  complainAt(problem: ValueProblem, file: UnitFile, line: AssignmentNode): void {
+    this.#file = file;
+    this.#report(problem, line.keySpan);
+  }
+
+  /** Tells whether the key table has the line's key. */
+  knows({ section, key }: AssignmentNode): boolean {
+    return this.#table.key(section, key) !== undefined;
+  }
+
+  /** Returns the value of one line, or undefined if it is invalid. */
+  valueAt(line: AssignmentNode): unknown {
+    const at = this.#assignments.indexOf(line);
+    return at === -1 ? undefined : this.#valueOf(this.#rows[at]!.type, at);
+  }
+
   /** Where the last assignment stands whose value counts for a key; -1 for none. */
   #last(section: string, key: string): number {
     const slot = this.#table.slot(section, key);

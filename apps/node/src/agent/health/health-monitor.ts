@@ -1,10 +1,11 @@
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
-import type { HealthCheck, HealthSettings } from "@flotilla/units";
+import type { HealthCheck } from "@flotilla/units";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { sleep } from "../../sleep.js";
 import { ask, type RunBeside } from "./ask.js";
+import type { MonitoredHealth } from "./settings.js";
 
 /** `starting` until every kind of check has succeeded once; `unready` where it is well but not to be used now. */
 export type HealthState = "starting" | "healthy" | "unready" | "unhealthy";
@@ -13,7 +14,7 @@ export interface HealthMonitorOptions {
   readonly supervisor: Pick<LocalSupervisor, "list" | "onChange" | "restart" | "exec">;
   /** Where the units' services are asked. */
   readonly host: string;
-  readonly settingsOf: (unit: string) => HealthSettings | undefined;
+  readonly settingsOf: (unit: string, status: UnitStatus) => MonitoredHealth | undefined;
   /** Whether a unit that is up from the beginning was well for the flotillad before this one: it goes on as such. */
   readonly wasWell: (unit: string) => boolean;
   /** A unit's health is another. */
@@ -26,7 +27,7 @@ export interface HealthMonitorOptions {
 /** A unit that is active, and what its checks have said since it is. */
 interface Watched {
   readonly unit: string;
-  readonly settings: HealthSettings;
+  readonly settings: MonitoredHealth;
   readonly signal: AbortSignal;
   isLive: boolean;
   isReady: boolean;
@@ -92,7 +93,8 @@ export class HealthMonitor implements Disposable {
     for (const watch of this.#watched.values()) watch.abort();
   }
 
-  #follow({ name, active }: UnitStatus, isWell = false): void {
+  #follow(status: UnitStatus, isWell = false): void {
+    const { name, active } = status;
     const up = active === "active" || active === "reloading";
     const watch = this.#watched.get(name);
     if (up === (watch !== undefined)) return;
@@ -101,8 +103,12 @@ export class HealthMonitor implements Disposable {
       this.#watched.delete(name);
       return;
     }
-    const settings = this.#options.settingsOf(name);
-    if (settings === undefined) return;
+    const settings = this.#options.settingsOf(name, status);
+    if (settings === undefined) {
+      // The image of a container may have had a check in an earlier run.
+      this.#states.delete(name);
+      return;
+    }
     const abort = new AbortController();
     this.#watched.set(name, abort);
     if (isWell) this.#states.set(name, "healthy");
@@ -160,10 +166,12 @@ export class HealthMonitor implements Disposable {
       } else if (performance.now() >= countsFrom && ++failures >= settings.failures) {
         failures = 0;
         wellFrom = undefined;
-        this.#startAnew(watched, reason);
+        if (settings.restarts === false) this.#report(watched, reason);
+        else this.#startAnew(watched, reason);
       }
-      // A unit that starts is ready as soon as it can be.
-      await sleep(watched.isLive ? intervalMs : Math.min(intervalMs, SOON_MS), watched.signal);
+      // A unit that starts is ready as soon as it can be. One that stays unhealthy is not hurried.
+      const isCalm = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
+      await sleep(isCalm ? intervalMs : Math.min(intervalMs, SOON_MS), watched.signal);
     }
   }
 
@@ -195,6 +203,17 @@ export class HealthMonitor implements Disposable {
     const limit = limited(signal, settings.timeoutMs);
     const answers = await Promise.all(checks.map((check) => ask(check, { host, run }, limit)));
     return answers.find((answer) => answer !== undefined);
+  }
+
+  #isUnhealthy({ unit }: Watched): boolean {
+    return this.#states.get(unit) === "unhealthy";
+  }
+
+  #report(watched: Watched, reason: string): void {
+    const { unit } = watched;
+    if (!this.#isUnhealthy(watched)) this.#options.log.warn({ unit, reason }, "unhealthy");
+    watched.isLive = false;
+    this.#set(unit, "unhealthy");
   }
 
   #startAnew(watched: Watched, reason: string): void {

@@ -1,0 +1,112 @@
+import type { ContainerSection, ExecCommand } from "@flotilla/units";
+import type { ImageRunConfig, Prepared, PreparedImage } from "../preparation/hook.js";
+import type { ContainerMount, ProcessSpec, Sandbox } from "../runtime.js";
+import { credentialsDirectory } from "../service/credentials.js";
+import { makeDirectories } from "../service/directories.js";
+import { execSettings } from "../service/exec-settings.js";
+import type { CommandContext } from "../service/process-spec.js";
+import { standardStreams, usesSocket } from "../service/standard-streams.js";
+import { containerSpec } from "./container-spec.js";
+import { containerVariables, expandWords } from "./variables.js";
+
+/** Describes the main process of a container unit, which starts the container. */
+export async function containerProcess(
+  context: CommandContext,
+  sandbox: Sandbox,
+  container: ContainerSection,
+  { image, output }: Pick<Prepared, "output"> & { readonly image: PreparedImage },
+): Promise<ProcessSpec> {
+  const { service, settings } = context;
+  const { config } = image;
+  // Volume= may name a StateDirectory= or a RuntimeDirectory=.
+  await makeDirectories(settings, undefined);
+  const variables = await containerVariables(service, container, config);
+  const argv = commandOf(container, config, (words) => expandWords(words, variables.known));
+  const { mounts, credentials } = await filesOf(context);
+  const listeners = context.listeners();
+  const handed = usesSocket(settings) ? [] : listeners;
+  const { oomScoreAdjust, scheduling } = execSettings(settings);
+  return {
+    path: argv[0],
+    argv,
+    environment: {
+      ...variables.environment,
+      ...(credentials !== undefined && { CREDENTIALS_DIRECTORY: credentials }),
+      ...(sandbox.notifySocket !== undefined && { NOTIFY_SOCKET: sandbox.notifySocket }),
+      ...(handed.length > 0 && { LISTEN_FDNAMES: handed.map(({ name }) => name).join(":") }),
+      ...(service.watchdogMs > 0 && { WATCHDOG_USEC: `${Math.round(service.watchdogMs * 1000)}` }),
+      ...context.preparedEnvironment,
+    },
+    container: containerSpec(settings.name, container, image, mounts),
+    workingDirectory: container.workingDirectory ?? (config.WorkingDir || "/"),
+    ...userOf(container, config),
+    limits: service.limits,
+    untilExecuted: true,
+    ...standardStreams(settings, "ExecStart", listeners),
+    ...(output && {
+      stdout: { path: output.stdout, open: "append" },
+      stderr: { path: output.stderr, open: "append" },
+    }),
+    ...(handed.length > 0 && { listeners: handed.map(({ id }) => id) }),
+    ...(service.uMask !== undefined && { umask: service.uMask }),
+    ...(service.nice !== undefined && { nice: service.nice }),
+    ...(oomScoreAdjust !== undefined && { oomScoreAdjust }),
+    ...(scheduling && { scheduling }),
+  };
+}
+
+/** Describes a command that runs in the unit's container, with the environment of its main process. */
+export async function enteringProcess(
+  { service }: Pick<CommandContext, "service">,
+  container: ContainerSection,
+  command: ExecCommand,
+): Promise<ProcessSpec> {
+  let { argv } = command;
+  if (!command.noEnvironmentExpansion && argv.some((word) => word.includes("$"))) {
+    argv = expandWords(argv, (await containerVariables(service, container, {})).known);
+  }
+  return { path: command.path, argv, environment: {}, container: "enter", untilExecuted: true };
+}
+
+function commandOf(
+  { entrypoint, command }: ContainerSection,
+  config: ImageRunConfig,
+  expand: (words: readonly string[]) => readonly string[],
+): readonly [string, ...string[]] {
+  const program = entrypoint ? expand(entrypoint) : (config.Entrypoint ?? []);
+  // Another entrypoint would not understand the image's arguments.
+  const inherited = entrypoint ? [] : (config.Cmd ?? []);
+  const [first, ...rest] = [
+    ...program.slice(program[0] === "" ? 1 : 0),
+    ...(command ? expand(command) : inherited),
+  ];
+  if (!first) throw new Error("the image has no command; add Exec= to [Container]");
+  return [first, ...rest];
+}
+
+function userOf(
+  container: ContainerSection,
+  config: ImageRunConfig,
+): Pick<ProcessSpec, "user" | "group" | "supplementaryGroups"> {
+  const [user, group] =
+    container.user === undefined
+      ? (config.User ?? "").split(":")
+      : [container.user, container.group];
+  return {
+    ...(user && { user }),
+    ...(group && { group }),
+    ...(container.groups.length > 0 && { supplementaryGroups: container.groups }),
+  };
+}
+
+async function filesOf(
+  context: CommandContext,
+): Promise<{ readonly mounts: readonly ContainerMount[]; readonly credentials?: string }> {
+  const files = await context.preparedFiles(undefined);
+  const mounts = files?.containerMounts ?? [];
+  if (files?.credentials !== undefined) return { mounts, credentials: files.credentialsPath };
+  const path = credentialsDirectory(context.settings);
+  if (path === undefined) return { mounts };
+  await context.credentials.write(0);
+  return { mounts: [...mounts, { kind: "secret", source: path, path }], credentials: path };
+}

@@ -1,0 +1,74 @@
+import { join } from "node:path";
+import type { ContainerSection, UnitName } from "@flotilla/units";
+import type { PreparedImage } from "../preparation/hook.js";
+import type { ContainerMount, ContainerSpec } from "../runtime.js";
+
+/** Writable in a read-only container, as in podman. */
+const SCRATCH_DIRECTORIES = ["/run", "/tmp", "/var/tmp"];
+
+/** Describes the container of a unit for the runtime. `files` are its credentials and secrets. */
+export function containerSpec(
+  name: UnitName,
+  container: ContainerSection,
+  image: PreparedImage,
+  files: readonly ContainerMount[],
+): ContainerSpec {
+  const { network, userNamespace, shmBytes, dns } = container;
+  return {
+    root: {
+      layers: image.lowerDirectories.toReversed(),
+      upper: join(image.writableDirectory, "upper"),
+      work: join(image.writableDirectory, "work"),
+    },
+    hostname: container.hostName ?? hostNameOf(container.name ?? stemOf(name)),
+    network: network === "host" ? "host" : "none",
+    ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),
+    capabilities: {
+      add: container.addedCapabilities.map((one) => one.toUpperCase()),
+      drop: container.droppedCapabilities.map((one) => one.toUpperCase()),
+    },
+    noNewPrivileges: container.noNewPrivileges,
+    seccomp: container.seccomp ? "default" : "unconfined",
+    readOnly: container.readOnly,
+    mounts: [...mountsOf(container), ...files],
+    devices: container.devices.map(({ source, destination: path, readOnly }) => ({
+      ...{ source, path, readOnly },
+    })),
+    ...(shmBytes && { shmSizeBytes: shmBytes }),
+    init: container.init,
+    sysctls: container.sysctls,
+    hosts: container.hosts.flatMap(({ names, ip }) => names.map((name) => ({ name, address: ip }))),
+    dns: Object.fromEntries(Object.entries(dns).filter(([, list]) => list.length > 0)),
+  };
+}
+
+function mountsOf(container: ContainerSection): readonly ContainerMount[] {
+  const { binds, tmpfs, readOnly, readOnlyTmpfs } = container;
+  const taken = new Set([...binds, ...tmpfs].map(({ destination }) => join(destination, ".")));
+  const scratch = (readOnly && readOnlyTmpfs ? SCRATCH_DIRECTORIES : [])
+    .filter((path) => !taken.has(path))
+    .map((path) => ({ destination: path, options: [path === "/run" ? "mode=755" : "mode=1777"] }));
+  return [
+    ...binds.map(
+      ({ source, destination: path, readOnly }): ContainerMount => ({
+        ...{ kind: "bind", source, path, readOnly },
+      }),
+    ),
+    ...[...tmpfs, ...scratch].map(
+      ({ destination: path, options }): ContainerMount => ({
+        ...{ kind: "tmpfs", path, options, populate: true },
+      }),
+    ),
+  ];
+}
+
+/** Returns a unit's name without `.service`. */
+export function stemOf({ name, type }: UnitName): string {
+  return name.slice(0, -type.length - 1);
+}
+
+/** `web@1` becomes `web-1`. */
+function hostNameOf(name: string): string {
+  const label = name.replace(/[^A-Za-z0-9]+/g, "-").slice(0, 63);
+  return label.replace(/^-|-$/g, "") || "container";
+}

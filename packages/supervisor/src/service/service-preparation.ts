@@ -1,0 +1,99 @@
+import { type ImageSettings, imageSettings } from "../container/image-settings.js";
+import { orAborted } from "../or-aborted.js";
+import type { Prepared } from "../preparation/hook.js";
+import { describeFailure, type Preparation } from "../preparation/preparation.js";
+import type { Preparer } from "../preparation/preparer.js";
+import type { UnitDefinition } from "../unit.js";
+import type { ExecSection } from "./protocol.js";
+
+/** The outcome of a preparation, or its progress. */
+export type PreparationNews =
+  | { readonly type: "progress"; readonly text: string }
+  | { readonly type: "prepared"; readonly image: ImageSettings | undefined }
+  | { readonly type: "prepare-failed"; readonly message: string };
+
+/** Connects a service to its current preparation, if it has one. */
+export class ServicePreparation {
+  readonly #preparer: Preparer;
+  readonly #log: (message: string) => void;
+  #current: Preparation | undefined;
+  #interrupt = new AbortController();
+
+  constructor(preparer: Preparer, log: (message: string) => void) {
+    this.#preparer = preparer;
+    this.#log = log;
+  }
+
+  /** The results of the hooks. An adopted service may not have them yet. */
+  get value(): Prepared | undefined {
+    return this.#current?.value;
+  }
+
+  /** Runs the hooks for a start. `isCurrent` turns false once this preparation is over. */
+  prepare(
+    { model, content }: UnitDefinition,
+    post: (news: PreparationNews, isCurrent: () => boolean) => void,
+  ): void {
+    this.release();
+    const isCurrent = (): boolean => this.#current === preparation;
+    const preparation: Preparation = this.#preparer.begin({
+      ...{ model, content, isAdopted: false, log: this.#log },
+      onProgress: (text) => post({ type: "progress", text }, isCurrent),
+    });
+    this.#current = preparation;
+    void preparation.result
+      .then(({ image }): PreparationNews => {
+        if (model.container === undefined) return { type: "prepared", image: undefined };
+        if (image === undefined) throw new Error("this machine cannot provide container images");
+        return { type: "prepared", image: imageSettings(model.container, image) };
+      })
+      .catch(
+        (error): PreparationNews => ({ type: "prepare-failed", message: describeFailure(error) }),
+      )
+      .then((news) => post(news, isCurrent));
+  }
+
+  /** Runs the hooks for a service that an earlier supervisor left running. */
+  adopt({ model, content }: UnitDefinition): void {
+    const log = this.#log;
+    const preparation = this.#preparer.begin({
+      ...{ model, content, isAdopted: true, log },
+      onProgress: () => {},
+    });
+    this.#current = preparation;
+    preparation.result.catch((error: unknown) => {
+      if (this.#current !== preparation) return;
+      log(`Failed to restore the preparation; the unit keeps running: ${describeFailure(error)}`);
+    });
+  }
+
+  /**
+   * Waits until an adopted service has the results of its hooks. Rejects if a command of its start
+   * would have to run without them. Commands of a stop never wait.
+   */
+  async before(section: ExecSection, signal: AbortSignal = this.#interrupt.signal): Promise<void> {
+    const preparation = this.#current;
+    if (!preparation || preparation.value || section.startsWith("ExecStop")) return;
+    try {
+      await orAborted(preparation.result, signal);
+    } catch (error) {
+      if (section !== "ExecStartPost" && section !== "ExecReload") throw error;
+    }
+  }
+
+  /** Ends the wait in {@link before}, now and until the next preparation: the service is to stop. */
+  interrupt(): void {
+    this.#interrupt.abort(new Error("the unit is being stopped"));
+  }
+
+  release(): void {
+    this.#current?.release();
+    this.#current = undefined;
+    if (this.#interrupt.signal.aborted) this.#interrupt = new AbortController();
+  }
+
+  abandon(): void {
+    this.#current?.abandon();
+    this.#current = undefined;
+  }
+}

@@ -1,0 +1,156 @@
+import type { ValueProblem } from "../keys/value-type.js";
+import type { Settings } from "../model/settings.js";
+import type { ContainerSettings } from "../quadlet/types.js";
+import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
+import type { UnitName } from "../types.js";
+import { parseBoolean } from "../values/scalars.js";
+import { dependsOnInstance } from "./read.js";
+import { hostOnlyHint, type Refusal, SUPPORTED, unsupportedHint } from "./support.js";
+
+/** Keys in which `${NAME}` is replaced when the container starts, or is plain text. */
+const WITH_VARIABLES = /^(?:Exec|Entrypoint|Environment|HealthCmd|Label)$/;
+
+/** Warnings that mean that a value was dropped. */
+const DROPPED = /^(?:bad-value|unknown-specifier|bad-specifier)$/;
+
+/** Reports everything in a container unit that cannot be honoured. No setting is silently dropped. */
+export function checkContainer(
+  settings: Settings,
+  name: UnitName,
+  files: readonly UnitFile[],
+): void {
+  for (const file of files) {
+    for (const line of file.assignments) {
+      if (line.isEmpty) continue;
+      const problem =
+        line.section === "Container" ? checkLine(settings, name, line) : checkServiceLine(line);
+      if (problem) settings.complainAt({ severity: "error", ...problem }, file, line);
+    }
+  }
+  refuseDroppedValues(settings, name, files);
+  const all = settings.all();
+  const own: ContainerSettings = all["Container"] ?? {};
+  checkCombinations(settings, own, dependsOnInstance(name, files, "Image"));
+  checkService(settings, all["Service"] ?? {});
+  checkNetwork(settings, own, files);
+}
+
+function checkLine(
+  settings: Settings,
+  name: UnitName,
+  line: AssignmentNode,
+): ValueProblem | undefined {
+  const { key, value } = line;
+  // The key table has reported it.
+  if (!settings.knows(line)) return undefined;
+  const check = SUPPORTED[key as keyof ContainerSettings] as
+    | ((value: unknown) => Refusal | undefined)
+    | undefined;
+  if (check === undefined) {
+    const message = `${key}= is not supported.`;
+    return { code: "unsupported-key", message, hint: unsupportedHint(key) };
+  }
+  if (name.isTemplate && /%[iIf]/.test(value)) return undefined;
+  const read = settings.valueAt(line);
+  const refusal: Refusal | undefined =
+    !WITH_VARIABLES.test(key) && /\$[\w{]/.test(value)
+      ? [
+          "variables are not replaced in this key",
+          "Write the value, or use a specifier such as %i.",
+        ]
+      : read === undefined
+        ? undefined
+        : check(read);
+  if (refusal === undefined) return undefined;
+  return {
+    code: "unsupported-value",
+    message: `${key}=${value}: ${refusal[0]}.`,
+    hint: refusal[1],
+  };
+}
+
+function checkServiceLine({ section, key, value }: AssignmentNode): ValueProblem | undefined {
+  const hint = section === "Service" ? hostOnlyHint(key) : undefined;
+  if (hint === undefined || (parseBoolean(value) === false && value !== "0")) return undefined;
+  const message = `${key}= in [Service] does not apply to a container.`;
+  return { code: "unsupported-key", message, hint };
+}
+
+/** systemd ignores a bad value. A container must not start without a mount or a limit. */
+function refuseDroppedValues(settings: Settings, name: UnitName, files: readonly UnitFile[]): void {
+  for (const [index, diagnostic] of settings.diagnostics.entries()) {
+    if (!DROPPED.test(diagnostic.code)) continue;
+    const { offset } = diagnostic.span.start;
+    const isInContainer = files.some(
+      ({ file, assignments }) =>
+        (file || name.name) === diagnostic.file &&
+        assignments.some(
+          ({ section, start, end }) => section === "Container" && start <= offset && offset < end,
+        ),
+    );
+    if (isInContainer) settings.diagnostics[index] = { ...diagnostic, severity: "error" };
+  }
+}
+
+function refuse(settings: Settings, at: string, code: string, message: string, hint: string): void {
+  settings.complain({ code, severity: "error", message, hint }, [at]);
+}
+
+function checkCombinations(settings: Settings, own: ContainerSettings, imageIsOpen: boolean): void {
+  const conflict = (key: string, message: string, hint: string): void =>
+    refuse(settings, `Container.${key}`, "conflicting-settings", message, hint);
+  if (!own.Image && !own.Rootfs && !imageIsOpen && !settings.isBroken("Container", "Image")) {
+    const hint = "Add Image=, as in Image=docker.io/library/nginx:1.27.";
+    refuse(settings, "Container.Image", "missing-setting", "[Container] has no Image=.", hint);
+  }
+  if (own.Group && !own.User) {
+    conflict("Group", "Group= needs a User=.", "Add User=, even if it is the image's own.");
+  }
+  if (own.Group && own.User?.includes(":")) {
+    conflict("Group", "User= names a group already.", "Keep one of the two.");
+  }
+  if (new Set(own.Network).size > 1) {
+    conflict("Network", "Network=host and Network=none exclude each other.", "Keep one of them.");
+  }
+  const sysctl = Object.keys(own.Sysctl ?? {}).find((key) => key.startsWith("net."));
+  if (sysctl !== undefined && own.Network?.includes("host")) {
+    conflict("Sysctl", `${sysctl} cannot be set with Network=host.`, "Set it on the host.");
+  }
+}
+
+function checkService(settings: Settings, service: Readonly<Record<string, unknown>>): void {
+  const { Type: type = "exec", KillMode: killMode = "mixed" } = service;
+  if (!/^(?:simple|exec|notify|oneshot)$/.test(String(type))) {
+    const message = `Type=${type} is not supported for a container.`;
+    refuse(settings, "Service.Type", "unsupported-value", message, "Remove it, or use oneshot.");
+  }
+  if (killMode !== "mixed" && killMode !== "control-group") {
+    const message = `KillMode=${killMode} would leave the container running.`;
+    refuse(settings, "Service.KillMode", "unsupported-value", message, "Remove it.");
+  }
+}
+
+/** Port probes and service records use the host's address. */
+function checkNetwork(
+  settings: Settings,
+  { Network }: ContainerSettings,
+  files: readonly UnitFile[],
+): void {
+  if (Network?.some((network) => network !== "none")) return;
+  const hint = "Add Network=host to [Container].";
+  let needsNetwork = false;
+  for (const file of files) {
+    for (const line of file.assignments) {
+      if (!/^(?:X-Health\.\w*(?:HTTP|TCP)|X-Flotilla\.Port)$/.test(`${line.section}.${line.key}`)) {
+        continue;
+      }
+      needsNetwork = true;
+      const message = `${line.key}= names a port that cannot be reached: the container has no network.`;
+      settings.complainAt({ code: "no-network", severity: "error", message, hint }, file, line);
+    }
+  }
+  if (Network !== undefined || needsNetwork) return;
+  const message = "Without Network=, the container has only a loopback interface.";
+  const both = "Add Network=host to use the host's network, or Network=none to confirm this.";
+  settings.complain({ code: "no-network", message, hint: both }, ["Container.Network"]);
+}

@@ -1,0 +1,190 @@
+import type { ResourceLimit } from "../keys/resource-limit.js";
+import { defined } from "../model/defined.js";
+import type { Settings } from "../model/settings.js";
+import type { ContainerSettings, Mount, TmpfsMount } from "../quadlet/types.js";
+import type { UnitFile } from "../syntax/tree.js";
+import type { ServiceSection, UnitName } from "../types.js";
+import { parseBoolean } from "../values/scalars.js";
+import { entrypointOf, healthCommandOf } from "./commands.js";
+import { mountTarget } from "./support.js";
+import type { ContainerBind, ContainerHealth, ContainerSection } from "./types.js";
+
+/** The time between the stop signal and SIGKILL, as in podman and Docker. */
+const STOP_TIMEOUT_MS = 10_000;
+const START_TIMEOUT_MS = 90_000;
+
+/** Tells whether the last value of a key of [Container] is open until a template has an instance. */
+export function dependsOnInstance(
+  name: UnitName,
+  files: readonly UnitFile[],
+  key: string,
+): boolean {
+  const value = files.flatMap((file) => file.values("Container", key)).at(-1) ?? "";
+  return name.isTemplate && /%[iIfnN]/.test(value.replaceAll("%%", ""));
+}
+
+/** Reads [Container] of a unit that has no errors, and adjusts [Service] to it. */
+export function readContainer(
+  settings: Settings,
+  name: UnitName,
+  files: readonly UnitFile[],
+  service: ServiceSection,
+): { readonly container: ContainerSection; readonly service: ServiceSection } {
+  const all = settings.all();
+  const own: ContainerSettings = all["Container"] ?? {};
+  const given = all["Service"] ?? {};
+  const killSignal = "KillSignal" in given ? service.killSignal : undefined;
+  const container: ContainerSection = {
+    image: own.Image ?? "",
+    imageDependsOnInstance: dependsOnInstance(name, files, "Image"),
+    ...defined("pull", own.Pull),
+    secrets: own.Secret ?? [],
+    ...defined("name", own.ContainerName),
+    ...readProcess(own),
+    ...readNetwork(own),
+    ...readMounts(own),
+    addedCapabilities: own.AddCapability ?? [],
+    droppedCapabilities: own.DropCapability ?? [],
+    noNewPrivileges: own.NoNewPrivileges ?? true,
+    seccomp: own.SeccompProfile !== "unconfined",
+    ...defined("userNamespace", own.UserNS as ContainerSection["userNamespace"]),
+    init: own.RunInit ?? false,
+    sysctls: withValues(own.Sysctl),
+    labels: withValues(own.Label),
+    ...defined("stopSignal", own.StopSignal ?? killSignal),
+    health: readHealthKeys(own),
+    startsWhenHealthy: own.Notify === "healthy",
+  };
+  return { container, service: adjustService(service, own, given) };
+}
+
+function withValues(pairs: ContainerSettings["Label"] = {}): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(pairs).map(([key, value]) => [key, value ?? ""]));
+}
+
+function readProcess(own: ContainerSettings) {
+  const [user, group = own.Group] = own.User?.split(":") ?? [];
+  return {
+    ...defined(
+      "entrypoint",
+      own.Entrypoint === undefined ? undefined : entrypointOf(own.Entrypoint),
+    ),
+    ...defined("command", own.Exec),
+    environment: own.Environment ?? {},
+    environmentFiles: own.EnvironmentFile ?? [],
+    ...defined("user", user || undefined),
+    ...defined("group", group || undefined),
+    groups: own.GroupAdd ?? [],
+    ...defined("workingDirectory", own.WorkingDir),
+  };
+}
+
+function readNetwork(own: ContainerSettings) {
+  return {
+    ...defined("hostName", own.HostName),
+    network: (own.Network?.at(-1) ?? "default") as ContainerSection["network"],
+    hosts: own.AddHost ?? [],
+    dns: { servers: own.DNS ?? [], search: own.DNSSearch ?? [], options: own.DNSOption ?? [] },
+  };
+}
+
+function readMounts(own: ContainerSettings) {
+  const volumes = (own.Volume ?? []).map(
+    ({ source = "", destination, options }): ContainerBind => ({
+      source,
+      destination,
+      readOnly: options.includes("ro"),
+    }),
+  );
+  const ofType = (type: string): readonly Mount[] =>
+    (own.Mount ?? []).filter((mount) => mount.type === type);
+  return {
+    binds: [...volumes, ...ofType("bind").map(bindOf)],
+    tmpfs: [...(own.Tmpfs ?? []), ...ofType("tmpfs").map(tmpfsOf)],
+    devices: (own.AddDevice ?? []).map(
+      ({ host, container = host, rights = "rw" }): ContainerBind => ({
+        source: host,
+        destination: container,
+        readOnly: !rights.includes("w"),
+      }),
+    ),
+    readOnly: own.ReadOnly ?? false,
+    readOnlyTmpfs: own.ReadOnlyTmpfs ?? true,
+    ...defined("shmBytes", own.ShmSize),
+  };
+}
+
+function isReadOnly({ options }: Mount): boolean {
+  const flag = options["ro"] ?? options["readonly"];
+  return flag === true || (flag !== undefined && parseBoolean(flag) === true);
+}
+
+function bindOf(mount: Mount): ContainerBind {
+  const { source = "" } = mount;
+  return { source, destination: mountTarget(mount) ?? "", readOnly: isReadOnly(mount) };
+}
+
+function tmpfsOf(mount: Mount): TmpfsMount {
+  const options = ["size", "mode"].flatMap((name) => {
+    const value = mount.options[`tmpfs-${name}`];
+    return value === undefined ? [] : `${name}=${value}`;
+  });
+  if (isReadOnly(mount)) options.push("ro");
+  return { destination: mountTarget(mount) ?? "", options };
+}
+
+function readHealthKeys(own: ContainerSettings): ContainerHealth {
+  const { HealthCmd, HealthInterval, HealthOnFailure = "none" } = own;
+  if (HealthInterval === "disable") return { command: [], restarts: false };
+  return {
+    ...defined("command", HealthCmd === undefined ? undefined : healthCommandOf(HealthCmd)),
+    ...defined("intervalMs", HealthInterval),
+    ...defined("timeoutMs", own.HealthTimeout),
+    ...defined("startPeriodMs", own.HealthStartPeriod),
+    ...defined("retries", own.HealthRetries),
+    restarts: HealthOnFailure !== "none",
+  };
+}
+
+function adjustService(
+  service: ServiceSection,
+  own: ContainerSettings,
+  given: Readonly<Record<string, unknown>>,
+): ServiceSection {
+  // In Quadlet, Type=notify without Notify= means that the runtime reports the start.
+  const waits = own.Notify === true || own.Notify === "healthy";
+  const type = given["Type"] === "oneshot" ? "oneshot" : waits ? "notify" : "exec";
+  const timeoutStopMs = "TimeoutStopSec" in given ? service.timeoutStopMs : STOP_TIMEOUT_MS;
+  return {
+    ...service,
+    type,
+    notifyAccess: own.Notify === true ? "all" : "none",
+    killMode: "KillMode" in given ? service.killMode : "mixed",
+    ...(type !== "oneshot" &&
+      !("TimeoutStartSec" in given) && { timeoutStartMs: START_TIMEOUT_MS }),
+    timeoutStopMs: own.StopTimeout === undefined ? timeoutStopMs : stopTimeoutMs(own.StopTimeout),
+    ...defined("memoryMaxBytes", lower(own.Memory, service.memoryMaxBytes)),
+    ...defined("tasksMax", lower(own.PidsLimit, service.tasksMax)),
+    limits: { ...service.limits, ...readUlimits(own) },
+  };
+}
+
+/** -1 waits forever. 0 kills at once, whereas a service's timeout of 0 means none. */
+function stopTimeoutMs(seconds: number): number {
+  return seconds < 0 ? Number.POSITIVE_INFINITY : Math.max(1, seconds * 1000);
+}
+
+/** For podman, 0 and -1 mean no limit. */
+function lower(limit: number | undefined, other: number | undefined): number | undefined {
+  return limit === undefined || limit <= 0 ? other : Math.min(limit, other ?? limit);
+}
+
+function readUlimits({ Ulimit = [] }: ContainerSettings): Record<string, ResourceLimit> {
+  const bound = (value: number): number => (value < 0 ? Number.POSITIVE_INFINITY : value);
+  return Object.fromEntries(
+    Ulimit.filter((limit) => limit !== "host").map(({ name, soft, hard }) => [
+      name.toUpperCase(),
+      { soft: bound(soft), hard: bound(hard) },
+    ]),
+  );
+}

@@ -1,0 +1,209 @@
+import { RESOURCE_LIMITS } from "../keys/resource-limit.js";
+import type { ContainerSettings, Mount } from "../quadlet/types.js";
+import { parseBoolean } from "../values/scalars.js";
+import { isJsonArray, parseJsonWords } from "./commands.js";
+
+/** The reason why a key or a value is refused, and the fix. */
+export type Refusal = readonly [reason: string, hint: string];
+
+type Check<T> = (value: T) => Refusal | undefined;
+type Checks = { readonly [Key in keyof ContainerSettings]?: Check<Value<Key>> };
+type Value<Key extends keyof ContainerSettings> = NonNullable<ContainerSettings[Key]>;
+
+const any = (): undefined => undefined;
+
+/** A specifier such as `%S` may stand for the start of a path. */
+const isAbsolute = (path: string): boolean => /^(?:\/|%[A-Za-z])/.test(path);
+
+function each<T>(check: Check<T>): Check<readonly T[]> {
+  return (values) => values.map(check).find((refusal) => refusal !== undefined);
+}
+
+function only(allowed: readonly string[], hint: string): Check<string> {
+  return (value) => (allowed.includes(value) ? undefined : ["this value is not supported", hint]);
+}
+
+function absolute(path: string): Refusal | undefined {
+  return isAbsolute(path) ? undefined : ["the path must be absolute", "Begin it with a slash."];
+}
+
+function command(text: string): Refusal | undefined {
+  if (!isJsonArray(text) || parseJsonWords(text) !== undefined) return undefined;
+  return ["this is not a JSON array of strings", 'Write it as in ["/bin/server", "--quiet"].'];
+}
+
+function hostPath(source: string | undefined): Refusal | undefined {
+  if (source !== undefined && isAbsolute(source)) return undefined;
+  const kind = source?.startsWith(".") ? "relative paths" : "named and anonymous volumes";
+  return [
+    `${kind} are not supported`,
+    "Mount an absolute path of the host, as in /srv/data:/data.",
+  ];
+}
+
+function knownOptions(given: readonly string[], known: readonly string[]): Refusal | undefined {
+  const other = given.find((option) => !known.includes(option.split("=", 1)[0] ?? ""));
+  if (other === undefined) return undefined;
+  return [`the option ${other} is not supported`, `The options are ${known.join(", ")}.`];
+}
+
+/** `z` and `Z` ask for SELinux labels, which containers do not get. */
+const BIND_OPTIONS = "ro rw z Z rbind rprivate".split(" ");
+const TMPFS_OPTIONS = "size mode uid gid nr_inodes ro rw exec noexec suid nosuid dev nodev".split(
+  " ",
+);
+const TARGETS = ["destination", "dst", "target"];
+
+/** Returns the destination of a Mount=. */
+export function mountTarget({ options }: Mount): string | undefined {
+  const target = TARGETS.map((name) => options[name]).find((value) => value !== undefined);
+  return target === true ? undefined : target;
+}
+
+function mount(value: Mount): Refusal | undefined {
+  const { type, source, options } = value;
+  if (type !== "bind" && type !== "tmpfs") {
+    return [`mounts of type ${type} are not supported`, "Use type=bind or type=tmpfs."];
+  }
+  if (!isAbsolute(mountTarget(value) ?? "")) {
+    return ["the destination must be an absolute path", "Add destination=/PATH."];
+  }
+  const flags = [options["ro"], options["readonly"]];
+  if (flags.some((flag) => typeof flag === "string" && parseBoolean(flag) === undefined)) {
+    return ["ro must be true or false", "Write ro=true."];
+  }
+  const own = type === "bind" ? ["relabel"] : ["tmpfs-size", "tmpfs-mode"];
+  const problem = knownOptions(Object.keys(options), [...TARGETS, "ro", "readonly", ...own]);
+  return problem ?? (type === "bind" ? hostPath(source) : undefined);
+}
+
+function image(reference: string): Refusal | undefined {
+  if (/\.(?:image|build)$/.test(reference) && !/[/:]/.test(reference)) {
+    const hint = "Name the image itself. `flotilla image build -t NAME .` builds one.";
+    return [".image and .build files are not supported", hint];
+  }
+  if (/^[^\s-]\S*$/.test(reference)) return undefined;
+  return ["this is not an image reference", "Write it as in docker.io/library/nginx:1.27."];
+}
+
+function positive(ms: number | "disable"): Refusal | undefined {
+  if (ms === "disable" || (ms >= 10 && ms <= 86_400_000)) return undefined;
+  return ["the time must be from 10ms to 24h", "Write it as in 30s."];
+}
+
+function valued(pairs: Readonly<Record<string, string | undefined>>): Refusal | undefined {
+  if (Object.values(pairs).every((value) => value !== undefined)) return undefined;
+  return ["a value is missing", "Write NAME=VALUE."];
+}
+
+/** The supported keys of [Container]. Each function checks the value of one line. */
+export const SUPPORTED: Checks = {
+  AddCapability: any,
+  AddDevice: each(({ host, rights, optional }) =>
+    isAbsolute(host) && !optional && (rights ?? "r").includes("r")
+      ? undefined
+      : ["only required, readable device nodes are supported", "Write it as in /dev/fuse."],
+  ),
+  AddHost: each(({ ip }) =>
+    ip === "host-gateway" ? ["host-gateway is not supported", "Give an IP address."] : undefined,
+  ),
+  ContainerName: any,
+  DNS: each((server) =>
+    server === "none" ? ["this value is not supported", "Give an IP address."] : undefined,
+  ),
+  DNSOption: any,
+  DNSSearch: any,
+  DropCapability: any,
+  Entrypoint: command,
+  Environment: (pairs) =>
+    Object.hasOwn(pairs, "") ? ["a name is missing", "Write NAME=VALUE."] : undefined,
+  EnvironmentFile: each(absolute),
+  Exec: any,
+  Group: any,
+  GroupAdd: each((group) =>
+    group === "keep-groups" ? ["this value is not supported", "Name each group."] : undefined,
+  ),
+  HealthCmd: command,
+  HealthInterval: positive,
+  HealthOnFailure: only(["none", "kill", "restart"], "Use restart or none."),
+  HealthRetries: (count) =>
+    count > 0 ? undefined : ["it must be at least 1", "The default is 3."],
+  HealthStartPeriod: any,
+  HealthTimeout: positive,
+  HostName: (name) =>
+    /^[\w.%-]{1,64}$/.test(name)
+      ? undefined
+      : ["this is not a host name", "Use at most 64 letters, digits, dots and dashes."],
+  Image: image,
+  Label: any,
+  LogDriver: only(["journald", "passthrough"], "Remove it: output goes to the unit's journal."),
+  Memory: any,
+  Mount: each(mount),
+  Network: each(only(["host", "none"], "Use Network=host or Network=none.")),
+  NoNewPrivileges: any,
+  Notify: any,
+  PidsLimit: any,
+  Pull: any,
+  ReadOnly: any,
+  ReadOnlyTmpfs: any,
+  RunInit: any,
+  SeccompProfile: only(["unconfined"], "Remove it for the default filter, or use unconfined."),
+  Secret: any,
+  SecurityLabelDisable: any,
+  ShmSize: any,
+  StopSignal: any,
+  StopTimeout: any,
+  Sysctl: valued,
+  Tmpfs: each(({ options }) => knownOptions(options, TMPFS_OPTIONS)),
+  Ulimit: each((limit) =>
+    limit !== "host" && Object.hasOwn(RESOURCE_LIMITS, limit.name.toUpperCase())
+      ? undefined
+      : ["this limit is not supported", "Name a resource of setrlimit(2), as in nofile=1024:4096."],
+  ),
+  User: any,
+  UserNS: only(["host", "auto"], "Use host or auto. Mounted files keep their owners with both."),
+  Volume: each(({ source, options }) => hostPath(source) ?? knownOptions(options, BIND_OPTIONS)),
+  WorkingDir: absolute,
+};
+
+const HINTS: readonly (readonly [keys: RegExp, hint: string])[] = [
+  [/^(PublishPort|ExposeHostPort)$/, "Use Network=host: the container then uses the host's ports."],
+  [/^(IP6?|NetworkAlias)$/, "Use Network=host, and Service= and Port= in [X-Flotilla] for a name."],
+  [/^(Pod|StartWithPod)$/, "Use MachineOf= in [X-Fleet] and Network=host to run units together."],
+  [/^(PodmanArgs|GlobalArgs|ContainersConfModule)$/, "Podman is not used; set the matching key."],
+  [/^AutoUpdate$/, "Run `flotilla deploy` to roll out a tag that has moved."],
+  [/^Rootfs$/, "Use Image=, or RootDirectory= in a .service file."],
+  [/^ServiceName$/, "The service has the name of the file; rename the file."],
+  [/^Timezone$/, "Use Environment=TZ=… or Volume=/etc/localtime:/etc/localtime:ro."],
+  [/^Reload/, "Use ExecReload= in [Service], as in ExecReload=kill -HUP $MAINPID."],
+  [/^HealthStartup/, "Use HealthStartPeriod=, or StartExec= in [X-Health]."],
+  [/^(EnvironmentHost|HttpProxy)$/, "Set each variable with Environment=."],
+  [/^(Remap|(Sub)?[UG]IDMap$)/, "Remove it: each container has a user namespace by default."],
+  [/^VolatileTmp$/, "Use Tmpfs=/tmp."],
+];
+
+/** Returns the advice for a key of [Container] that is not in {@link SUPPORTED}. */
+export function unsupportedHint(key: string): string {
+  const [, hint] = HINTS.find(([keys]) => keys.test(key)) ?? [];
+  return hint ?? "Remove it. docs/containers.md lists the supported keys.";
+}
+
+/** Keys of [Service] that seem to confine the container, but would only affect commands on the host. */
+const HOST_ONLY: readonly (readonly [keys: RegExp, hint: string])[] = [
+  [/^(User|Group|DynamicUser)$/, "Use User= and Group= in [Container]."],
+  [/^SupplementaryGroups$/, "Use GroupAdd= in [Container]."],
+  [/^(RootDirectory|PIDFile|BusName)$/, "Remove it."],
+  [/^(CapabilityBoundingSet|AmbientCapabilities)$/, "Use AddCapability= and DropCapability=."],
+  [/^(Bind(ReadOnly)?Paths|TemporaryFileSystem)$/, "Use Volume= or Tmpfs= in [Container]."],
+  [/^(PrivateNetwork|NetworkNamespacePath)$/, "Use Network= in [Container]."],
+  [/^(ProtectSystem|(Read(Only|Write)|Inaccessible)(Paths|Directories))$/, "Use ReadOnly=true."],
+  [
+    /^(Protect|Private|Restrict|SystemCall|(No)?ExecPaths$|ProcSubset$|LockPersonality$|MemoryDeny|SecureBits$|IPCNamespacePath$)/,
+    "Remove it: the container has its own namespaces and system call filter.",
+  ],
+];
+
+/** Returns the advice for a key of [Service] that a container unit must not have, or undefined. */
+export function hostOnlyHint(key: string): string | undefined {
+  return HOST_ONLY.find(([keys]) => keys.test(key))?.[1];
+}
