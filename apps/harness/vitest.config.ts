@@ -7,5 +7,8 @@ export default tests({
   testTimeout: limit,
   hookTimeout: limit,
   // `npm run fleet` runs these, too.
-  exclude: process.env["FLEET"] ? [] : ["test/fleet/{actions,machines,scheduling}.test.ts"],
+  exclude: [
+    ...(process.env["FLEET"] ? [] : ["test/fleet/{actions,machines,scheduling}.test.ts"]),
+    ...(process.env["RECORD_RELEASE"] ? [] : ["test/compatibility/record.test.ts"]),
+  ],
 });
