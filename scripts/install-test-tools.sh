@@ -7,7 +7,17 @@ need() { command -v "$1" >/dev/null 2>&1 || missing="$missing $2"; }
 need etcdctl etcd-client
 need etcd etcd-server
 need crun crun
+need runc runc
+need catatonit catatonit
 need busybox busybox-static
+need podman podman
+need skopeo skopeo
+need umoci umoci
+need docker-registry docker-registry
+need zstd zstd
+need getfattr attr
+need ip iproute2
+need nft nftables
 need systemd-analyze systemd
 need dig dnsutils
 need ps procps
@@ -24,12 +34,5 @@ if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null 2>&1; then
   exit 0
 fi
 echo "installing what tests compare with:$missing"
-export DEBIAN_FRONTEND=noninteractive
-# The tests start their own etcd; the package must not start one. Removed again whatever happens.
-policy=/usr/sbin/policy-rc.d
-if [ ! -e "$policy" ]; then
-  printf '#!/bin/sh\nexit 101\n' >"$policy" && chmod +x "$policy"
-  trap 'rm -f "$policy"' EXIT
-fi
-apt-get update -qq && apt-get install -y -qq --no-install-recommends $missing >/dev/null ||
+sh "$(dirname "$0")/apt-install.sh" $missing ||
   echo "could not install them: the tests that need them are skipped"
