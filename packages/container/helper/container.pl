@@ -6,7 +6,7 @@
 # release can start containers. It loads no modules because it runs at every container start.
 #
 # Arguments: ERROR-FILE CALLS STEP... CALLS is `name=number,...` for the system calls used here.
-# Each step is a name from %step followed by its arguments; src/image/steps.ts builds them.
+# Each step is a name from %step followed by its arguments; src/oci/steps.ts builds them.
 use strict;
 
 my ($error_file, $calls, @steps) = @ARGV;
@@ -18,6 +18,9 @@ my $PORTS_PROGRAM = 'flotilla_ports';
 
 # The user namespace whose mapping the `m` flag of `bind` applies, and the host ID of its root.
 my ($user_namespace, $root_id);
+
+# The first process of a container that is created and not started yet.
+my $created_pid;
 
 # Name => [number of arguments, function].
 my %step = (
@@ -34,6 +37,9 @@ my %step = (
   'read-only' => [1, \&make_read_only],
   ports       => [2, \&allow_low_ports],
   pipes       => [0, \&share_pipes],
+  create      => [2, sub { create_container($_[0], splice @steps, 0, $_[1]) }],
+  affinity    => [0, \&pass_affinity],
+  proc        => [1, \&mount_proc],
   hold        => [0, sub { syswrite STDOUT, "ready\n"; sleep }],
   exec        => [0, sub { exec { $steps[0] } @steps or die "cannot execute $steps[0]: $!\n" }],
 );
@@ -46,6 +52,7 @@ eval {
   1;
 } or do {
   my $reason = $@;
+  kill 'KILL', $created_pid if $created_pid;
   open(my $file, '>', $error_file) or die $reason;
   syswrite $file, $reason;
   exit 1;
@@ -180,6 +187,45 @@ sub share_pipes {
   return unless readlink('/proc/self/fd/0') eq '/dev/null';
   create_device('null', 020666, 0x103, 0, 0);
   open(STDIN, '<', 'null') or die "cannot open a copy of /dev/null: $!\n";
+}
+
+# Runs `crun create` or `runc create`. If that fails, the reason is in its log.
+sub create_container {
+  my ($pid_file, @command) = @_;
+  my $pid = fork // die "fork: $!\n";
+  if ($pid == 0) {
+    $ENV{LISTEN_PID} = $$ if exists $ENV{LISTEN_PID};
+    exec { $command[0] } @command or die "cannot execute $command[0]: $!\n";
+  }
+  waitpid $pid, 0;
+  exit 1 if $?;
+  open(my $file, '<', $pid_file) or die "cannot read $pid_file: $!\n";
+  $created_pid = <$file> + 0;
+}
+
+sub pass_affinity {
+  my $mask = pack 'x1024';
+  syscall($call{sched_getaffinity}, 0, length $mask, $mask) > 0
+    && call('sched_setaffinity', $created_pid, length $mask, $mask) == 0
+    or die "cannot set the CPU affinity: $!\n";
+}
+
+# Mounts another /proc over the container's. Only a child can be in the container's PID namespace.
+sub mount_proc {
+  my ($options) = @_;
+  my $open = sub { open(my $file, '<', $_[0]) or die "cannot open $_[0]: $!\n"; $file };
+  my ($own, $pids, $mounts) = map { $open->("/proc/$_") } 'self/ns/pid',
+    "$created_pid/ns/pid", "$created_pid/ns/mnt";
+  call('setns', fileno $pids, 0) == 0 or die "cannot enter the container: $!\n";
+  my $pid = fork // die "fork: $!\n";
+  if ($pid == 0) {
+    my $mounted = call('setns', fileno $mounts, 0) == 0
+      && call('mount', 'proc', '/proc', 'proc', $NO_SUID | $NO_DEV | $NO_EXEC, $options) == 0;
+    call('exit_group', $mounted ? 0 : $! + 0);
+  }
+  waitpid $pid, 0;
+  if ($?) { $! = $? >> 8; die "cannot mount /proc with $options: $!\n" }
+  call('setns', fileno $own, 0) == 0 or die "cannot leave the container: $!\n";
 }
 
 # Replaces this program's bind hooks on a cgroup; an empty program only removes them. See bpf(2).

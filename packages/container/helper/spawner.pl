@@ -40,6 +40,7 @@ use Watch;
 
 use constant {
   VERSION      => 11,
+  OLDEST       => 11,          # the oldest daemon's protocol that this helper still serves
   READ_SIZE    => 65536,
   LINGER_S     => 0.25,        # backstop: looks at sandboxes whose main processes are gone
   REMOVE_S     => 0.005,
@@ -92,7 +93,7 @@ sub main {
     && open(STDIN, '<', '/dev/null') && open(STDOUT, '>', '/dev/null') or refuse("dup: $!");
   attach($input, $output);
   add_watch(fileno($signals), sub { sysread $signals, my $ignored, 4096; reap() }, 0);
-  send_frame('ready', VERSION, $$);
+  send_frame('ready', VERSION, $$, OLDEST);
   turn() until $over;
   end_conversation();
   end_spare();
@@ -165,7 +166,7 @@ my %unsandboxed = (
 );
 my %unanswered = (
   close     => \&close_descriptor,
-  connected => sub { send_frame('ready', VERSION, $$) },
+  connected => sub { send_frame('ready', VERSION, $$, OLDEST) },
   credit    => \&add_credit,
   adopt     => sub { push @adopting, @_ },
   hold      => \&hold_on,

@@ -92,14 +92,13 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
     const keep = kept !== undefined;
     const notify = await NotifyDirectory.open(directory, keep);
     const hidden = oci?.program === "crun" ? cgroups.hybridMounts : [];
+    const script = join(dirname(options.helper ?? (await helperScript())), "container.pl");
     const containers =
-      oci && (await openOciHost(oci, { directory, keep }, hidden, () => host.shared()));
+      oci &&
+      (await openOciHost(oci, { directory, keep }, hidden, () => host.shared(), { perl, script }));
     const bundles = await MemoryDirectory.open(directory, keep);
     const images = containers && {
-      runtime: containers.runtime,
-      commands: containers.commands,
-      perl,
-      script: join(dirname(options.helper ?? (await helperScript())), "container.pl"),
+      ...containers,
       bundles,
       ids: new IdRanges(),
       layout: cgroups.layout,

@@ -4,6 +4,8 @@ export type ContainerErrorCode =
   | "invalid-argument"
   /** The helper process cannot be started: no perl, or the machine's kernel lacks something. */
   | "helper-unavailable"
+  /** A newer release left a helper that this one cannot use. Its units are left running. */
+  | "helper-too-new"
   /** The helper process ended while it was needed. Every process it had started is killed. */
   | "helper-lost"
   /** Another runtime holds the same directory or cgroup parent. */

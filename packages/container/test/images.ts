@@ -18,9 +18,7 @@ const { available, limitations } = await checkContainerSupport();
 export const IMAGE_RUNTIMES: string[] =
   !available || limitations.some((text) => text.includes("user namespaces"))
     ? []
-    : (process.env["OCI_RUNTIMES"]?.split(",") ?? [
-        ...new Set(CONTAINER_CASES.map(({ oci }) => oci)),
-      ]);
+    : [...new Set(CONTAINER_CASES.map(({ oci }) => oci))];
 
 /** A busybox layer with every applet. */
 export async function busyboxLayer(): Promise<string> {

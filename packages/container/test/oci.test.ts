@@ -3,7 +3,7 @@ import { mkdir, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createRuntime, type LocalRuntime } from "../src/index.js";
-import { busyboxRoot, CONTAINER_CASES } from "./containers.js";
+import { busyboxRoot, CONTAINER_CASES, runs32Bit, write32BitProgram } from "./containers.js";
 import { isAlive, observe, PATH, temporaryDirectory, testRuntime, until } from "./support.js";
 
 describe.each(CONTAINER_CASES)("a container, $oci, cgroups $cgroups", ({ oci, cgroups }) => {
@@ -119,6 +119,32 @@ describe.each(CONTAINER_CASES)("a container, $oci, cgroups $cgroups", ({ oci, cg
     expect(output.stdout).toBe("CapEff: 0000000020000420\nNoNewPrivs: 1\nSeccomp: 2\nrefused\n");
   });
 
+  test("an elevated command changes owners; a fully privileged one also mounts", async () => {
+    const { output, shell } = await observeContainer();
+    const script =
+      "busybox chown 5 /data && echo chown; mount -t tmpfs none /data && echo mount; echo done";
+    await shell(script);
+    await shell(script, { elevated: "capabilities" });
+    await shell(script, { elevated: "full" });
+    expect(output.stdout).toBe("done\nchown\ndone\nchown\nmount\ndone\n");
+  });
+
+  test("with the host's PIDs, a daemon outlives its parent and can be signalled", async () => {
+    const { sandbox, output, shell } = await observeContainer();
+    await shell("sleep 1000 & echo $!", { sharesPids: true });
+    const pid = Number(output.stdout);
+    await shell("true");
+    const daemon = await sandbox.watch(pid);
+    await shell(`kill -USR1 ${pid}`, { sharesPids: true });
+    expect(await daemon.exited).toMatchObject({ signal: "SIGUSR1" });
+  });
+
+  test.runIf(runs32Bit)("32-bit programs run", async () => {
+    const { run, rootDirectory } = await observeContainer();
+    await write32BitProgram(join(rootDirectory, "bin/old"));
+    expect(await run({ path: "/bin/old" })).toEqual({ type: "exited", code: 32 });
+  });
+
   test("memory is limited, where there is a cgroup for it", async ({ skip }) => {
     const { sandbox, run } = await observeContainer({ memoryMaxBytes: 32 << 20 });
     if (sandbox.ignoredLimits.length > 0) return skip("no memory cgroup");
@@ -158,7 +184,8 @@ describe.each(CONTAINER_CASES)("a container, $oci, cgroups $cgroups", ({ oci, cg
     expect(await ended).toMatchObject({ type: "signaled", signal: "SIGKILL" });
     expect(pids.filter(isAlive)).toEqual([]);
     expect(await readdir(join(directory, "oci"))).toEqual(["state"]);
-    expect(await readdir(join(directory, "oci/state"))).toEqual([]);
+    const states = await readdir(join(directory, "oci/state"));
+    expect(states.filter((name) => !name.startsWith("."))).toEqual([]);
   });
 
   test("input, output files, sockets, niceness and the like reach it", async () => {

@@ -46,8 +46,17 @@ export interface ProcessSpec {
    * on the host (or in the sandbox's `rootDirectory`).
    */
   readonly container?: ContainerSpec | "enter";
-  /** Runs on the host although the sandbox has a `rootDirectory`, as for systemd's `+` prefix. */
-  readonly outsideRoot?: boolean;
+  /**
+   * In a `rootDirectory`, lifts the container's default restrictions. `capabilities` keeps all
+   * capabilities, as for systemd's `!` prefix. `full`, as for `+`, also turns off the default system
+   * call filter and no_new_privs.
+   */
+  readonly elevated?: "capabilities" | "full";
+  /**
+   * In a `rootDirectory`, stays in the host's PID namespace, so that it can signal the sandbox's
+   * other processes and its children outlive it.
+   */
+  readonly sharesPids?: boolean;
   readonly workingDirectory?: string;
   readonly user?: string;
   readonly group?: string;

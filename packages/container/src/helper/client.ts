@@ -94,8 +94,8 @@ export class Helper {
 
   /**
    * Takes over a helper that an earlier daemon left in `directory`; undefined where there is none. One that
-   * speaks another protocol is told to end, with all that it runs.
-   * Throws "in-use" while another daemon has it.
+   * is too old is told to end, with all that it runs.
+   * Throws "in-use" while another daemon has it, and "helper-too-new".
    */
   static async takeOver(directory: string): Promise<Helper | undefined> {
     const link = await connectHelper(directory);
@@ -106,7 +106,8 @@ export class Helper {
       return helper;
     } catch (error) {
       // One that ends, by itself or as one of another version: its locks tell when it has.
-      if (!ContainerError.is(error) || error.code === "in-use") throw error;
+      if (!ContainerError.is(error) || ["in-use", "helper-too-new"].includes(error.code))
+        throw error;
       return undefined;
     }
   }
@@ -283,8 +284,8 @@ export class Helper {
     });
     this.#onReady = undefined;
     if (error === undefined) return;
-    // What runs under a helper of another version cannot be taken over.
-    this.#write(encodeFrame(["quit"]));
+    // What runs under an older helper cannot be taken over. A newer one waits for its own release.
+    if (error.code !== "helper-too-new") this.#write(encodeFrame(["quit"]));
     this.#link.input.end();
     throw error;
   }
@@ -295,9 +296,9 @@ export class Helper {
 
   /** What to do with each message; its fields stay bytes until a handler wants text. */
   readonly #handlers: Readonly<Record<string, (fields: Buffer[]) => void>> = {
-    ready: ([version, pid]) => {
-      this.#pid = Number(pid);
-      this.#onReady?.(versionError(String(version)));
+    ready: (fields) => {
+      this.#pid = Number(fields[1]);
+      this.#onReady?.(versionError(fields.map(Number)));
     },
     refused: ([reason]) => this.#onReady?.(refusal(String(reason))),
     reply: (fields) => this.#answer(fields.map(String)),

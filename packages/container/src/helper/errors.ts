@@ -1,12 +1,18 @@
 import { ContainerError, type ContainerErrorCode } from "../errors.js";
-import { PROTOCOL_VERSION } from "./protocol.js";
+import { compatibilityWith, PROTOCOL_VERSION } from "./protocol.js";
 
 /** Why the helper that says `ready` cannot be used; undefined where it can. */
-export function versionError(version: string): ContainerError | undefined {
-  if (Number(version) === PROTOCOL_VERSION) return undefined;
+export function versionError([version, pid, oldestDaemon]: readonly number[]):
+  | ContainerError
+  | undefined {
+  const compatibility = compatibilityWith(version ?? 0, oldestDaemon);
+  if (compatibility === "compatible") return undefined;
+  const versions = `the helper (PID ${pid}) speaks protocol ${version}, this release ${PROTOCOL_VERSION}`;
+  if (compatibility === "too-old") return new ContainerError("helper-unavailable", versions);
   return new ContainerError(
-    "helper-unavailable",
-    `the helper speaks protocol ${version}, this package ${PROTOCOL_VERSION}`,
+    "helper-too-new",
+    `cannot adopt the running units: ${versions}; start the newer release again, or stop its ` +
+      "units before you downgrade",
   );
 }
 

@@ -6,6 +6,24 @@
 /** The protocol's version; the helper names its own in `ready`. */
 export const PROTOCOL_VERSION = 11;
 
+/**
+ * The oldest helper that this package can use. Raising it restarts every unit on an upgrade, so put
+ * new set-up steps in `helper/container.pl`, which each release runs from its own installation.
+ */
+export const OLDEST_HELPER_VERSION = 11;
+
+/** Whether a daemon can use a helper. */
+export type Compatibility = "compatible" | "too-old" | "too-new";
+
+/**
+ * Compares this package with a helper of `version` that serves daemons from `oldestDaemon` on. A
+ * helper that does not say which daemons it serves only serves its own version.
+ */
+export function compatibilityWith(version: number, oldestDaemon: number = version): Compatibility {
+  if (!(version >= OLDEST_HELPER_VERSION)) return "too-old";
+  return oldestDaemon <= PROTOCOL_VERSION ? "compatible" : "too-new";
+}
+
 /** A frame longer than this is refused by either side: argv and environment have 2 MiB at most. */
 export const FRAME_BYTES_MAX: number = 8 << 20;
 

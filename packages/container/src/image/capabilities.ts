@@ -1,6 +1,5 @@
-import { boundingSet, CAPABILITIES } from "../process/protection.js";
+import { boundingSet, ownCapabilities } from "../process/protection.js";
 import type { ContainerSpec } from "../runtime.js";
-import { availableCapabilities } from "./support.js";
 
 /** Podman's defaults: enough for an entrypoint to change owners and drop privileges. */
 const DEFAULT = [
@@ -21,9 +20,7 @@ export function capabilitiesOf({ capabilities = {} }: ContainerSpec): Capabiliti
   const isAll = (name: string): boolean => /^(?:CAP_)?ALL$/i.test(name);
   const named = add.filter((name) => !isAll(name));
   const droppedCapabilities = drop.filter((name) => !isAll(name));
-  const available = availableCapabilities();
-  const all = CAPABILITIES.filter((_, bit) => (available >> BigInt(bit)) & 1n);
-  const base = add.some(isAll) ? all : drop.some(isAll) ? [] : DEFAULT;
+  const base = add.some(isAll) ? ownCapabilities() : drop.some(isAll) ? [] : DEFAULT;
   return {
     bounding: boundingSet({ droppedCapabilities }, [...base, ...named]),
     added: boundingSet({ droppedCapabilities }, named),

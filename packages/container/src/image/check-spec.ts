@@ -1,8 +1,8 @@
 import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { ContainerError } from "../errors.js";
+import { isWithin } from "../oci/root.js";
 import type { ContainerMount, ContainerRoot, ContainerSpec } from "../runtime.js";
-import { isWithin } from "./steps.js";
 
 /** Overlayfs allows 500 lower directories, and the runtime adds one. */
 const LAYERS_MAX = 499;

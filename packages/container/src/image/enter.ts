@@ -40,7 +40,6 @@ export async function enterContainer(
     ...spec.argv.slice(1),
   ]);
   const file = await bundle.write("process.json", processConfig(spec, state, args));
-  const command = ["exec", "--process", file];
   return runtimeLaunch(host, {
     spec,
     state,
@@ -48,7 +47,7 @@ export async function enterContainer(
     bundle,
     // runc changes to the path that the container's root had when it started.
     steps: [["link", ".", "root"]],
-    command,
+    processFile: file,
   });
 }
 

@@ -2,13 +2,13 @@ import type { Stats } from "node:fs";
 import { chmod, chown, copyFile, mkdir, readdir, stat, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import type { OciMount } from "../oci/config.js";
-import { resolveInRoot } from "../oci/root.js";
+import { isWithin, resolveInRoot } from "../oci/root.js";
+import type { Step } from "../oci/steps.js";
 import type { Identity } from "../oci/users.js";
 import type { ContainerDevice, ContainerMount } from "../runtime.js";
 import type { Bundle } from "./bundle.js";
 import { createInRoot, replace } from "./mount-points.js";
 import { failing } from "./start-failure.js";
-import { isWithin, type Step } from "./steps.js";
 import type { ImageView } from "./view.js";
 
 type MountOf<Kind> = Extract<ContainerMount, { kind: Kind }>;

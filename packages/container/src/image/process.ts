@@ -1,10 +1,11 @@
 import { readFileSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { inheritedOf } from "../oci/launcher.js";
 import { runtimeFailure } from "../oci/log.js";
 import { findProgram, STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
+import { affinitySteps, runSteps, type Step, stepsCommand } from "../oci/steps.js";
 import { type Identity, resolveIdentity } from "../oci/users.js";
+import { ownCapabilities } from "../process/protection.js";
 import type { Launch } from "../process/sandbox.js";
 import { processSettings } from "../process/settings.js";
 import type { ProcessSpec, SpawnFailure } from "../runtime.js";
@@ -12,11 +13,8 @@ import type { Bundle, ContainerState } from "./bundle.js";
 import type { ImageHost } from "./host.js";
 import { ID_COUNT } from "./id-ranges.js";
 import { StartFailure } from "./start-failure.js";
-import { type Step, stepsCommand } from "./steps.js";
-import { availableCapabilities } from "./support.js";
 
 const CGROUP_ROOT = "/sys/fs/cgroup";
-const CAP_SYS_RESOURCE = 24n;
 
 /** The default of fs.nr_open, and podman's default limit. */
 const OPEN_FILES_MAX = 1_048_576;
@@ -52,7 +50,7 @@ export function limitsOf(
   const all: ContainerState["limits"] = { ...inherited, ...Object.fromEntries(named) };
   const current = /^Max open files\s+\S+\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "utf8"));
   const own = Math.min(Number(current?.[1] ?? OPEN_FILES_MAX), OPEN_FILES_MAX);
-  const ceiling = (availableCapabilities() >> CAP_SYS_RESOURCE) & 1n ? OPEN_FILES_MAX : own;
+  const ceiling = ownCapabilities().includes("CAP_SYS_RESOURCE") ? OPEN_FILES_MAX : own;
   const { soft, hard } = all["NOFILE"] ?? { soft: own, hard: own };
   return { ...all, NOFILE: { soft: Math.min(soft, ceiling), hard: Math.min(hard, ceiling) } };
 }
@@ -83,7 +81,8 @@ export interface RuntimeCall {
   readonly bundle: Bundle;
   /** Run in the staging directory, before the container runtime. */
   readonly steps: readonly Step[];
-  readonly command: readonly string[];
+  /** The `process.json` of a process that enters the container. */
+  readonly processFile?: string;
 }
 
 /** Runs the container runtime detached, so that the process becomes a child of the helper. */
@@ -93,12 +92,16 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
   const cgroups = withoutCgroups(host);
   const runtime = [
     ...[host.runtime.path, "--root", join(container.path, "state"), cgroups.flag],
-    ...["--log", log, "--log-format", "json", ...call.command],
-    ...["--detach", "--pid-file", bundle.pidFile, container.name],
+    ...["--log", log, "--log-format", "json"],
   ];
+  const [name, pidFile] = [container.name, bundle.pidFile];
+  const entering = ["exec", "--detach", "--pid-file", pidFile, "--process"];
+  const start = call.processFile
+    ? [["exec", ...runtime, ...entering, call.processFile, name]]
+    : runSteps({ runtime, options: ["--bundle", bundle.path], name, pidFile }, affinitySteps(spec));
   const steps = [["unshare"], ["stage", bundle.stage], ...call.steps, ...cgroups.steps, ["pipes"]];
   const settings = processSettings({
-    ...stepsCommand(host, bundle.errorFile, [...steps, ["exec", ...runtime]]),
+    ...stepsCommand(host, bundle.errorFile, [...steps, ...start]),
     environment: { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" },
     ...inheritedOf({ ...spec, limits: { ...state.limits, NOFILE: setupFiles(state) } }),
     ...(spec.tag === undefined ? {} : { tag: spec.tag }),
@@ -106,12 +109,8 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
   settings.push("pid-file", bundle.pidFile);
   // The helper gives the terminal to this user.
   if (terminalOf(spec)) settings.push("owner", String(state.firstId + state.identity.uid));
-  const explain = async (failure: SpawnFailure): Promise<SpawnFailure> => {
-    if (failure.step !== "RUNTIME") return failure;
-    const reason = await readFile(bundle.errorFile, "utf8").catch(() => undefined);
-    if (reason === undefined) return runtimeFailure(log, failure);
-    return new StartFailure("NAMESPACE", reason.trim()).failure;
-  };
+  const explain = async (failure: SpawnFailure): Promise<SpawnFailure> =>
+    failure.step === "RUNTIME" ? runtimeFailure(bundle.path, failure) : failure;
   return { settings, explain };
 }
 

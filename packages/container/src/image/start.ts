@@ -4,8 +4,9 @@ import { basename, join, resolve } from "node:path";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { NOTIFY_MOUNT } from "../oci/config.js";
 import { defaultHostname } from "../oci/launcher.js";
-import { resolveInRoot } from "../oci/root.js";
+import { isWithin, resolveInRoot } from "../oci/root.js";
 import { STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
+import type { Step } from "../oci/steps.js";
 import type { Launch } from "../process/sandbox.js";
 import { findProgram } from "../programs.js";
 import type { ContainerSpec, ProcessSpec } from "../runtime.js";
@@ -18,10 +19,10 @@ import { ID_COUNT } from "./id-ranges.js";
 import { lowPortsProgram } from "./low-ports.js";
 import { MountPlan } from "./mount-plan.js";
 import { createInRoot, createKernelDirectories } from "./mount-points.js";
+import { overlaySteps } from "./overlay.js";
 import { populateVolume } from "./populate.js";
 import { identityIn, limitsOf, runtimeLaunch, terminalOf, withTerminal } from "./process.js";
 import { failing, StartFailure } from "./start-failure.js";
-import { isWithin, overlaySteps, type Step } from "./steps.js";
 import { findInit, hasUserNamespaces } from "./support.js";
 import { containerOverlay, type ImageView, openView } from "./view.js";
 
@@ -85,8 +86,7 @@ export async function prepareContainer(
       ...plan.steps,
       ...lowPortSteps(start, state),
     ];
-    const run = ["run", "--bundle", bundle.path];
-    const call = { spec, state, container: bundle, bundle, steps, command: run };
+    const call = { spec, state, container: bundle, bundle, steps };
     return { launch: runtimeLaunch(host, call), state };
   } finally {
     await view.close();

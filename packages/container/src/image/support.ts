@@ -1,10 +1,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { release } from "node:os";
 import { findOciRuntime } from "../oci/detect.js";
+import { ownCapabilities } from "../process/protection.js";
 import { findProgram } from "../programs.js";
 import type { ContainerSupport } from "../runtime.js";
-
-const CAP_SYS_ADMIN = 21n;
 
 /**
  * Checks whether this machine can run containers from images. It reads a few files and starts no
@@ -48,13 +47,8 @@ export function findInit(): string | undefined {
   return findProgram("catatonit") ?? findProgram("tini-static") ?? findProgram("docker-init");
 }
 
-/** The effective capabilities of this process, one bit each. */
-export function availableCapabilities(): bigint {
-  return BigInt(`0x${/^CapEff:\s*(\w+)/m.exec(read("/proc/self/status"))?.[1] ?? "0"}`);
-}
-
 function isPrivileged(): boolean {
-  return process.geteuid?.() === 0 && ((availableCapabilities() >> CAP_SYS_ADMIN) & 1n) === 1n;
+  return process.geteuid?.() === 0 && ownCapabilities().includes("CAP_SYS_ADMIN");
 }
 
 function isKernelAtLeast(major: number, minor: number): boolean {

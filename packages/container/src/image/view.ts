@@ -1,12 +1,13 @@
 import { chmod, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { deferred } from "../deferred.js";
+import { type Step, stepsCommand } from "../oci/steps.js";
 import type { ContainerRoot } from "../runtime.js";
 import type { Bundle } from "./bundle.js";
 import type { ImageHost } from "./host.js";
 import { ID_COUNT } from "./id-ranges.js";
+import { type Overlay, overlaySteps } from "./overlay.js";
 import { failing, StartFailure } from "./start-failure.js";
-import { type Overlay, overlaySteps, type Step, stepsCommand } from "./steps.js";
 
 /**
  * The merged image, mounted before the container starts. What is written to it goes to a separate

@@ -87,6 +87,8 @@ export interface BundleSpec {
   readonly notifyDirectory: string | undefined;
   /** crun does: what the root's mount was like is forgotten. */
   readonly mountsRootAnew: boolean;
+  /** /proc gets its options after the container is created. */
+  readonly remountsProc: boolean;
   /** Only for runc, which insists on a cgroup of its own. */
   readonly cgroupsPath: string | undefined;
 }
@@ -98,7 +100,10 @@ export interface BundleSpec {
  */
 export function bundleConfig(bundle: BundleSpec): object {
   const { process, identity } = bundle;
-  const protection = innerProtection(process.protection);
+  const protection = innerProtection(process);
+  const isConfined = process.elevated !== "full";
+  const namespaces = [...(process.sharesPids ? [] : ["pid"]), "mount", "uts", "cgroup"];
+  const options = bundle.remountsProc ? { ...protection.options, "/proc": [] } : protection.options;
   const notify =
     bundle.notifyDirectory === undefined
       ? []
@@ -130,14 +135,14 @@ export function bundleConfig(bundle: BundleSpec): object {
       env: [...withPath(environmentEntries(process)), ...listenerVariables(process)],
       cwd: process.workingDirectory ?? "/",
       capabilities: protection.capabilities,
-      noNewPrivileges: true,
+      noNewPrivileges: isConfined,
     },
     root: { path: bundle.root, readonly: false },
     hostname: bundle.hostname,
     mounts: [
       ...MOUNTS.map((mount) => ({
         ...mount,
-        options: [...mount.options, ...(protection.options[mount.destination] ?? [])],
+        options: [...mount.options, ...(options[mount.destination] ?? [])],
       })),
       ...protection.mounts,
       ...notify,
@@ -147,12 +152,12 @@ export function bundleConfig(bundle: BundleSpec): object {
         : []),
     ],
     linux: {
-      namespaces: ["pid", "mount", "uts", "cgroup"].map((type) => ({ type })),
+      namespaces: namespaces.map((type) => ({ type })),
       resources: { devices: [{ allow: false, access: "rwm" }] },
       ...(process.protection?.propagation && {
         rootfsPropagation: process.protection.propagation,
       }),
-      seccomp: seccompObject(plainRules(process.protection) ?? []),
+      ...(isConfined && { seccomp: seccompObject(plainRules(process.protection) ?? []) }),
       maskedPaths: [...MASKED_PATHS, ...protection.masked],
       readonlyPaths: [...READONLY_PATHS, ...protection.readOnly],
       ...(bundle.cgroupsPath === undefined ? {} : { cgroupsPath: bundle.cgroupsPath }),

@@ -1,14 +1,13 @@
 import { constants } from "node:fs";
 import { access } from "node:fs/promises";
-import { join } from "node:path";
+import { basename } from "node:path";
 import { ContainerError } from "../errors.js";
+import { findProgram } from "../programs.js";
 
 /** The programs that make containers, in order of preference: crun starts in half runc's time. */
 const PROGRAMS = ["crun", "runc"] as const;
 
 export type OciProgram = (typeof PROGRAMS)[number];
-
-const SEARCH_PATH = ["/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"];
 
 /** A container runtime that was found. */
 export interface OciRuntime {
@@ -24,17 +23,15 @@ export async function findOciRuntime(wanted: string): Promise<OciRuntime | undef
   if (wanted === "none") return undefined;
   if (wanted.startsWith("/")) {
     if (!(await isExecutable(wanted))) throw missing(wanted, wanted);
-    return { program: wanted.includes("runc") ? "runc" : "crun", path: wanted };
+    return { program: basename(wanted).includes("runc") ? "runc" : "crun", path: wanted };
   }
   const candidates = PROGRAMS.filter((program) => wanted === "auto" || wanted === program);
   for (const program of candidates) {
-    for (const directory of SEARCH_PATH) {
-      const path = join(directory, program);
-      if (await isExecutable(path)) return { program, path };
-    }
+    const path = findProgram(program);
+    if (path !== undefined) return { program, path };
   }
   if (wanted === "auto") return undefined;
-  throw missing(wanted, SEARCH_PATH.join(":"));
+  throw missing(wanted, "the system directories or on PATH");
 }
 
 function missing(wanted: string, where: string): ContainerError {

@@ -9,10 +9,11 @@ import { RuntimeCommands } from "./commands.js";
 import { bundleConfig, MOUNT_POINTS, NOTIFY_MOUNT } from "./config.js";
 import type { OciRuntime } from "./detect.js";
 import { runtimeFailure } from "./log.js";
-import { outerProtection } from "./protection.js";
+import { outerProtection, procOptions } from "./protection.js";
 import { makeFolders, resolveInRoot } from "./root.js";
 import { plainRules } from "./seccomp.js";
 import { prepareStarter } from "./starter.js";
+import { affinitySteps, runSteps, type Step, stepsCommand } from "./steps.js";
 import { resolveIdentity } from "./users.js";
 
 /** Linux's host names have 64 bytes at most. */
@@ -32,6 +33,9 @@ export interface OciHost {
   /** Mount points to hide from the runtime: crun refuses v1 beside v2. */
   readonly detachMounts: readonly string[];
   readonly commands: RuntimeCommands;
+  readonly perl: string;
+  /** The path of `helper/container.pl`. */
+  readonly script: string;
 }
 
 /** Prepares the directory and removes what an earlier run left, unless that is to be kept. */
@@ -40,15 +44,18 @@ export async function openOciHost(
   state: { readonly directory: string; readonly keep: boolean },
   detachMounts: readonly string[],
   helper: () => Promise<Helper>,
+  program: Pick<OciHost, "perl" | "script">,
 ): Promise<OciHost> {
   const directory = join(state.directory, "oci");
   const root = join(directory, "state");
   await mkdir(root, { recursive: true, mode: 0o700 });
   const global = globalArguments(runtime, directory);
   const commands = new RuntimeCommands({ path: runtime.path, global, detachMounts, helper });
-  const host = { runtime, directory, detachMounts, commands };
+  const host = { runtime, directory, detachMounts, commands, ...program };
   if (state.keep) return host;
-  for (const id of await readdir(root)) await commands.run(["delete", "-f", id]);
+  // crun keeps its caches there under names that begin with a dot.
+  const ids = (await readdir(root)).filter((name) => !name.startsWith("."));
+  for (const id of ids) await commands.run(["delete", "-f", id]);
   await rm(directory, { recursive: true, force: true });
   await mkdir(root, { recursive: true, mode: 0o700 });
   return host;
@@ -118,6 +125,7 @@ export class OciLauncher implements Launcher {
       hostname: defaultHostname(this.#id),
       notifyDirectory: this.#notify === undefined ? undefined : dirname(this.#notify),
       mountsRootAnew: this.#host.runtime.program === "crun",
+      remountsProc: this.#procSteps(spec).length > 0,
       // runc wants a cgroup that holds nothing else: one below the sandbox's.
       cgroupsPath:
         this.#host.runtime.program === "runc" && this.#cgroup !== undefined
@@ -131,7 +139,8 @@ export class OciLauncher implements Launcher {
     return {
       settings: this.#settings(spec, container, bundle, identity.uid, hostDirectory),
       explain: (failure) => explainFailure(failure, bundle, directory),
-      finished: () => this.#finished(container, bundle),
+      // Deleting the container would kill the processes that it leaves behind.
+      ...(!spec.sharesPids && { finished: () => this.#finished(container, bundle) }),
     };
   }
 
@@ -153,14 +162,14 @@ export class OciLauncher implements Launcher {
     const { runtime, commands } = this.#host;
     const log = ["--log", join(bundle, "log"), "--log-format", "json"];
     const pidFile = join(bundle, "pid");
-    // Detached, so that the container's first process becomes the helper's child, and its own wait
-    // status is seen, not an exit code that the runtime makes of it.
-    const run = ["run", "--detach", "--pid-file", pidFile, "--bundle", bundle];
-    // Where one is asked for, the runtime has it already.
-    if (spec.protection) run.push("--no-new-keyring");
+    // Where a keyring is asked for, the runtime has it already.
+    const options = ["--bundle", bundle, ...(spec.protection ? ["--no-new-keyring"] : [])];
+    const steps = runSteps(
+      { runtime: [runtime.path, ...commands.global, ...log], options, name: container, pidFile },
+      [...affinitySteps(spec), ...this.#procSteps(spec)],
+    );
     const settings = processSettings({
-      path: runtime.path,
-      argv: [runtime.program, ...commands.global, ...log, ...run, container],
+      ...stepsCommand(this.#host, join(bundle, "error"), steps),
       environment: { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" },
       // The runtimes would make a missing directory; systemd fails, and so does this one's chdir.
       workingDirectory: hostDirectory ?? join(this.#root, spec.workingDirectory ?? "/"),
@@ -171,6 +180,13 @@ export class OciLauncher implements Launcher {
     settings.push("pid-file", pidFile, "owner", String(uid), "mount-root", this.#root);
     for (const mount of this.#host.detachMounts) settings.push("detach-mount", mount);
     return settings;
+  }
+
+  /** Since version 1.3, runc reads /proc/sys in the container, which `subset=pid` hides. */
+  #procSteps({ protection }: ProcessSpec): Step[] {
+    const options = procOptions(protection);
+    const isLate = this.#host.runtime.program === "runc" && options.includes("subset=pid");
+    return isLate ? [["proc", options.join(",")]] : [];
   }
 
   async #finished(container: string, bundle: string): Promise<void> {
@@ -209,5 +225,5 @@ async function explainFailure(
   if (failure.step === "CHDIR")
     return { ...failure, message: `${directory}: not in the container` };
   if (failure.step !== "RUNTIME") return failure;
-  return runtimeFailure(join(bundle, "log"), failure);
+  return runtimeFailure(bundle, failure);
 }

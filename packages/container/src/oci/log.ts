@@ -1,9 +1,17 @@
 import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import type { SpawnFailure } from "../runtime.js";
 
-/** Explains a failed start with the last error in the JSON log of crun or runc. */
-export async function runtimeFailure(log: string, failure: SpawnFailure): Promise<SpawnFailure> {
-  const message = lastError(await readFile(log, "utf8").catch(() => "")) ?? failure.message;
+/**
+ * Explains a failed start from the files in its bundle: `error` of `helper/container.pl`, or the
+ * JSON `log` of crun or runc.
+ */
+export async function runtimeFailure(bundle: string, failure: SpawnFailure): Promise<SpawnFailure> {
+  const read = (name: string): Promise<string> =>
+    readFile(join(bundle, name), "utf8").catch(() => "");
+  const setUpError = (await read("error")).trim();
+  if (setUpError !== "") return { step: "NAMESPACE", exitCode: 226, message: setUpError };
+  const message = lastError(await read("log")) ?? failure.message;
   if (/executable|exec: |execve|exec container process|exec \//i.test(message)) {
     return { step: "EXEC", exitCode: 203, message };
   }

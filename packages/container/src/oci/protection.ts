@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
-import { boundingSet, filterPrograms } from "../process/protection.js";
-import type { MountRule, Protection } from "../runtime.js";
+import { boundingSet, filterPrograms, ownCapabilities } from "../process/protection.js";
+import type { MountRule, ProcessSpec, Protection } from "../runtime.js";
 import { combine } from "../seccomp/combine.js";
 import { compileFilter } from "../seccomp/compile.js";
 import { encode } from "../seccomp/program.js";
@@ -48,10 +48,11 @@ export interface InnerProtection {
 }
 
 /** Throws "invalid-argument" for a capability that there is not, and for filters that are too long. */
-export function innerProtection(protection: Protection = {}): InnerProtection {
+export function innerProtection({ protection = {}, elevated }: ProcessSpec): InnerProtection {
   const { ambientCapabilities = [], mounts = [] } = protection;
   const ambient = boundingSet({ capabilities: ambientCapabilities }, []);
-  const bounding = boundingSet(protection, [...USUAL_CAPABILITIES, ...ambient]);
+  const usual = elevated ? ownCapabilities() : USUAL_CAPABILITIES;
+  const bounding = boundingSet(protection, [...usual, ...ambient]);
   const rules = mounts.filter(isKernels);
   const pathsOf = (kind: MountRule["kind"]): readonly string[] =>
     rules.flatMap((rule) => (rule.kind === kind && "path" in rule ? rule.path : []));
@@ -64,7 +65,7 @@ export function innerProtection(protection: Protection = {}): InnerProtection {
       ambient,
     },
     options: {
-      "/proc": rules.flatMap((rule) => (rule.kind === "processes" ? rule.options.split(",") : [])),
+      "/proc": procOptions(protection),
       "/dev": isExecutable(mounts, "/dev") ? [] : ["noexec"],
     },
     mounts: rules
@@ -79,6 +80,11 @@ export function innerProtection(protection: Protection = {}): InnerProtection {
     readOnly: pathsOf("read-only"),
     filter: filterOf(protection),
   };
+}
+
+/** The mount options of /proc that the rules ask for. */
+export function procOptions({ mounts = [] }: Protection = {}): readonly string[] {
+  return mounts.flatMap((rule) => (rule.kind === "processes" ? rule.options.split(",") : []));
 }
 
 /** The innermost rule counts. */

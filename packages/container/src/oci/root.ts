@@ -1,5 +1,5 @@
 import { constants } from "node:fs";
-import { lstat, mkdir, open, readlink, realpath, stat } from "node:fs/promises";
+import { chmod, lstat, mkdir, open, readlink, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { ContainerError } from "../errors.js";
 
@@ -29,7 +29,12 @@ export async function checkRoot(directory: string): Promise<string> {
  */
 export async function makeFolders(root: string, names: readonly string[]): Promise<void> {
   // What cannot be made, the runtime tells better. A link is left as it is.
-  await Promise.all(names.map((name) => mkdir(join(root, name)).catch(() => {})));
+  const make = async (path: string): Promise<void> => {
+    await mkdir(path);
+    // runc gives a tmpfs the mode of its mount point, which must not depend on the umask.
+    await chmod(path, 0o755);
+  };
+  await Promise.all(names.map((name) => make(join(root, name)).catch(() => {})));
 }
 
 /**
@@ -79,4 +84,9 @@ export async function readInRoot(root: string, path: string): Promise<string> {
   } finally {
     await file.close();
   }
+}
+
+/** Whether `path` is `directory` or below it. Both are absolute and normalized. */
+export function isWithin(path: string, directory: string): boolean {
+  return directory === "/" || path === directory || path.startsWith(`${directory}/`);
 }

@@ -4,10 +4,9 @@ import type { ImageHost } from "../image/host.js";
 import { ImageLauncher } from "../image/launcher.js";
 import { type ImageSandbox, NOTIFY_SOCKET } from "../image/start.js";
 import type { ProcessSpec } from "../runtime.js";
-import { processLauncher } from "./launcher.js";
 import type { Launch, Launcher } from "./sandbox.js";
 
-/** Sends each process to its place: an image container, the host, or the sandbox's default. */
+/** Sends each process to its place: an image container, or the sandbox's host or root directory. */
 export class DispatchingLauncher implements Launcher {
   readonly makesCgroups: boolean;
   readonly #default: Launcher;
@@ -27,12 +26,8 @@ export class DispatchingLauncher implements Launcher {
   }
 
   async launch(spec: ProcessSpec): Promise<Launch> {
-    if (spec.container !== undefined) {
-      return this.#imageLauncher().launch(this.#notifying(spec, NOTIFY_SOCKET), spec.container);
-    }
-    if (spec.outsideRoot)
-      return processLauncher.launch(this.#notifying(spec, this.#sandbox.notify));
-    return this.#default.launch(spec);
+    if (spec.container === undefined) return this.#default.launch(spec);
+    return this.#imageLauncher().launch(this.#withContainerSocket(spec), spec.container);
   }
 
   async adopt(processes: readonly KeptProcess[]): Promise<void> {
@@ -54,11 +49,10 @@ export class DispatchingLauncher implements Launcher {
     return this.#images;
   }
 
-  /** Points NOTIFY_SOCKET to the path at which this process finds the sandbox's socket. */
-  #notifying(spec: ProcessSpec, path: string | undefined): ProcessSpec {
+  /** Points NOTIFY_SOCKET to the path at which a container finds the sandbox's socket. */
+  #withContainerSocket(spec: ProcessSpec): ProcessSpec {
     const { notify } = this.#sandbox;
-    if (notify === undefined || path === undefined) return spec;
-    if (spec.environment["NOTIFY_SOCKET"] !== this.notifyPath(notify)) return spec;
-    return { ...spec, environment: { ...spec.environment, NOTIFY_SOCKET: path } };
+    if (notify === undefined || spec.environment["NOTIFY_SOCKET"] !== notify) return spec;
+    return { ...spec, environment: { ...spec.environment, NOTIFY_SOCKET } };
   }
 }

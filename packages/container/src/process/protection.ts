@@ -1,16 +1,28 @@
+import { readFileSync } from "node:fs";
 import { ContainerError } from "../errors.js";
 import type { MountRule, Protection } from "../runtime.js";
 import { compileArchitectures, compileFilter, isStrict } from "../seccomp/compile.js";
 import { encode, type Program } from "../seccomp/program.js";
 
 /** In the order of their numbers; see capabilities(7). */
-export const CAPABILITIES: readonly string[] = [
+const CAPABILITIES: readonly string[] = [
   "CHOWN DAC_OVERRIDE DAC_READ_SEARCH FOWNER FSETID KILL SETGID SETUID SETPCAP LINUX_IMMUTABLE",
   "NET_BIND_SERVICE NET_BROADCAST NET_ADMIN NET_RAW IPC_LOCK IPC_OWNER SYS_MODULE SYS_RAWIO",
   "SYS_CHROOT SYS_PTRACE SYS_PACCT SYS_ADMIN SYS_BOOT SYS_NICE SYS_RESOURCE SYS_TIME",
   "SYS_TTY_CONFIG MKNOD LEASE AUDIT_WRITE AUDIT_CONTROL SETFCAP MAC_OVERRIDE MAC_ADMIN SYSLOG",
   "WAKE_ALARM BLOCK_SUSPEND AUDIT_READ PERFMON BPF CHECKPOINT_RESTORE",
 ].flatMap((line) => line.split(" "));
+
+/** The effective capabilities of this process, by names such as `CAP_KILL`. */
+export function ownCapabilities(): readonly string[] {
+  const [, digits = "0"] =
+    /^CapEff:\s*(\w+)/m.exec(readFileSync("/proc/self/status", "utf8")) ?? [];
+  return namesOf(BigInt(`0x${digits}`));
+}
+
+function namesOf(mask: bigint): readonly string[] {
+  return CAPABILITIES.filter((_, bit) => (mask >> BigInt(bit)) & 1n).map((name) => `CAP_${name}`);
+}
 
 /** The helper's `exec` settings for what a process is kept from. */
 export function protectionSettings(protection: Protection): string[] {
@@ -44,8 +56,7 @@ export function boundingSet(
   { capabilities, droppedCapabilities = [] }: Protection,
   usual: readonly string[],
 ): readonly string[] {
-  const kept = maskOf(capabilities ?? usual) & ~maskOf(droppedCapabilities);
-  return CAPABILITIES.filter((_, bit) => (kept >> BigInt(bit)) & 1n).map((name) => `CAP_${name}`);
+  return namesOf(maskOf(capabilities ?? usual) & ~maskOf(droppedCapabilities));
 }
 
 /** Those that allow little come last: they may forbid to load another. */

@@ -1,33 +1,12 @@
 import { dirname, relative } from "node:path";
-import { ARCHITECTURES } from "../seccomp/call-numbers.js";
-
-/** One instruction for `helper/container.pl`: its name, then its arguments. */
-export type Step = readonly string[];
-
-const CALLS = [
-  ...["bpf", "close", "exit_group", "mknodat", "mount", "mount_setattr", "move_mount"],
-  ...["open_tree", "prctl", "setfsgid", "setfsuid", "umount2", "unshare"],
-];
+import { isWithin } from "../oci/root.js";
+import type { Step } from "../oci/steps.js";
 
 /**
  * No redirects, metadata-only copies or index: the upper directory is a plain layer. `volatile`
  * avoids a sync of the whole underlying file system at each unmount.
  */
 const OVERLAY_OPTIONS = "index=off,metacopy=off,redirect_dir=nofollow,volatile";
-
-/** The command line that runs the steps. If one fails, the reason is written to `errorFile`. */
-export function stepsCommand(
-  program: { readonly perl: string; readonly script: string },
-  errorFile: string,
-  steps: readonly Step[],
-): { readonly path: string; readonly argv: readonly string[] } {
-  const numbers = ARCHITECTURES[process.arch]?.own.calls;
-  const calls = CALLS.map((name) => `${name}=${numbers?.get(name)}`).join(",");
-  return {
-    path: program.perl,
-    argv: [program.perl, program.script, errorFile, calls, ...steps.flat()],
-  };
-}
 
 /** The directories of one overlay mount. */
 export interface Overlay {
@@ -59,11 +38,6 @@ export function overlaySteps({ lower, upper, work, isMapped }: Overlay): Step[] 
       `lowerdir=${names.join(":")},upperdir=upper,workdir=work,${OVERLAY_OPTIONS}`,
     ],
   ];
-}
-
-/** Whether `path` is `directory` or below it. Both are absolute and normalized. */
-export function isWithin(path: string, directory: string): boolean {
-  return directory === "/" || path === directory || path.startsWith(`${directory}/`);
 }
 
 function commonAncestor(one: string, other: string): string {

@@ -1,0 +1,57 @@
+import type { ProcessSpec } from "../runtime.js";
+import { ARCHITECTURES } from "../seccomp/call-numbers.js";
+
+/** One instruction for `helper/container.pl`: its name, then its arguments. */
+export type Step = readonly string[];
+
+const CALLS = [
+  ...["bpf", "close", "exit_group", "mknodat", "mount", "mount_setattr", "move_mount"],
+  ...["open_tree", "prctl", "setfsgid", "setfsuid", "umount2", "unshare"],
+  ...["sched_getaffinity", "sched_setaffinity", "setns"],
+];
+
+/** The command line that runs the steps. If one fails, the reason is written to `errorFile`. */
+export function stepsCommand(
+  program: { readonly perl: string; readonly script: string },
+  errorFile: string,
+  steps: readonly Step[],
+): { readonly path: string; readonly argv: readonly string[] } {
+  const [name, path, ...rest] = steps[0] ?? [];
+  if (name === "exec" && path !== undefined) return { path, argv: [path, ...rest] };
+  const numbers = ARCHITECTURES[process.arch]?.own.calls;
+  const calls = CALLS.map((name) => `${name}=${numbers?.get(name)}`).join(",");
+  return {
+    path: program.perl,
+    argv: [program.perl, program.script, errorFile, calls, ...steps.flat()],
+  };
+}
+
+/** A call of `crun run` or `runc run`. */
+export interface RunCommand {
+  /** The program and its global options. */
+  readonly runtime: readonly string[];
+  readonly options: readonly string[];
+  readonly name: string;
+  readonly pidFile: string;
+}
+
+/**
+ * Starts a container detached, so that its first process becomes a child of the helper. If there
+ * are `corrections`, they are applied to that process between `create` and `start`.
+ */
+export function runSteps(command: RunCommand, corrections: readonly Step[]): Step[] {
+  const { runtime, name, pidFile } = command;
+  const options = [...command.options, "--pid-file", pidFile, name];
+  if (corrections.length === 0) return [["exec", ...runtime, "run", "--detach", ...options]];
+  const create = [...runtime, "create", ...options];
+  return [
+    ["create", pidFile, String(create.length), ...create],
+    ...corrections,
+    ["exec", ...runtime, "start", name],
+  ];
+}
+
+/** Newer versions of crun and runc reset the CPU affinity that they inherit. */
+export function affinitySteps({ scheduling }: ProcessSpec): Step[] {
+  return scheduling?.processors ? [["affinity"]] : [];
+}
