@@ -58,7 +58,7 @@ describe("the preparation phase", () => {
 
   it("shows progress at a bounded rate and does not count towards TimeoutStartSec=", async () => {
     const { hook, next } = manualHook("images");
-    const clock = new FakeClock();
+    const clock = new FakeClock(1_000_000);
     const { supervisor, notes } = await startHarness({ hooks: [hook], clock });
     await supervisor.load(A, `${SLEEPS}TimeoutStartSec=1\n`);
     const started = supervisor.start(A);

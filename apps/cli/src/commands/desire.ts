@@ -1,7 +1,15 @@
-import type { Client, DesiredState, PutUnit, UnitDetail, UnitInfo } from "@flotilla/client";
+import { dirname, join } from "node:path";
+import {
+  type DesiredState,
+  type PutUnit,
+  splitPins,
+  type UnitDetail,
+  type UnitInfo,
+} from "@flotilla/client";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { attemptAll } from "../units/attempt-all.js";
+import { instanceContent } from "../units/instance-content.js";
 import {
   attempt,
   placeOf,
@@ -9,7 +17,12 @@ import {
   type UnitContext,
   type UnitOutcome,
 } from "../units/outcome.js";
-import { readTemplateFile, readUnitFile, type UnitArgument } from "../units/unit-source.js";
+import {
+  isContainerPath,
+  readUnitFile,
+  type UnitArgument,
+  unitArgument,
+} from "../units/unit-source.js";
 import {
   shareBefore,
   untilEverywhere,
@@ -35,7 +48,9 @@ export async function bringTo(
   options: DesireOptions & { readonly replace: boolean },
 ): Promise<void> {
   const units = await attemptAll(context, args, (own, argument) =>
-    put(own, argument, desired, options),
+    desired === "launched" && argument.name.isTemplate && isContainerPath(argument.path)
+      ? putFirstInstance(own, argument, options)
+      : put(own, argument, desired, options),
   );
   await report(context, units, desired, options);
 }
@@ -106,6 +121,22 @@ async function put(
   return tellWarnings(context, await context.api.put(name, body));
 }
 
+/** `start web@.container` submits the template and starts its first instance. */
+async function putFirstInstance(
+  context: Context,
+  template: UnitArgument,
+  options: { readonly replace: boolean },
+): Promise<UnitInfo> {
+  const { body } = await wish(context, template, "inactive", options);
+  const { name, prefix } = template.name;
+  await context.api.put(name, body);
+  context.warn(
+    `${name} is a template: starting ${prefix}@1; flotilla scale ${prefix}@ N runs more`,
+  );
+  const first = unitArgument(join(dirname(template.path), `${prefix}@1.container`));
+  return put(context, first, "launched", options);
+}
+
 /** What asks for each state, the least first. */
 const VERBS = { inactive: "submit", loaded: "load", launched: "start" } as const;
 const STATES = Object.keys(VERBS);
@@ -128,12 +159,14 @@ export async function wish(
   const wanted = desired === "inactive" && known !== undefined ? known.desired : desired;
   const file = readUnitFile(unit);
   const isBusy = STATES.indexOf(known?.desired ?? "inactive") > STATES.indexOf(desired);
-  const takesFile = known === undefined || known.content === file || (replace && !isBusy);
+  const isSame = known !== undefined && file !== undefined && isSameFile(known.content, file);
+  const takesFile = known === undefined || isSame || (replace && !isBusy);
   if (file !== undefined && takesFile) {
-    return { body: { content: file, desired: wanted, replace }, known };
+    // An unchanged file keeps its pins: only `deploy` looks for a tag that has moved.
+    return { body: { content: isSame ? known.content : file, desired: wanted, replace }, known };
   }
   if (known === undefined) {
-    return { body: { content: await templateContent(api, unit), desired: wanted }, known };
+    return { body: { content: await instanceContent(api, unit), desired: wanted }, known };
   }
   if (file !== undefined) {
     const how = isBusy ? `${VERBS[known.desired]} --replace` : "--replace";
@@ -142,16 +175,8 @@ export async function wish(
   return { body: { desired: wanted }, known };
 }
 
-async function templateContent(api: Client, unit: UnitArgument): Promise<string> {
-  const { name, template } = unit.name;
-  const inCluster = template === undefined ? undefined : await api.findUnit(template);
-  const content = inCluster?.content ?? readTemplateFile(unit);
-  if (content !== undefined) return content;
-  const also = template === undefined ? "" : `, nor its template ${template}`;
-  throw new CliError(`unit ${name} is neither in the cluster nor a file at ${unit.path}${also}`, {
-    code: "unknown-unit",
-    hint: "give the path of its unit file",
-  });
+function isSameFile(stored: string, local: string): boolean {
+  return stored === local || splitPins(stored).source === local;
 }
 
 function tellWarnings(
@@ -192,7 +217,7 @@ async function report(
     if (desired === "launched") started.push(...reached);
     else for (const now of reached) await tellReached(context, now, desired);
   }
-  await reportStarts(context, started);
+  await reportStarts(context, started, options);
   return done;
 }
 

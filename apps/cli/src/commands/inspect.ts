@@ -1,5 +1,5 @@
 import { getSystemErrorName } from "node:util";
-import type { Explanation, UnitStatusReport } from "@flotilla/client";
+import { type Explanation, splitPins, type UnitStatusReport } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { Exit } from "../errors.js";
@@ -48,9 +48,12 @@ export function addInspection(program: Command, context: ContextOf): void {
     .action((_: unknown, command: Command) => cluster(context(command)));
 }
 
-/** cat: a unit file, byte for byte; as data the unit with it and its states. */
+/** cat: a unit file as it was submitted; as data the unit with its pins and its states. */
 async function cat({ api, output }: Context, arg: string): Promise<void> {
-  await output.show(await api.unit(unitArgument(arg).name.name), ({ content }) => content);
+  await output.show(
+    await api.unit(unitArgument(arg).name.name),
+    ({ content }) => splitPins(content).source,
+  );
 }
 
 /** systemctl's exit code for a unit that does not run (LSB: "program is not running"). */

@@ -1,9 +1,10 @@
-import type {
-  DesiredState,
-  PlannedMove,
-  PlannedUnit,
-  PlanRequest,
-  PlanResult,
+import {
+  type DesiredState,
+  type PlannedMove,
+  type PlannedUnit,
+  type PlanRequest,
+  type PlanResult,
+  splitPins,
 } from "@flotilla/client";
 import { Argument, type Command } from "commander";
 import type { Context } from "../context.js";
@@ -194,7 +195,14 @@ function moveText({ unit, from, to, reason }: PlannedMove, nameOf: SayMachine): 
 /** What a file changes, as `diff -u`. */
 async function difference({ api }: Context, name: string, content: string): Promise<string> {
   const { createTwoFilesPatch } = await import("diff");
-  const known = (await api.unit(name)).content;
-  const patch = createTwoFilesPatch(`${name} (now)`, name, known, content, "", "");
+  const known = splitPins((await api.unit(name)).content).source;
+  const patch = createTwoFilesPatch(
+    `${name} (now)`,
+    name,
+    known,
+    splitPins(content).source,
+    "",
+    "",
+  );
   return patch.replace(/^=+\n/, "").trimEnd();
 }

@@ -1,16 +1,34 @@
 import type { UnitInfo, UnitStateInfo, UnitStatusReport } from "@flotilla/client";
 import { CliError } from "../errors.js";
-import { placeOf, placeText, type UnitContext, type UnitOutcome } from "../units/outcome.js";
+import {
+  attempt,
+  placeOf,
+  placeText,
+  type UnitContext,
+  type UnitOutcome,
+} from "../units/outcome.js";
+import { untilPrepared } from "../units/preparing.js";
 import { hasFailed, howItFailed, lastLines, watchStarts } from "../units/settle.js";
+import type { WaitOptions } from "../units/wait.js";
 
 /** fleetctl calls launched what was told to start; here, what failed at once is an error. */
 export async function reportStarts(
   context: UnitContext,
   units: readonly UnitInfo[],
+  options: WaitOptions = {},
 ): Promise<void> {
   if (units.length === 0) return;
-  const states = await watchStarts(context, units);
-  for (const unit of units) {
+  let states = await watchStarts(context, units);
+  const givenUp = new Set<UnitInfo>();
+  const preparing = [...states].filter(([, { sub }]) => sub === "preparing");
+  for (const [unit, state] of preparing) {
+    const isOver = await attempt(context, unit.name, () =>
+      untilPrepared(context, unit, state, options).then(() => true),
+    );
+    if (!isOver) givenUp.add(unit);
+  }
+  if (givenUp.size < preparing.length) states = await watchStarts(context, units);
+  for (const unit of units.filter((each) => !givenUp.has(each))) {
     const { name } = unit;
     const where = await placeOf(context, unit);
     const state = states.get(unit);
@@ -22,7 +40,7 @@ export async function reportStarts(
     }
     const text = `Unit ${name} launched${placeText(context, where)}\n`;
     await context.outcomes.add({ unit: name, result: "launched", ...where }, text);
-    if (state?.sub === "auto-restart") {
+    if (state?.sub === "auto-restart" || (state?.sub === "preparing" && state.restarts > 0)) {
       const report = await reportOf(context, name, state.machine);
       const how = report === undefined ? "" : `: ${howItFailed(report)}`;
       const lines = report === undefined ? [] : lastLines(report);

@@ -28,7 +28,7 @@ export async function restart(
     );
     if (unit !== undefined) started.push(unit);
   }
-  await reportStarts(context, started);
+  await reportStarts(context, started, options);
 }
 
 /** Gives the unit where it is to be looked at for a moment more. */

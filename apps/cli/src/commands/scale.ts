@@ -1,3 +1,4 @@
+import { dirname, extname, join } from "node:path";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import type { UnitContext } from "../units/outcome.js";
@@ -29,7 +30,7 @@ export async function instancesToScale(
   arg: string,
   count: string,
 ): Promise<{ readonly missing: string[]; readonly surplus: string[] }> {
-  const { name: template } = unitArgument(arg);
+  const { name: template, path } = unitArgument(arg);
   if (!template.isTemplate) {
     throw new CliError(`${template.name} is no template`, { hint: "write web@", exitCode: 2 });
   }
@@ -48,5 +49,8 @@ export async function instancesToScale(
     .filter((i) => i > wanted && known.has(instance(i)))
     .sort((a, b) => b - a)
     .map(instance);
-  return { missing, surplus };
+  // The template's file is looked for where the argument points.
+  const asGiven = (name: string): string =>
+    join(dirname(path), `${name.slice(0, name.lastIndexOf("."))}${extname(path)}`);
+  return { missing: missing.map(asGiven), surplus };
 }

@@ -1,6 +1,6 @@
 import { basename } from "node:path";
 import type { UnitInfo } from "@flotilla/client";
-import { compilePattern, parseUnitName } from "@flotilla/units";
+import { compilePattern, parseUnitName, serviceNameOf } from "@flotilla/units";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { unitArgument } from "./unit-source.js";
@@ -62,7 +62,7 @@ export class Selection {
 
 function choiceOf(arg: string): Choice {
   if (isPattern(arg)) {
-    const matches = patternOf(basename(arg));
+    const matches = patternOf(containerGlob(basename(arg)));
     return { matches: (name) => matches(name) && !parseUnitName(name).isTemplate };
   }
   const { name, isTemplate } = unitArgument(arg).name;
@@ -72,6 +72,16 @@ function choiceOf(arg: string): Choice {
 
 function isPattern(arg: string): boolean {
   return /[*?[]/.test(arg);
+}
+
+/** `web@*.container` means `web@*.service`. `*.container` must not mean every service. */
+function containerGlob(glob: string): string {
+  const service = serviceNameOf(glob);
+  if (service === glob || /^[^*?[]+@/.test(glob)) return service;
+  throw new CliError(`"${glob}" would also match services that are not containers`, {
+    hint: "name the units, or the instances of a template, as in 'web@*.container'",
+    exitCode: 2,
+  });
 }
 
 /** A shell's pattern for the whole name, whose `.service` need not be written. */

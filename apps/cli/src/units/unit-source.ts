@@ -1,6 +1,13 @@
 import { existsSync, readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { parseUnitName, UNIT_TYPES, type UnitName } from "@flotilla/units";
+import {
+  containerNameOf,
+  parseUnitFile,
+  parseUnitName,
+  serviceNameOf,
+  UNIT_TYPES,
+  type UnitName,
+} from "@flotilla/units";
 import { CliError, messageOf } from "../errors.js";
 
 /** What a command-line argument names: a unit, and a file that may hold it. */
@@ -10,12 +17,15 @@ export interface UnitArgument {
   readonly path: string;
 }
 
-/** `web@1`, `web@1.service` or `some/folder/web@1.service`: without a unit type it is a service. */
+/**
+ * `web@1`, `web@1.service` or `some/folder/web@1.service`: without a unit type it is a service.
+ * `web@1.container` names `web@1.service`.
+ */
 export function unitArgument(text: string): UnitArgument {
-  const typed = UNIT_TYPES.some((type) => text.endsWith(`.${type}`));
+  const typed = [...UNIT_TYPES, "container"].some((type) => text.endsWith(`.${type}`));
   const path = typed ? text : `${text}.service`;
   try {
-    return { name: parseUnitName(basename(path)), path };
+    return { name: parseUnitName(serviceNameOf(basename(path))), path };
   } catch (error) {
     throw new CliError(messageOf(error), { code: "bad-unit", cause: error });
   }
@@ -23,14 +33,35 @@ export function unitArgument(text: string): UnitArgument {
 
 /** The unit's own file, where there is one. */
 export function readUnitFile({ path }: UnitArgument): string | undefined {
-  return existsSync(path) ? read(path) : undefined;
+  return readEither(path);
 }
 
 /** The template's file beside it, where there is one. */
 export function readTemplateFile({ name, path }: UnitArgument): string | undefined {
   if (name.template === undefined) return undefined;
-  const template = join(dirname(path), name.template);
-  return existsSync(template) ? read(template) : undefined;
+  const own = isContainerPath(path) ? containerNameOf(name.template) : undefined;
+  return readEither(join(dirname(path), own ?? name.template));
+}
+
+/** Tells whether an argument was written with `.container`. */
+export function isContainerPath(path: string): boolean {
+  return serviceNameOf(path) !== path;
+}
+
+/** A service without a `.service` file may have a `.container` file. */
+function readEither(path: string): string | undefined {
+  const found = [path, containerNameOf(path)].find((one) => one !== undefined && existsSync(one));
+  if (found === undefined) return undefined;
+  const text = read(found);
+  const isSection = ({ name }: { readonly name: string }): boolean => name === "Container";
+  // The cluster sees only the service's name, and would run an ExecStart= on the host.
+  if (isContainerPath(found) && !parseUnitFile(text).sections.some(isSection)) {
+    throw new CliError(`${found} has no [Container] section`, {
+      code: "bad-unit",
+      hint: "add [Container] with an Image=, or rename the file to end in .service",
+    });
+  }
+  return text;
 }
 
 function read(path: string): string {

@@ -113,7 +113,7 @@ async function localStatus(call: Call, options: MachineRoutesOptions): Promise<v
   for await (const entry of supervisor.journal(name, { lines: STATUS_LINES })) {
     lines.push({ machine: machineId, ...entry });
   }
-  const { stateChangedAt, diagnostics: _, ...rest } = status;
+  const { stateChangedAt, diagnostics: _, healthCheck: _check, ...rest } = status;
   const report: UnitStatusReport = {
     machine: machineId,
     ip: publicIp,

@@ -21,6 +21,8 @@ export interface UnitFolder {
   readonly aliases: ReadonlyMap<string, string>;
   /** Names of links that lead to no unit. */
   readonly missing: readonly string[];
+  /** The `.container` files, which need a cluster. */
+  readonly containers: readonly string[];
 }
 
 /** A unit that another one pulls in without saying so itself. */
@@ -71,7 +73,8 @@ export async function readUnitFolder(
     targets.clear();
     for (const name of BUILTIN_TARGETS) units.delete(name);
   }
-  return { units, targets, aliases: found.aliases, missing: [...new Set(missing)] };
+  const containers = names.filter((name) => name.endsWith(".container"));
+  return { units, targets, aliases: found.aliases, missing: [...new Set(missing)], containers };
 }
 
 function refuseFolder(given: string, cause: unknown): never {

@@ -7,7 +7,7 @@ import {
   SupervisorError,
   type UnitStatus,
 } from "@flotilla/supervisor";
-import { mangleUnitName } from "@flotilla/units";
+import { mangleUnitName, serviceNameOf } from "@flotilla/units";
 import { CliError, Exit, messageOf } from "../../errors.js";
 import { spanOption } from "../../span-option.js";
 import { DEFAULT_TARGET } from "./boot-targets.js";
@@ -26,6 +26,12 @@ export interface SuperviseOptions {
 
 type Print = (line: string) => void;
 
+const NO_CONTAINERS = "flotilla supervise does not run container images";
+
+function isOnlyFileOf(file: string, roots: readonly string[], folder: UnitFolder): boolean {
+  return roots.includes(serviceNameOf(file)) && !holds(folder, serviceNameOf(file));
+}
+
 /**
  * Runs units of a folder, all that is enabled where none is named, until SIGTERM or SIGINT, then stops them in
  * order. SIGHUP reads the folder again: new units come, changed ones take effect with their next start, others
@@ -41,6 +47,14 @@ export async function supervise(
   if (named.length === 0) refuseMachinesOwn(directory);
   const roots = named.length === 0 ? [DEFAULT_TARGET] : named.map((name) => mangleUnitName(name));
   const folder = await readUnitFolder(directory, roots);
+  const [container] = folder.containers.filter(
+    (file) => folder.units.size === 0 || named.includes(file) || isOnlyFileOf(file, roots, folder),
+  );
+  if (container !== undefined) {
+    throw new CliError(`${container}: ${NO_CONTAINERS}`, {
+      hint: `run it on a cluster: flotilla start ${container}`,
+    });
+  }
   if (folder.units.size === 0) {
     throw new CliError(`${directory} holds no unit files`, {
       hint: "put files such as web.service there",
@@ -230,6 +244,7 @@ class FolderRun {
       if (!isThere) await this.#unload(name);
     }
     for (const name of missing) this.#print(`${name}: there is no such file, or it cannot be read`);
+    for (const name of folder.containers) this.#print(`${name} is skipped: ${NO_CONTAINERS}`);
     for (const [name, text] of units) {
       // What an adopted unit wrote while nobody was there has come by now.
       if (this.#supervisor.content(name) === text) this.#follow(name, this.#begun);

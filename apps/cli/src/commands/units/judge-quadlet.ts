@@ -2,14 +2,18 @@ import { dirname, join } from "node:path";
 import {
   checkQuadlet,
   checkQuadletDropIn,
+  checkUnit,
   type Diagnostic,
   parseUnitFile,
   quadletDropIns,
+  serviceNameOf,
   type UnitFile,
   type UnitFileSystem,
 } from "@flotilla/units";
-import type { Judged } from "./judge.js";
+import { type Judged, refusedByCluster } from "./judge.js";
 import { NO_FOLDER } from "./unit-folder.js";
+
+const CLUSTER_SECTION = /^X-(?:Fleet|Flotilla|Health)$/;
 
 export interface QuadletFolder {
   readonly fileSystem: UnitFileSystem;
@@ -37,6 +41,12 @@ export function judgeQuadlet(
     return { diagnostics: checkQuadletDropIn(own, file), files: [file] };
   }
   const whole = dropInOf === undefined ? file : parse(join(folder, own));
+  const service = serviceNameOf(own);
+  // With a section of the cluster, the file is not meant for podman.
+  if (service !== own && whole.sections.some(({ name }) => CLUSTER_SECTION.test(name))) {
+    const diagnostics = [...checkUnit(service, whole), ...refusedByCluster(service, whole)];
+    return { diagnostics, files: [whole] };
+  }
   const overlay = dropIns.map(parse);
   const exists = (other: string): boolean => others?.has(other) === true || isThere(other);
   const diagnostics = checkQuadlet(own, whole, {

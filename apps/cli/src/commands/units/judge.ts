@@ -1,5 +1,6 @@
 import { readPlacement } from "@flotilla/scheduler";
 import {
+  checkContainerIntent,
   checkUnit,
   type Diagnostic,
   isValidUnitName,
@@ -44,10 +45,11 @@ export function judge(
 }
 
 /** Values of the cluster's own options with which no node takes the unit. */
-function refusedByCluster(name: string, file: UnitFile): readonly Diagnostic[] {
+export function refusedByCluster(name: string, file: UnitFile): readonly Diagnostic[] {
   if (!isValidUnitName(name)) return [];
   const unit = parseUnitName(name);
-  return [...readPlacement(unit, file).diagnostics, ...readHealth(unit, file).diagnostics];
+  const own = [...readPlacement(unit, file).diagnostics, ...readHealth(unit, file).diagnostics];
+  return [...own, ...checkContainerIntent(unit, file)];
 }
 
 /** An empty file, as a link to /dev/null is one, too. */

@@ -1,0 +1,35 @@
+import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
+import { parseUnitName } from "@flotilla/units";
+import { CliError } from "../errors.js";
+import { readTemplateFile, type UnitArgument } from "./unit-source.js";
+
+/** The units at the time of a command's first question. `scale` asks once for each instance. */
+const listed = new WeakMap<Client, Promise<readonly UnitInfo[]>>();
+
+/**
+ * Returns the file for a new instance: the cluster's template, or else the local one. The result
+ * keeps existing pins, so that all instances run the same image even if its tag has moved.
+ */
+export async function instanceContent(api: Client, unit: UnitArgument): Promise<string> {
+  const { name, template } = unit.name;
+  if (template !== undefined) {
+    const stored = await api.findUnit(template);
+    if (stored !== undefined) return stored.content;
+    const local = readTemplateFile(unit);
+    if (local !== undefined) return withSiblingPins(api, template, local);
+  }
+  const also = template === undefined ? "" : `, nor its template ${template}`;
+  throw new CliError(`unit ${name} is neither in the cluster nor a file at ${unit.path}${also}`, {
+    code: "unknown-unit",
+    hint: "give the path of its unit file",
+  });
+}
+
+async function withSiblingPins(api: Client, template: string, local: string): Promise<string> {
+  if (!local.includes("[Container]")) return local;
+  const units = listed.get(api) ?? api.units();
+  listed.set(api, units);
+  const sibling = (await units).find(({ name }) => parseUnitName(name).template === template);
+  const content = sibling && (await api.findUnit(sibling.name))?.content;
+  return content !== undefined && splitPins(content).source === local ? content : local;
+}
