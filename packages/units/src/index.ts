@@ -84,6 +84,7 @@ export type {
   UnitFile,
 } from "./syntax/tree.js";
 export * from "./types.js";
+export { closest } from "./values/closest.js";
 export {
   expandEnvironment,
   isEnvironmentAssignment,

@@ -100,6 +100,7 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
     `     Active: ${paint(colour, `${state}${why}`)} since ${longTime(report.changedAt)}; ${ago(Date.now() - report.changedAt)} ago`,
     `    Machine: ${machineLegend(report.machine, report.ip, output.wide)}`,
   ];
+  if (report.imageDigest) lines.push(`      Image: ${report.imageDigest}`);
   if (report.mainPid > 0) lines.push(`   Main PID: ${report.mainPid}`);
   else if (report.exitSignal) lines.push(`    Process: killed by ${report.exitSignal}`);
   else if (report.exitCode !== undefined)

@@ -87,7 +87,7 @@ async function listUnits(context: Context, { fields, units }: ListOptions): Prom
     machine: ({ machine }, full) => machineLegend(machine, ips.get(machine), full),
     load: ({ load }) => load,
     active: ({ active }) => active,
-    sub: ({ sub }) => sub,
+    sub: ({ sub, progress }) => (progress ? `${sub} (${progress})` : sub),
     hash: (state, full) => hash(full, state.hash),
   };
   await show(context, ofUnits(context, states, units), columns, fields);

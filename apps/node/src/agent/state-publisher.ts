@@ -42,6 +42,10 @@ const AT_ONCE = 100;
 /** Between two tries to tell what was not taken, milliseconds. */
 const RETRY_MS = 250;
 
+/** The progress of a preparation is published at most this often, in milliseconds. */
+const PROGRESS_MS = 2_000;
+const PROGRESS_LENGTH_MAX = 200;
+
 /** What the cluster is to hear of a unit; of one that is not here any more no record. */
 interface Telling extends GuardedWrite {
   readonly name: string;
@@ -63,6 +67,7 @@ export class StatePublisher implements AsyncDisposable {
   readonly #abort = new AbortController();
   readonly #stopListening: () => void;
   #running: Promise<void> | undefined;
+  #progressTimer: NodeJS.Timeout | undefined;
 
   constructor(options: StatePublisherOptions) {
     this.#options = options;
@@ -122,6 +127,7 @@ export class StatePublisher implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopListening();
     this.#abort.abort();
+    clearTimeout(this.#progressTimer);
     await this.#running;
   }
 
@@ -153,6 +159,7 @@ export class StatePublisher implements AsyncDisposable {
   async #publish(names: readonly string[], lease: bigint, signal: AbortSignal): Promise<string[]> {
     const { store, supervisor, presence, onClaimed } = this.#options;
     const statuses = new Map(supervisor.list().map((status) => [status.name, status]));
+    if (names.some((name) => statuses.get(name)?.sub === "preparing")) this.#followProgress();
     const told = names.flatMap((name) => this.#telling(name, statuses.get(name), lease) ?? []);
     if (told.length === 0) return [];
     // Not known to be here from when that is asked for: the answer may be lost.
@@ -171,6 +178,16 @@ export class StatePublisher implements AsyncDisposable {
     }
     if (claimed) onClaimed();
     return told.flatMap(({ name }, i) => (written[i] ? [] : name));
+  }
+
+  /** The supervisor does not announce progress, as it is no change of state. */
+  #followProgress(): void {
+    this.#progressTimer ??= setTimeout(() => {
+      this.#progressTimer = undefined;
+      for (const { name, sub, ofTemplate } of this.#options.supervisor.list()) {
+        if (sub === "preparing" && ofTemplate === undefined) this.changed(name);
+      }
+    }, PROGRESS_MS);
   }
 
   /** undefined where the cluster knows it all. */
@@ -212,5 +229,12 @@ function toRecord(status: UnitStatus, loaded: LoadedUnit): StateRecord {
   const notStarted = whyNotStarted(status, loaded);
   const state = { load, active, sub, mainPid, restarts, changedAt };
   const start = { ...(ended && { ended }), ...(notStarted && { notStarted }) };
-  return { hash, launched: launch !== undefined, ...state, ...start };
+  const progress = sub === "preparing" ? status.statusText.slice(0, PROGRESS_LENGTH_MAX) : "";
+  return {
+    hash,
+    launched: launch !== undefined,
+    ...state,
+    ...start,
+    ...(progress && { progress }),
+  };
 }

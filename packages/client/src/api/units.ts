@@ -46,6 +46,8 @@ export interface UnitStateInfo {
   readonly health?: "starting" | "healthy" | "unready" | "unhealthy";
   /** How its start ended, where that came to nothing: `dependency`, `canceled`, … */
   readonly notStarted?: string;
+  /** The progress of the preparation phase, such as an image pull. */
+  readonly progress?: string;
 }
 
 /** A unit file, and what is wanted of it. */
@@ -91,6 +93,8 @@ export interface UnitStatusReport {
   readonly memoryBytes?: number;
   readonly tasks?: number;
   readonly cpuUsec?: number;
+  /** The digest of the image of a container unit's latest run. */
+  readonly imageDigest?: string;
   readonly journal: readonly JournalLine[];
 }
 

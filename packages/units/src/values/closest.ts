@@ -4,6 +4,11 @@ const PREFIX_MIN = 4;
  * The candidate a person probably meant: the same letters in another case, else the shortest that goes on
  * after at least four of them, else the nearest within a third of the length (insertions, deletions, changes,
  * swaps of neighbours).
+ *
+ * @example
+ * ```ts
+ * closest("Restrat", ["Restart", "Nice"]); // "Restart"
+ * ```
  */
 export function closest(word: string, candidates: Iterable<string>): string | undefined {
   const lower = word.toLowerCase();
