@@ -134,6 +134,8 @@ const schemas = {
     notStarted: v.exactOptional(v.string()),
     /** It did its work there and is inactive again: as good as active to those who need it. */
     done: v.exactOptional(v.boolean()),
+    /** Progress of the preparation phase, such as an image pull. */
+    progress: v.exactOptional(v.string()),
   }),
 };
 
