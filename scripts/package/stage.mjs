@@ -21,6 +21,8 @@ export const ROOT = realpathSync(fileURLToPath(new URL("../..", import.meta.url)
 const APPS = ["@flotilla/cli", "@flotilla/node"];
 /** Files that no program reads at run time. */
 const UNUSED = /\.([cm]?ts|map|md|tsbuildinfo)$/;
+/** Dependencies are copied on their own. `prebuilds` holds native code for the Bare runtime. */
+const SKIPPED = /^(\..*|node_modules|prebuilds)$/;
 const LICENSE = /^(licen[sc]e|notice|copying)/i;
 
 /** Reads the package.json of a directory. */
@@ -100,7 +102,7 @@ function copyWorkspace(source, target, { name, files }) {
 function copy(source, target) {
   if (!statSync(source).isDirectory()) return copyFile(source, target);
   for (const entry of readdirSync(source)) {
-    if (entry === "node_modules" || entry.startsWith(".")) continue;
+    if (SKIPPED.test(entry)) continue;
     if (UNUSED.test(entry) && !LICENSE.test(entry)) continue;
     copy(join(source, entry), join(target, entry));
   }

@@ -1,0 +1,90 @@
+// `npm run package:check [-- WAY…]`: installs Flotilla in each supported way and runs a unit with it.
+// The git installations use the last commit, need the npm registry and take minutes.
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { promisify } from "node:util";
+import { freePorts, waitFor } from "../../packages/test-support/dist/index.js";
+import { buildArchive } from "./archives.mjs";
+import { installPackage, withoutNpmSettings } from "./install.mjs";
+import { ROOT } from "./stage.mjs";
+
+const run = promisify(execFile);
+const env = withoutNpmSettings(process.env);
+const url = `git+${pathToFileURL(ROOT)}`;
+
+/** Each installs into a directory, and returns the PATH on which the commands must work. */
+const WAYS = {
+  async tarball(directory) {
+    return [(await installPackage(directory)).bin, env.PATH];
+  },
+  async archive(directory) {
+    const archive = await buildArchive(directory);
+    await run("tar", ["-xzf", archive, "-C", directory, "--strip-components=1"]);
+    return [join(directory, "bin"), await toolsWithoutNode(directory)];
+  },
+  async git(directory) {
+    await writeFile(join(directory, "package.json"), "{}");
+    await run("npm", ["install", url], { cwd: directory, env });
+    return [join(directory, "node_modules/.bin"), env.PATH];
+  },
+  async "git-global"(directory) {
+    await run("npm", ["install", "--global", "--prefix", directory, url], { cwd: directory, env });
+    return [join(directory, "bin"), env.PATH];
+  },
+};
+
+async function toolsWithoutNode(directory) {
+  const tools = join(directory, "tools");
+  await mkdir(tools);
+  for (const name of ["dirname", "readlink", "perl"]) {
+    const candidates = env.PATH.split(delimiter).map((folder) => join(folder, name));
+    await symlink(candidates.find(existsSync), join(tools, name));
+  }
+  return tools;
+}
+
+async function runUnit(directory, path) {
+  const data = join(directory, "data");
+  const endpoint = `unix://${data}/api.sock`;
+  const options = { cwd: directory, env: { PATH: path, FLOTILLA_ENDPOINT: endpoint } };
+  const [client, peer, api] = await freePorts(3);
+  const listen = Object.entries({ client, peer, api }).map(
+    ([name, port]) => `--listen-${name}=127.0.0.1:${port}`,
+  );
+  const flags = [`--data-dir=${data}`, "--listen-dns=off", "--machine-ttl=30", ...listen];
+  const daemon = spawn("flotillad", flags, { ...options, env: { PATH: path }, stdio: "ignore" });
+  await once(daemon, "spawn");
+  const exited = once(daemon, "exit");
+  try {
+    const out = join(directory, "out");
+    const unit = `[Service]\nExecStart=/bin/sh -c 'echo ran > ${out}; exec /bin/sleep 600'\n`;
+    await writeFile(join(directory, "check.service"), unit);
+    await waitFor("the daemon", () => run("flotilla", ["list-units"], options));
+    await run("flotilla", ["start", "check.service"], options);
+    assert.equal(
+      await waitFor("the unit", async () => (await readFile(out, "utf8")) || null),
+      "ran\n",
+    );
+  } finally {
+    daemon.kill();
+    await exited;
+  }
+}
+
+const chosen = process.argv.slice(2);
+for (const name of chosen.length > 0 ? chosen : Object.keys(WAYS)) {
+  assert(name in WAYS, `unknown way ${name}; choose from ${Object.keys(WAYS).join(", ")}`);
+  const directory = await mkdtemp(join(tmpdir(), "flotilla-install-"));
+  try {
+    await runUnit(directory, (await WAYS[name](directory)).join(delimiter));
+    console.log(`${name}: ok`);
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}
