@@ -88,8 +88,9 @@ export async function openSecrets(context: FeatureContext): Promise<Feature> {
     },
     async close() {
       await Promise.all([ring[Symbol.asyncDispose](), pruning?.[Symbol.asyncDispose]()]);
-      // Units that were handed over to the next daemon are still active.
-      if (running !== undefined && hook.active.size === 0) await memory.remove();
+      if (running === undefined) return;
+      // Units that were handed over to the next daemon are still up.
+      if ((await memory.prune("units", isUp)) + hook.active.size === 0) await memory.remove();
     },
   };
 }

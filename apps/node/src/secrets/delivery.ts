@@ -5,8 +5,10 @@ import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { fileOn } from "../state/file-on.js";
 import type { RegistryKeys } from "../state/keys.js";
+import { servedBy } from "../state/launch.js";
 import { encodeRecord } from "../state/records.js";
 import { putOp } from "../state/registry.js";
+import type { UnitModels } from "../state/unit-models.js";
 import type { KeyRing } from "./key-ring.js";
 import { type AskManager, askKeyHolders, type ValueRequest } from "./managers.js";
 import { valueIdsOf } from "./usage.js";
@@ -18,6 +20,7 @@ export interface DeliveryOptions {
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly planner: ClusterPlanner;
+  readonly models: UnitModels;
   readonly machineId: string;
   readonly ring: KeyRing;
   readonly vault: Vault;
@@ -38,13 +41,21 @@ export class Delivery {
 
   /** The values that the units scheduled on a machine need. */
   neededOn(machine: string): Set<string> {
-    const { view, planner } = this.#options;
+    const { view, planner, models } = this.#options;
     const units = [...planner.current().globalUnits(machine)];
     for (const [unit, { value }] of view.schedule) if (value.machine === machine) units.push(unit);
-    const wanted = units.filter((unit) => view.desired.get(unit)?.value.state !== "inactive");
-    return new Set(
-      wanted.flatMap((unit) => valueIdsOf(fileOn(view, unit, machine)?.content ?? "")),
-    );
+    const needed = new Set<string>();
+    for (const unit of units) {
+      const file = fileOn(view, unit, machine);
+      if (file === undefined || view.desired.get(unit)?.value.state === "inactive") continue;
+      // A socket with Accept=yes runs instances of a template, which are never scheduled.
+      const model = unit.endsWith(".socket") ? models.get(unit, file).model : undefined;
+      const template = view.units.get((model && servedBy(model)) ?? "")?.value;
+      for (const { content } of template === undefined ? [file] : [file, template]) {
+        for (const id of valueIdsOf(content)) needed.add(id);
+      }
+    }
+    return needed;
   }
 
   /** Runs on a manager. Returns the value wrapped for the machine, if a unit there needs it. */
@@ -61,7 +72,7 @@ export class Delivery {
   /** Gets a value for a unit on this machine. */
   async fetch(id: string, signal: AbortSignal): Promise<Uint8Array> {
     const { view, ring, vault, ask, machineId } = this.#options;
-    if (ring.isManager) return await vault.read(id);
+    if (ring.isManager) return await vault.read(id, limited(signal, STORE_MS));
     await this.#publishKey(signal);
     const request = { machine: machineId, revision: view.revision, id };
     return await askKeyHolders(view, ring.transport, id, (manager) =>

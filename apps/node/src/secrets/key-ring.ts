@@ -137,7 +137,7 @@ export class KeyRing implements Sealer, AsyncDisposable {
     this.requireManager();
     if (this.hasKey && this.#key !== undefined) return this.#key;
     const key = await this.#exclusively(async () => {
-      await this.#options.view.refresh();
+      await this.#catchUp();
       await this.#load();
       if (currentKeyId(this.#options.view) === undefined) await this.#create();
       return this.hasKey && this.#key !== undefined ? this.#key : await this.#fetch();
@@ -151,7 +151,7 @@ export class KeyRing implements Sealer, AsyncDisposable {
     const { view } = this.#options;
     this.requireManager();
     await this.#exclusively(async () => {
-      await view.refresh();
+      await this.#catchUp();
       const expected = currentKeyId(view) ?? key.id;
       if (expected !== key.id) {
         throw new NodeError("bad-request", `this is key ${key.id}; the cluster uses ${expected}`, {
@@ -197,6 +197,15 @@ export class KeyRing implements Sealer, AsyncDisposable {
     return result;
   }
 
+  /** Resolves once the view shows which key the cluster uses now. */
+  async #catchUp(): Promise<void> {
+    const { store, keys, view } = this.#options;
+    const { signal } = this.#closing;
+    const stored = await store.get(keys.of("secretKey", CURRENT_KEY), { signal });
+    const known = view.records.secretKey.get(CURRENT_KEY);
+    if (stored?.modRevision !== known?.modRevision) await view.refresh({ signal });
+  }
+
   /** Reads the file again until it holds the cluster's key: an operator may copy it into place. */
   async #load(): Promise<void> {
     if (this.hasKey) return;
@@ -235,7 +244,10 @@ export class KeyRing implements Sealer, AsyncDisposable {
     const request = { machine: machineId, revision: view.revision };
     const bytes = await askKeyHolders(view, this.transport, KEY_LABEL, (manager) =>
       ask(manager, "key", request, this.#closing.signal),
-    );
+    ).catch((error: unknown) => {
+      // A restored store lists the old managers until their leases expire.
+      throw missingKey(view, keyHolders(view).length === 0 ? undefined : error);
+    });
     const key = newClusterKey(bytes);
     if (key.id !== currentKeyId(view)) throw missingKey(view);
     await this.#save(key);

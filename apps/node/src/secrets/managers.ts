@@ -1,4 +1,4 @@
-import { NodeError } from "../errors.js";
+import { messageOf, NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { Records } from "../state/records.js";
 import type { TransportKey } from "./transport-key.js";
@@ -50,10 +50,12 @@ export function keyHolders(view: ClusterView): Manager[] {
   return id === undefined ? [] : managersOf(view).filter(({ keyId }) => keyId === id);
 }
 
-/** The error for a cluster in which no running manager has the key. */
-export function missingKey(view: ClusterView): NodeError {
-  const message = `no running manager has the cluster key ${currentKeyId(view)}, which decrypts secrets`;
+/** The error for a cluster in which no manager has the key, or none that has it answers. */
+export function missingKey(view: ClusterView, cause?: unknown): NodeError {
+  const detail = cause === undefined ? "" : ` (${messageOf(cause)})`;
+  const message = `no reachable manager has the cluster key ${currentKeyId(view)}${detail}`;
   return new NodeError("unit-differs", message, {
+    cause,
     hint: "start a manager that has it or, after a restore, run `flotilla secret key import FILE`; if the key is lost, run `flotilla secret key reset`",
   });
 }

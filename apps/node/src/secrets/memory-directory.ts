@@ -21,6 +21,7 @@ export function findTmpfs(): string | undefined {
  */
 export class MemoryDirectory {
   readonly #root: string | undefined;
+  #pruning: Promise<unknown> = Promise.resolve();
 
   /** `tmpfs` is the result of {@link findTmpfs}. Nothing is created before the first use. */
   constructor(tmpfs: string | undefined, machineId: string) {
@@ -47,6 +48,8 @@ export class MemoryDirectory {
 
   /** Creates the directory for a unit's files, or returns the existing one. */
   async unitDirectory(unit: string): Promise<string> {
+    // A prune in progress may be deleting the directory of the unit's last run.
+    await this.#pruning;
     const path = join(await this.#open("units"), unit);
     await makeOwn(path, 0o711);
     return path;
@@ -59,7 +62,13 @@ export class MemoryDirectory {
   }
 
   /** Deletes the entries of a folder for which `keep` is false. Resolves to the number left. */
-  async prune(name: "values" | "units", keep: (entry: string) => boolean): Promise<number> {
+  prune(name: "values" | "units", keep: (entry: string) => boolean): Promise<number> {
+    const left = this.#pruning.then(() => this.#prune(name, keep));
+    this.#pruning = left.catch(() => undefined);
+    return left;
+  }
+
+  async #prune(name: "values" | "units", keep: (entry: string) => boolean): Promise<number> {
     if (!(await this.#exists())) return 0;
     const folder = await this.#open(name);
     let left = 0;

@@ -47,12 +47,7 @@ export class SecretHook implements PreparationHook {
 
   async adopt(request: PreparationRequest): Promise<Prepared> {
     this.active.add(request.name);
-    try {
-      return await this.#collect(request);
-    } catch (error) {
-      // The journal shows only the message.
-      throw NodeError.is(error) ? new Error(withHint(error), { cause: error }) : error;
-    }
+    return await this.#collect(request);
   }
 
   async release(name: string): Promise<void> {

@@ -60,9 +60,9 @@ export class Vault {
   }
 
   /** Decrypts one version. Throws NodeError if it is gone or the key is missing. */
-  async read(id: string): Promise<Uint8Array> {
+  async read(id: string, signal?: AbortSignal): Promise<Uint8Array> {
     const { store, keys, sealer } = this.#options;
-    const found = await store.get(valueKey(keys, id));
+    const found = await store.get(valueKey(keys, id), signal && { signal });
     if (found !== null) return await sealer.unseal(id, found.value);
     throw new NodeError("not-found", `${id} was removed`, {
       hint: "set it again; the units that use it are then updated",

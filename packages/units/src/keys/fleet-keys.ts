@@ -1,3 +1,4 @@
+import { serviceNameOf } from "../container/names.js";
 import { UnitsError } from "../errors.js";
 import { isValidUnitName } from "../names/unit-name.js";
 import { compilePattern } from "../values/path-match.js";
@@ -84,7 +85,7 @@ export const machineMetadata: ValueType<readonly (readonly [string, string])[]> 
 export const machineOf: ValueType<readonly string[]> = fleetValues(
   "unit name",
   (text, piece, context) => {
-    if (isValidUnitName(text)) return [text];
+    if (isValidUnitName(serviceNameOf(text))) return [text];
     const hint = "Name one unit, with its type, as in db.service; repeat the key for more.";
     return refuse(context, piece, `${JSON.stringify(text)} is not a unit name.`, hint);
   },

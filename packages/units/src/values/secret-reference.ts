@@ -23,7 +23,14 @@ export interface SecretProblem {
 export const SECRET_NAME_RULE: string =
   'A name has 1 to 128 letters, digits, "_", "." and "-", and starts with a letter or digit.';
 
-/** Checks a name against {@link SECRET_NAME_RULE}. */
+/**
+ * Checks a name against {@link SECRET_NAME_RULE}.
+ *
+ * @example
+ * ```ts
+ * isSecretName("db-password"); // true
+ * ```
+ */
 export function isSecretName(name: string): boolean {
   return /^[A-Za-z0-9][\w.-]{0,127}$/.test(name);
 }
@@ -35,6 +42,12 @@ const ID_MAX = 2 ** 32 - 2;
  * Interprets a `Secret=` or `Config=` entry. The options are those of `podman run --secret`, plus
  * `type=credential`. The default type is `mount` in a container or with an absolute target, and
  * `credential` otherwise.
+ *
+ * @example
+ * ```ts
+ * const use = { name: "db", options: {} };
+ * readSecretReference("secret", use, true); // { kind: "secret", name: "db", type: "mount", target: "/run/secrets/db" }
+ * ```
  */
 export function readSecretReference(
   kind: SecretReference["kind"],
