@@ -12,6 +12,11 @@ export interface ImageLimits {
   readonly maxLayerEntries: number;
   /** Layers in one image. Default: 127. */
   readonly maxLayers: number;
+  /**
+   * Disk space to leave free; a write that would use it fails with `no-space`. Default: 256 MiB.
+   * At most 5% of the file system is reserved.
+   */
+  readonly minFreeBytes: number;
 }
 
 /** Options of `openImageStore`. */
@@ -47,6 +52,8 @@ export interface PullOptions extends ResolveOptions, TransferOptions, LeaseOptio
 export interface LoadOptions extends ResolveOptions, TransferOptions, LeaseOptions {
   /** Maps each name in the archive to a local tag, or to undefined to drop it. Default: unchanged. */
   readonly mapTag?: ((name: string) => string | undefined) | undefined;
+  /** Default: true, which also verifies the layers' content. */
+  readonly unpack?: boolean | undefined;
 }
 
 /** An image to save. A plain string that is a tag is also used as the name in the archive. */
@@ -56,7 +63,7 @@ export type SaveEntry = string | { readonly image: string; readonly tags: readon
 export interface ChangesOptions extends AbortOptions {
   /** The overlay's upper directory. Mount it with `redirect_dir=off,metacopy=off`. */
   readonly upperDirectory: string;
-  /** The image's layers, top first. With them, untouched copies and removed contents are detected. */
+  /** The image's layers from `unpack`. Without them, every existing path counts as added. */
   readonly lowerDirectories?: readonly string[] | undefined;
   /** Absolute container paths to omit with all below them, such as mount points. */
   readonly exclude?: readonly string[] | undefined;
@@ -90,7 +97,7 @@ export interface CreateImageOptions extends LeaseOptions {
 
 /** Options of `prune`. Pinned and leased content is always kept. */
 export interface PruneOptions {
-  /** Also remove tagged images. */
+  /** Also remove tagged images, and partial downloads that are less than an hour old. */
   readonly all?: boolean | undefined;
   /** Empty the build cache. Otherwise only entries that were unused for seven days are removed. */
   readonly buildCache?: boolean | undefined;

@@ -1,1 +1,57 @@
-export {};
+/** The entry point of worker threads. */
+
+import { parentPort } from "node:worker_threads";
+import { hasLeakedDecoder } from "../layer/compression.js";
+import { toImageError } from "../system/failures.js";
+import { CHUNK_BYTES } from "../system/files.js";
+import { type JobName, jobs } from "./jobs/index.js";
+import {
+  ABORTED,
+  END_OF_INPUT,
+  INPUT_FAILED,
+  type JobContext,
+  type JobMessage,
+  type JobRequest,
+  LENGTHS,
+  PRODUCED,
+  SLOTS,
+} from "./protocol.js";
+
+function createContext(
+  { control, ring }: JobRequest,
+  send: (message: JobMessage) => void,
+): JobContext {
+  function throwIfAborted(): void {
+    if (Atomics.load(control, ABORTED) === 1) throw new Error("the job was aborted");
+  }
+  function* input(): Generator<Buffer> {
+    for (let consumed = 0; ; consumed++) {
+      Atomics.wait(control, PRODUCED, consumed);
+      throwIfAborted();
+      const slot = consumed % SLOTS;
+      const length = Atomics.load(control, LENGTHS + slot);
+      if (length === END_OF_INPUT) return;
+      if (length === INPUT_FAILED) throw new Error("the job's input failed");
+      yield Buffer.from(ring, slot * CHUNK_BYTES, length);
+      send({ type: "consumed" });
+    }
+  }
+  return { input: input(), throwIfAborted, progress: (bytes) => send({ type: "progress", bytes }) };
+}
+
+parentPort!.on("message", async (request: JobRequest) => {
+  // A stream of a failed job can run once more. Its messages must not reach the next job.
+  let ended = false;
+  function send(message: JobMessage): void {
+    if (!ended) parentPort!.postMessage(message);
+  }
+  try {
+    const job = jobs[request.name as JobName];
+    send({ type: "done", result: await job(request.args as never, createContext(request, send)) });
+  } catch (error) {
+    const { code, message, hint } = toImageError(error);
+    send({ type: "failed", code, message, hint, reusable: !hasLeakedDecoder() });
+  } finally {
+    ended = true;
+  }
+});

@@ -1,0 +1,114 @@
+import { pipeline, Readable } from "node:stream";
+import { createGunzip, createGzip } from "node:zlib";
+import { ImageError } from "../errors.js";
+import { errorCode, messageOf } from "../system/failures.js";
+import { CHUNK_BYTES } from "../system/files.js";
+
+/** The compression formats of layers and archives. */
+export type Compression = "none" | "gzip" | "zstd";
+
+/** Faster than the default of 6, for slightly larger layers. Changing it changes all digests. */
+const GZIP_LEVEL = 4;
+
+/** Detects the format from the first bytes. Media types are often wrong, so they are not used. */
+export function detectCompression(start: Buffer): Compression | "bzip2" | "xz" {
+  const magic = start.toString("hex", 0, 10);
+  if (magic.startsWith("1f8b08")) return "gzip";
+  if (/^(28b52ffd|5.2a4d18)/.test(magic)) return "zstd";
+  if (/^425a683.314159265359/.test(magic)) return "bzip2";
+  return magic.startsWith("fd377a585a00") ? "xz" : "none";
+}
+
+/** Copies chunks into new buffers of `CHUNK_BYTES` each. Only the last one is shorter. */
+function* rechunk(chunks: Iterable<Buffer>): Generator<Buffer> {
+  let block = Buffer.allocUnsafe(CHUNK_BYTES);
+  let filled = 0;
+  for (const chunk of chunks) {
+    for (let offset = 0; offset < chunk.length; ) {
+      const copied = chunk.copy(block, filled, offset);
+      offset += copied;
+      filled += copied;
+      if (filled < CHUNK_BYTES) continue;
+      yield block;
+      block = Buffer.allocUnsafe(CHUNK_BYTES);
+      filled = 0;
+    }
+  }
+  if (filled > 0) yield block.subarray(0, filled);
+}
+
+function blocksOf(chunks: Iterable<Buffer>): Readable {
+  return Readable.from(rechunk(chunks), { highWaterMark: 1 });
+}
+
+/** Compresses with gzip. The output does not depend on how the input is split into chunks. */
+export function gzip(chunks: Iterable<Buffer>): AsyncIterable<Buffer> {
+  const compressor = createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_BYTES });
+  return pipeline(blocksOf(chunks), compressor, () => {});
+}
+
+function damaged(format: string, detail: string): ImageError {
+  return new ImageError("invalid-layer", `the ${format} data is damaged or truncated (${detail})`);
+}
+
+async function* gunzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
+  try {
+    yield* pipeline(blocksOf(chunks), createGunzip({ chunkSize: 2 * CHUNK_BYTES }), () => {});
+  } catch (error) {
+    throw errorCode(error)?.startsWith("Z_") ? damaged("gzip", messageOf(error)) : error;
+  }
+}
+
+let unfinishedDecoders = 0;
+
+/** The zstd library frees its memory only at the end of a stream, so an abandoned stream leaks it. */
+export function hasLeakedDecoder(): boolean {
+  return unfinishedDecoders > 0;
+}
+
+async function* unzstd(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
+  const { ZSTDDecoder } = await import("zstddec/stream");
+  const decoder = new ZSTDDecoder();
+  await decoder.init();
+  // The library ignores decoding errors and then yields empty chunks forever. A sound stream yields
+  // at most one for each frame, and a frame takes at least eight bytes.
+  let emptyChunksAllowed = 0;
+  let inputEnded = false;
+  function* input(): Generator<Buffer> {
+    for (const chunk of chunks) {
+      emptyChunksAllowed = chunk.length / 8 + 16;
+      yield chunk;
+    }
+    inputEnded = true;
+  }
+  try {
+    unfinishedDecoders++;
+    for (const output of decoder.decodeStreaming(input())) {
+      if (output.length > 0) yield Buffer.from(output.buffer, output.byteOffset, output.length);
+      else if (--emptyChunksAllowed < 0) throw damaged("zstd", "a frame cannot be decoded");
+    }
+    unfinishedDecoders--;
+  } catch (error) {
+    throw inputEnded ? damaged("zstd", "unexpected end of file") : error;
+  }
+}
+
+/**
+ * Decompresses gzip or zstd, and passes other data through. The first chunk must hold at least
+ * ten bytes, unless it is the only one. Each output chunk is valid until the next is requested.
+ */
+export async function* decompress(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
+  const iterator = chunks[Symbol.iterator]();
+  const first = iterator.next();
+  if (first.done) return;
+  function* all(): Generator<Buffer> {
+    for (let next = first; !next.done; next = iterator.next()) yield next.value;
+  }
+  const format = detectCompression(first.value);
+  if (format === "bzip2" || format === "xz") {
+    throw new ImageError("unsupported", `${format} compression is not supported`, {
+      hint: "use gzip, zstd or no compression",
+    });
+  }
+  yield* format === "gzip" ? gunzip(all()) : format === "zstd" ? unzstd(all()) : all();
+}

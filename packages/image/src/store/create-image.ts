@@ -1,0 +1,105 @@
+import type { Image, Layer, Lease } from "../api/image.js";
+import type { CreateImageOptions } from "../api/options.js";
+import { ImageError } from "../errors.js";
+import { digestOf } from "../oci/digest.js";
+import { describeImage, MAX_CONFIG_BYTES } from "../oci/documents.js";
+import { MediaType } from "../oci/media-types.js";
+import type { Descriptor, HistoryEntry, ImageConfig, Manifest } from "../oci/types.js";
+import type { CreateLayerArguments } from "../worker/jobs/create-layer.js";
+import { checkTag } from "./catalog.js";
+import { commitImage, holdImage, type Operation, withTemporary } from "./context.js";
+import { checkLayers } from "./snapshots.js";
+
+/** Compresses a tar stream or an upper directory into the store. */
+export function createLayer(
+  op: Operation,
+  from: { input?: AsyncIterable<Uint8Array>; upper?: CreateLayerArguments["upper"] },
+  lease: Lease | undefined,
+): Promise<Layer> {
+  const { disk, limits, signal } = op;
+  const { input, upper } = from;
+  async function pack(path: string): Promise<Layer> {
+    const args = { disk, limits, path, upper };
+    const layer = await op.workers.run("createLayer", args, { signal, input });
+    await op.lease.add(layer.digest);
+    await lease?.add(layer.digest);
+    await op.content.adopt(path, layer.digest);
+    return layer;
+  }
+  return op.slots.pack.run(() => withTemporary(op, pack), signal);
+}
+
+/** Leases a layer's blob, and throws `not-found` if the store does not have it. */
+export async function holdLayer(op: Operation, layer: Layer): Promise<void> {
+  await op.lease.add(layer.digest);
+  if (await op.content.has(layer)) return;
+  throw new ImageError("not-found", `layer ${layer.digest} is not in the store`, {
+    hint: "hold a lease from the creation of a layer until its last use",
+  });
+}
+
+/** An OCI manifest must not mix in Docker's media types. The blobs are the same in both formats. */
+function ociDescriptor({ mediaType, digest, size }: Descriptor): Descriptor {
+  if (mediaType.endsWith("gzip")) return { mediaType: MediaType.ociLayerGzip, digest, size };
+  if (mediaType.endsWith("zstd")) return { mediaType: MediaType.ociLayerZstd, digest, size };
+  return { mediaType: MediaType.ociLayer, digest, size };
+}
+
+/** Encodes the OCI manifest of a configuration and layers. */
+export function encodeManifest(
+  config: Pick<Descriptor, "digest" | "size">,
+  layers: readonly Descriptor[],
+): { manifest: Manifest; bytes: Buffer } {
+  const manifest: Manifest = {
+    schemaVersion: 2,
+    mediaType: MediaType.ociManifest,
+    config: { mediaType: MediaType.ociConfig, digest: config.digest, size: config.size },
+    layers: layers.map(ociDescriptor),
+  };
+  return { manifest, bytes: Buffer.from(JSON.stringify(manifest)) };
+}
+
+/** Other tools require one history entry for each layer, but a parent need not have a history. */
+function completeHistory({ config, layers }: Image): HistoryEntry[] {
+  const history = config.history ?? [];
+  const missing = layers.length - history.filter((entry) => !entry.empty_layer).length;
+  return [...history, ...Array.from({ length: missing }, () => ({}))];
+}
+
+/** Implements `ImageStore.createImage`. */
+export async function createImage(op: Operation, options: CreateImageOptions): Promise<Image> {
+  const { layers: added = [], tags = [], created = new Date().toISOString() } = options;
+  for (const tag of tags) checkTag(tag);
+  const parent = options.parent === undefined ? undefined : await holdImage(op, options.parent);
+  const layers = [...(parent?.layers ?? []), ...added];
+  checkLayers(op, layers);
+  for (const layer of added) await holdLayer(op, layer);
+
+  const { architecture, os, variant } = options.platform ?? parent?.config ?? op.platform;
+  const config: ImageConfig = {
+    created,
+    author: options.author,
+    architecture,
+    os,
+    variant,
+    config: options.config ?? parent?.config.config ?? {},
+    rootfs: { type: "layers", diff_ids: layers.map((layer) => layer.diffId) },
+    history: [
+      ...(parent ? completeHistory(parent) : []),
+      ...(options.history ?? added.map(() => ({ created }))),
+    ],
+  };
+  const configBytes = Buffer.from(JSON.stringify(config));
+  if (configBytes.length > MAX_CONFIG_BYTES) {
+    throw new ImageError("too-large", "the image configuration exceeds 8 MiB");
+  }
+  const id = digestOf(configBytes);
+  const { manifest, bytes } = encodeManifest({ digest: id, size: configBytes.length }, layers);
+  const identity = { digest: digestOf(bytes), mediaType: MediaType.ociManifest, indexDigests: [] };
+  const image = describeImage(identity, manifest, configBytes);
+  await op.lease.add(id);
+  await op.lease.add(image.digest);
+  await op.content.writeDocument(id, configBytes);
+  await op.content.writeDocument(image.digest, bytes);
+  return commitImage(op, image, { tags, lease: options.lease });
+}

@@ -1,0 +1,56 @@
+import type { Image, Layer } from "../api/image.js";
+import type { PullOptions } from "../api/options.js";
+import type { ByteListener } from "../concurrency/shared-work.js";
+import { runAll } from "../concurrency/signals.js";
+import { commitImage, type Operation } from "../store/context.js";
+import { contentOf, discard } from "../store/garbage.js";
+import { checkLayers, unpackLayers } from "../store/snapshots.js";
+import { toImageError } from "../system/failures.js";
+import { Progress } from "./progress.js";
+import type { Resolution } from "./resolve.js";
+
+/** After these failures a retry cannot use what was fetched, or the space is needed more. */
+const DISCARDING_CODES = new Set(["no-space", "invalid-layer", "too-large", "unsupported"]);
+
+/** Options of {@link importImage}. */
+export interface ImportOptions extends Pick<PullOptions, "unpack" | "onProgress" | "lease"> {
+  readonly tags: readonly string[];
+  /** Puts a layer's blob into the store, unless it is there. It is called for all layers at once. */
+  fetchLayer(op: Operation, layer: Layer, onProgress: ByteListener): Promise<void>;
+}
+
+/** Stores a resolved image. The image and its tags appear only when everything else is on disk. */
+export async function importImage(
+  outer: Operation,
+  { image, documents }: Resolution,
+  options: ImportOptions,
+): Promise<Image> {
+  const { layers } = image;
+  checkLayers(outer, layers);
+  const op = { ...outer, lease: outer.leases.create() };
+  const progress = new Progress(options.onProgress);
+  try {
+    for (const digest of contentOf(image)) await op.lease.add(digest);
+    for (const layer of layers) progress.announce(layer);
+    await runAll(op.signal, (signal) => {
+      const group = { ...op, signal };
+      const downloads = layers.map(async (layer) => {
+        await options.fetchLayer(group, layer, progress.step(layer, "downloading"));
+        if (options.unpack === false) progress.finish(layer);
+      });
+      if (options.unpack === false) return downloads;
+      return [...downloads, unpackLayers(group, layers, progress, downloads)];
+    });
+    for (const [digest, bytes] of documents) await op.content.writeDocument(digest, bytes);
+    await outer.lease.add(image.digest);
+    return await commitImage(op, image, options);
+  } catch (error) {
+    op.lease.release();
+    if (!op.signal.aborted && DISCARDING_CODES.has(toImageError(error).code)) {
+      await discard(op, contentOf(image)).catch(() => {});
+    }
+    throw error;
+  } finally {
+    op.lease.release();
+  }
+}

@@ -1,0 +1,89 @@
+import { createHash } from "node:crypto";
+import { closeSync, openSync } from "node:fs";
+import type { ImageLimits } from "../../api/options.js";
+import { ImageError } from "../../errors.js";
+import { applyLayer } from "../../layer/apply.js";
+import { decompress } from "../../layer/compression.js";
+import { splitDigest } from "../../oci/digest.js";
+import type { Digest } from "../../oci/types.js";
+import { toBytes } from "../../system/bytes.js";
+import { readChunksSync } from "../../system/files.js";
+import { runSyscalls } from "../../system/syscalls.js";
+import { TarReader } from "../../tar/reader.js";
+import type { JobContext } from "../protocol.js";
+import { type Disk, DiskGuard, FLUSH_INTERVAL_BYTES } from "./disk-guard.js";
+
+/** Arguments of {@link unpack}. */
+export interface UnpackArguments {
+  readonly disk: Disk;
+  readonly blobPath: string;
+  readonly diffId: Digest;
+  /** The directory to create. The caller removes it if the job fails. */
+  readonly directory: string;
+  /** The layers below, top first. */
+  readonly lowerDirectories: readonly string[];
+  readonly limits: ImageLimits;
+}
+
+/** The error for a layer whose uncompressed size exceeds the limit. */
+export function layerTooLarge({ maxLayerBytes }: ImageLimits): ImageError {
+  return new ImageError("too-large", `the layer exceeds ${maxLayerBytes} bytes when uncompressed`);
+}
+
+/** Unpacks a layer blob, checks its diff ID and syncs the result. */
+export async function unpack(args: UnpackArguments, context: JobContext): Promise<void> {
+  const { algorithm } = splitDigest(args.diffId);
+  const hash = createHash(algorithm);
+  const guard = new DiskGuard(args.disk);
+  const fd = openSync(args.blobPath, "r");
+  let total = 0;
+  let flushedAt = 0;
+  let flush: Promise<unknown> = Promise.resolve();
+
+  function count(bytes: number): void {
+    context.throwIfAborted();
+    total += bytes;
+    if (total > args.limits.maxLayerBytes) throw layerTooLarge(args.limits);
+    guard.count(bytes);
+  }
+
+  function* compressed(): Generator<Buffer> {
+    let position = 0;
+    for (const chunk of readChunksSync(fd)) {
+      position += chunk.length;
+      context.progress(position);
+      yield chunk;
+    }
+  }
+
+  async function* uncompressed(): AsyncGenerator<Buffer> {
+    for await (const chunk of decompress(compressed())) {
+      count(chunk.length);
+      hash.update(chunk);
+      yield chunk;
+      if (total - flushedAt < FLUSH_INTERVAL_BYTES) continue;
+      // The disk writes one part while the next is unpacked.
+      flushedAt = total;
+      await flush;
+      flush = runSyscalls([["syncfs", toBytes(args.disk.directory)]]);
+      flush.catch(() => {});
+    }
+    await flush;
+    const actual = `${algorithm}:${hash.digest("hex")}`;
+    if (actual !== args.diffId) {
+      throw new ImageError(
+        "digest-mismatch",
+        `the uncompressed layer has digest ${actual}, but the image expects ${args.diffId}`,
+      );
+    }
+  }
+
+  const tar = new TarReader(uncompressed());
+  try {
+    await applyLayer(tar, { ...args, maxEntries: args.limits.maxLayerEntries, onCopy: count });
+  } finally {
+    await tar.close();
+    await flush.catch(() => {});
+    closeSync(fd);
+  }
+}
