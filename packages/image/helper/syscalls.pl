@@ -55,6 +55,12 @@ sub set_xattr {
   fail('lsetxattr', $path) unless $!{ENOTSUP} || ($!{EPERM} && $name =~ /^user\./);
 }
 
+sub print_xattrs {
+  my ($path, $label) = @_;
+  my @xattrs = read_xattrs($path);
+  print pack '(N/a*)*', $label, splice @xattrs, 0, 2 while @xattrs;
+}
+
 # Descends by descriptor, so a directory that is swapped for a symbolic link is not followed.
 sub scan {
   my ($directory, $prefix) = @_;
@@ -63,8 +69,7 @@ sub scan {
   my @names = grep { $_ ne '.' && $_ ne '..' } readdir $listing;
   closedir $listing;
   for my $name (@names) {
-    my @xattrs = read_xattrs($name);
-    print pack '(N/a*)*', "$prefix$name", splice @xattrs, 0, 2 while @xattrs;
+    print_xattrs($name, "$prefix$name");
     next if length $prefix > PATH_MAX || !lstat $name || !-d _;
     sysopen my $child, $name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW or next;
     scan($child, "$prefix$name/");
@@ -95,6 +100,7 @@ my %commands = (
     my $times = pack 'q4', @time, @time;
     call('utimensat', AT_FDCWD, "$path", $times, AT_SYMLINK_NOFOLLOW) == 0 or fail('utimensat', $path);
   },
+  getxattrs => sub { print_xattrs($_[0], $_[0]) },
   scanxattrs => sub { scan(open_directory($_[0]), '') },
   syncfs => sub {
     my $directory = open_directory($_[0]);

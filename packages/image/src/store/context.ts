@@ -1,3 +1,4 @@
+import { lstat } from "node:fs/promises";
 import type { Image, Lease, ResolvedImage } from "../api/image.js";
 import type { ImageLimits } from "../api/options.js";
 import type { Semaphore } from "../concurrency/semaphore.js";
@@ -71,6 +72,8 @@ export async function withTemporary<T>(
     return await task(path);
   } finally {
     // What cannot be removed now is removed when the store next opens.
-    await op.workers.run("removePaths", { paths: [path] }).catch(() => {});
+    await lstat(path)
+      .then(() => op.workers.run("removePaths", { paths: [path] }))
+      .catch(() => {});
   }
 }

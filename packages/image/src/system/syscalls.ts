@@ -12,6 +12,7 @@ export type Syscall =
   | readonly ["setxattr", path: ByteString, name: ByteString, value: ByteString]
   | readonly ["copyxattrs", path: ByteString, from: ByteString]
   | readonly ["utimes", path: ByteString, seconds: number, nanoseconds: number]
+  | readonly ["getxattrs", path: ByteString]
   | readonly ["scanxattrs", directory: ByteString]
   | readonly ["syncfs", directory: ByteString]
   | readonly ["flock", path: ByteString, timeoutSeconds: number];
@@ -78,7 +79,15 @@ export function runSyscalls(calls: readonly Syscall[], fd?: number): Promise<Buf
 
 /** Reads the extended attributes of everything below a directory, by relative path. */
 export async function scanXattrs(directory: string): Promise<Map<ByteString, Xattrs>> {
-  const output = await runSyscalls([["scanxattrs", toBytes(directory)]]);
+  return parseXattrs(await runSyscalls([["scanxattrs", toBytes(directory)]]));
+}
+
+/** Reads the extended attributes of files, by path. Files that have none are absent. */
+export async function readXattrs(paths: readonly ByteString[]): Promise<Map<ByteString, Xattrs>> {
+  return parseXattrs(await runSyscalls(paths.map((path) => ["getxattrs", path])));
+}
+
+function parseXattrs(output: Buffer): Map<ByteString, Xattrs> {
   let offset = 0;
   const next = (): ByteString => {
     const start = offset + 4;
