@@ -37,7 +37,7 @@ export function addDoctor(program: Command, context: (command: Command) => Conte
   program
     .command("doctor")
     .description(
-      "look for what is wrong: units, store, clocks, disks, certificates, ports, cgroups, versions",
+      "look for what is wrong: units, store, clocks, disks, certificates, open ports, cgroups, versions",
     )
     .addOption(formatOption())
     .action(async (_: unknown, command: Command) => {
@@ -70,9 +70,10 @@ export function diagnose(
 ): Finding[] {
   const gone = goneMembers(cluster, { reports, silent });
   const goneUrls = gone.flatMap(({ clientUrls }) => clientUrls);
+  const goneVoters = gone.filter(({ learner }) => learner !== true).length;
   const findings = [
     ...ofCluster(cluster),
-    ...gone.map((member) => ofGoneMember(member.name, gone.length, cluster)),
+    ...gone.map((member) => ofGoneMember(member.name, goneVoters, cluster)),
     ...silent.map(({ name, reason }) => ({
       severity: "error" as const,
       where: name,
@@ -80,6 +81,7 @@ export function diagnose(
       mend: mendOfSilent(reason),
     })),
     ...reports.flatMap((report) => ofMachine(report, goneUrls)),
+    ...reports.flatMap((report) => ofSecurity(report, cluster)),
     ...ofVersions(reports),
     ...ofUnits(units, states, reports),
   ];
@@ -112,8 +114,15 @@ function ofCluster({ store, engine }: ClusterInfo): Finding[] {
       mend: "does any node run without --engine=false, and reach the store?",
     });
   }
-  const members = store.members.length;
-  if (members > 0 && members % 2 === 0) {
+  const members = store.members.filter(({ learner }) => learner !== true).length;
+  if (members === 2) {
+    findings.push({
+      severity: "warning",
+      where,
+      what: "the store has 2 members that vote: losing either one stops it",
+      mend: "add a third manager, or go back to one with flotilla machine demote",
+    });
+  } else if (members > 0 && members % 2 === 0) {
     findings.push({
       severity: "warning",
       where,
@@ -148,7 +157,7 @@ function goneMembers(
 }
 
 function ofGoneMember(name: string, gone: number, { store }: ClusterInfo): Finding {
-  const members = store.members.length;
+  const members = store.members.filter(({ learner }) => learner !== true).length;
   const spare = members - gone - (Math.floor(members / 2) + 1);
   const left =
     spare > 0
@@ -272,6 +281,39 @@ function ofMachine(report: MachineReport, goneUrls: readonly string[]): Finding[
     });
   }
   return findings;
+}
+
+function ofSecurity(report: MachineReport, { store }: ClusterInfo): Finding[] {
+  const { name: where, unknownVariables = [] } = report;
+  // An older daemon does not report its listeners, but a plain client URL gives one away.
+  const plainUrls = store.members
+    .flatMap(({ name, clientUrls }) => (name === where ? clientUrls : []))
+    .filter((url) => /^http:\/\/(?!127\.|localhost:|\[::1\])/.test(url));
+  const listeners =
+    report.exposedListeners ??
+    plainUrls.map((url) => ({
+      open: true,
+      problem: `the store at ${url} is open to the network without authentication`,
+      hint: "set --cert-file, --key-file and --trusted-ca-file",
+    }));
+  return [
+    ...listeners.map(
+      ({ open, problem, hint }): Finding => ({
+        severity: open ? "error" : "warning",
+        where,
+        what: problem,
+        mend: hint,
+      }),
+    ),
+    ...unknownVariables.map(
+      ({ name, suggestion }): Finding => ({
+        severity: "warning",
+        where,
+        what: `${name} is not a setting of flotillad and has no effect`,
+        mend: suggestion === undefined ? "remove it" : `did you mean ${suggestion}?`,
+      }),
+    ),
+  ];
 }
 
 function ofVersions(reports: readonly MachineReport[]): Finding[] {

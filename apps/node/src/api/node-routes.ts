@@ -1,6 +1,7 @@
 import { API_PREFIX, type ClusterInfo, type Health } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
 import type { MachineUnits } from "../agent/machine-units.js";
+import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
 import type { Engine } from "../controllers/engine.js";
 import { UnplacedReasons } from "../controllers/placement/unplaced-reasons.js";
@@ -41,6 +42,7 @@ export interface NodeRoutesOptions {
   readonly commands: string;
   readonly health: () => Health;
   readonly peers: Peers;
+  readonly misspelt?: readonly MisspeltVariable[];
   readonly resolvers?: readonly UnitResolver[];
 }
 
@@ -75,6 +77,7 @@ export class NodeRoutes {
       view,
       registry,
       reader: this.#reader,
+      resolvers: options.resolvers ?? [],
       pageSize: config["token-limit"],
       unavailable: () => health().reason,
     });
@@ -89,7 +92,7 @@ export class NodeRoutes {
   up({ units, engine, cluster }: UpNode): void {
     const { supervisor, restart } = units;
     const { config, store, keys, view, models, registry, planner } = this.#options;
-    const { machineId, commands, health, peers, resolvers = [] } = this.#options;
+    const { machineId, commands, health, peers, resolvers = [], misspelt = [] } = this.#options;
     const { router } = this;
     const reader = this.#reader;
     const metrics = nodeMetrics({
@@ -106,7 +109,7 @@ export class NodeRoutes {
     planRoutes(router, { view, models, strategy: config.strategy });
     rolloutRoutes(router, { view, registry, resolvers });
     tokenRoutes(router, { view, registry });
-    reportRoutes(router, { view, peers, supervisor, health, cluster, config });
+    reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt });
     rebalanceRoute(router, { store, keys, view, planner });
     eventRoutes(router, { store, keys, view });
     machineRoutes(router, {

@@ -4,6 +4,7 @@ import type { ApiTls } from "../config/api-access.js";
 import { NodeError, type NodeErrorCode } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { Authenticator } from "./auth/authenticator.js";
+import { expectMachine } from "./auth/managers.js";
 import type { PeerRoute } from "./router.js";
 
 /** How long another machine may take to begin its answer, milliseconds. */
@@ -51,10 +52,14 @@ export class Peers {
     }
     const [method = "", path = ""] = route.split(" ");
     const tls = this.#options.tls();
-    const signature = authenticator.peerKey?.sign(method, path);
+    // A machine of the built-in CA needs no signature, and could replay one to other machines.
+    const isEnrolled = authenticator.requiresCertificate && view.records.member.has(machine);
+    const signature = isEnrolled ? undefined : authenticator.peerKey?.sign(method, path);
+    // Machines write their own records, so the address alone does not prove who answers.
+    const expected = isEnrolled ? { checkServerIdentity: expectMachine(machine) } : {};
     const connection = new Connection({
       endpoints: [record.api],
-      ...(tls === undefined ? {} : { tls }),
+      ...(tls === undefined ? {} : { tls: { ...tls, ...expected } }),
     });
     try {
       return await connection.open({

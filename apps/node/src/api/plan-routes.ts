@@ -11,6 +11,7 @@ import { isDown } from "../state/launch.js";
 import type { Desired } from "../state/records.js";
 import { notLaunched, unitHash, unknownUnit } from "../state/registry.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
+import { seesCredentials } from "./auth/credentials.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { RebalanceSchema } from "./rebalance-route.js";
@@ -60,12 +61,18 @@ interface Wish {
 /** What changes would lead to: judged as the real ones are, played through on a copy. */
 export function planRoutes(router: Router, options: PlanRoutesOptions): void {
   const { view, models, strategy } = options;
-  router.on("POST /flotilla/v1/plan", async ({ request, response }) => {
+  router.on("POST /flotilla/v1/plan", async ({ request, response, caller }) => {
     const body = checked(PlanSchema, await readJson(request));
     const { units, deploy, destroy, restart, machines, rebalance } = body;
     const wishes: Wish[] = [...units, ...(deploy === undefined ? [] : deployed(deploy, view))];
     const jobs = new Map<string, UnitJob | undefined>();
-    const planned = wishes.map((wish) => planUnit(wish, view, jobs));
+    const planned = wishes.map((wish) => {
+      const unit = planUnit(wish, view, jobs);
+      // Warnings about a stored template can quote its lines.
+      return wish.content === undefined && !seesCredentials(caller)
+        ? { ...unit, warnings: [] }
+        : unit;
+    });
     planned.push(...restart.map((name) => planRestart(name, view)));
     for (const name of destroy) {
       planned.push(planRemoval(name, view));

@@ -11,6 +11,8 @@ import {
   type UnitUsage,
 } from "@flotilla/client";
 import type { Supervisor } from "@flotilla/supervisor";
+import { openDoors } from "../config/api-access.js";
+import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
 import { messageOf } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
@@ -26,6 +28,7 @@ export interface ReportRoutesOptions {
   readonly health: () => Health;
   readonly cluster: () => ClusterInfo;
   readonly config: Config;
+  readonly misspelt: readonly MisspeltVariable[];
 }
 
 /** What a machine says of itself; how far its clock is off is for the one to tell who asks. */
@@ -97,6 +100,13 @@ async function ownReport(options: ReportRoutesOptions): Promise<OwnReport> {
     store: health().store,
     unreachable: urls.filter((_, i) => !reached[i]),
     units: units.flat(),
+    exposedListeners: openDoors(config).map(({ port, isOpen, what, mend }) => ({
+      option: port,
+      open: isOpen,
+      problem: what,
+      hint: mend,
+    })),
+    unknownVariables: options.misspelt,
     began,
     ended: Date.now(),
   };

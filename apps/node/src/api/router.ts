@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { createRequire } from "node:module";
 import type { API_PREFIX, Route } from "@flotilla/client";
 import { NodeError } from "../errors.js";
+import { USER_ROLES } from "../state/identity.js";
 import type { Access } from "./auth/authenticator.js";
 import type { Caller } from "./auth/caller.js";
 
@@ -28,17 +29,26 @@ export type Handler = (call: Call) => Promise<void> | void;
 export type PeerRoute = `${"GET" | "POST" | "PUT" | "DELETE"} ${typeof API_PREFIX}/local/${string}`;
 
 /** Who may call a {@link PeerRoute}. Public routes take their role from openapi.json. */
-export interface PeerRouteOptions {
+export interface RouteOptions {
+  /** Marks a public route that a worker cannot answer, although it writes nothing. */
+  readonly manager?: boolean;
   /** Lets workers call it too. By default only managers may. */
   readonly workers?: boolean;
   /** Lets anyone call it. The handler must authenticate the request itself. */
   readonly anonymous?: boolean;
 }
 
+/** Sees authorized requests of users before their handler does. Resolves to true if it has answered. */
+export type Interceptor = (
+  call: Call,
+  route: { readonly path: string; readonly needsManager: boolean },
+) => Promise<boolean>;
+
 interface Entry {
   readonly method: string;
   readonly parts: readonly string[];
   readonly access: Access;
+  readonly needsManager: boolean;
   readonly handler: Handler;
 }
 
@@ -52,7 +62,7 @@ interface OpenApi {
 /** Who may call what stands in the API's own description. */
 const { paths } = createRequire(import.meta.url)("@flotilla/client/openapi.json") as OpenApi;
 
-function accessOf(method: string, pattern: string, options: PeerRouteOptions): Access {
+function accessOf(method: string, pattern: string, options: RouteOptions): Access {
   const path = pattern.replaceAll(/:(\w+)/g, "{$1}");
   const peers = options.anonymous ? "none" : options.workers ? "machine" : "peer";
   return paths[path]?.[method.toLowerCase()]?.["x-role"] ?? peers;
@@ -63,16 +73,23 @@ export class Router {
   readonly #routes: Entry[] = [];
   readonly #mounts = new Map<string, MountHandler>();
   #guard: Guard = () => undefined;
+  #interceptor: Interceptor | undefined;
 
   guard(guard: Guard): this {
     this.#guard = guard;
     return this;
   }
 
-  on(route: Route | PeerRoute, handler: Handler, options: PeerRouteOptions = {}): this {
+  intercept(interceptor: Interceptor): this {
+    this.#interceptor = interceptor;
+    return this;
+  }
+
+  on(route: Route | PeerRoute, handler: Handler, options: RouteOptions = {}): this {
     const [method = "", pattern = ""] = route.split(" ");
     const access = accessOf(method, pattern, options);
-    this.#routes.push({ method, parts: pattern.split("/"), access, handler });
+    const needsManager = options.manager === true;
+    this.#routes.push({ method, parts: pattern.split("/"), access, needsManager, handler });
     return this;
   }
 
@@ -90,19 +107,30 @@ export class Router {
     for (const [prefix, handler] of this.#mounts) {
       if (url.pathname !== prefix && !url.pathname.startsWith(`${prefix}/`)) continue;
       const parameters = { path: url.pathname.slice(prefix.length) };
+      if (this.#interceptor !== undefined) {
+        const authorized = { ...call, parameters, caller: allow("read") };
+        if (await this.#interceptor(authorized, { path: url.pathname, needsManager: false }))
+          return;
+      }
       return await handler({ ...call, parameters }, allow);
     }
     this.#guard(url.pathname);
     const parts = url.pathname.split("/");
     const allowed: string[] = [];
-    for (const { method, parts: pattern, access, handler } of this.#routes) {
+    for (const { method, parts: pattern, access, needsManager, handler } of this.#routes) {
       const parameters = match(pattern, parts);
       if (parameters === undefined) continue;
       if (method !== request.method) {
         allowed.push(method);
         continue;
       }
-      return await handler({ ...call, parameters, caller: allow(access) });
+      const authorized = { ...call, parameters, caller: allow(access) };
+      const interceptor = USER_ROLES.some((role) => role === access)
+        ? this.#interceptor
+        : undefined;
+      if (interceptor && (await interceptor(authorized, { path: url.pathname, needsManager })))
+        return;
+      return await handler(authorized);
     }
     if (allowed.length > 0) {
       response.setHeader("allow", allowed.join(", "));

@@ -1,6 +1,13 @@
 import type { Explanation, PutUnitResult, UnitDetail } from "@flotilla/client";
 import { whyUnsupported } from "@flotilla/supervisor";
-import { formatDiagnostic, parseUnitName, type UnitName } from "@flotilla/units";
+import {
+  checkContainerIntent,
+  formatDiagnostic,
+  parseUnitFile,
+  parseUnitName,
+  serviceNameOf,
+  type UnitName,
+} from "@flotilla/units";
 import * as v from "valibot";
 import { messageOf, NodeError } from "../errors.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
@@ -9,6 +16,7 @@ import { isClusterTimer } from "../state/launch.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
+import { visibleContent } from "./auth/credentials.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { type Call, type Router, readJson } from "./router.js";
@@ -56,14 +64,14 @@ export function unitRoutes(router: Router, options: UnitRoutesOptions): void {
 /** The `:name` of a path as a unit name; throws NodeError `bad-unit`. */
 export function unitName(parameters: Readonly<Record<string, string>>): UnitName {
   try {
-    return parseUnitName(parameters["name"] ?? "");
+    return parseUnitName(serviceNameOf(parameters["name"] ?? ""));
   } catch (error) {
     throw new NodeError("bad-unit", messageOf(error), { cause: error });
   }
 }
 
 function getUnit(
-  { response, parameters }: Call,
+  { response, parameters, caller }: Call,
   { reader, view, models }: UnitRoutesOptions,
 ): void {
   const { name } = unitName(parameters);
@@ -72,7 +80,12 @@ function getUnit(
   if (info === undefined || content === undefined) throw unknownUnit(name);
   const awaits = awaitedBy(name, view, models);
   const states = reader.states(name);
-  const detail: UnitDetail = { ...info, content, states, ...(awaits && { awaits }) };
+  const detail: UnitDetail = {
+    ...info,
+    content: visibleContent(content, caller),
+    states,
+    ...(awaits && { awaits }),
+  };
   sendJson(response, 200, detail);
 }
 
@@ -105,6 +118,12 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
 
 /** Throws NodeError `bad-unit` with every diagnostic when the cluster could not run the unit. */
 export function checkUnit(name: UnitName, content: string): string[] {
+  const misplaced = checkContainerIntent(name, parseUnitFile(content, { file: name.name }));
+  if (misplaced.length > 0) {
+    throw new NodeError("bad-unit", `${name.name} cannot be used as it is`, {
+      diagnostics: misplaced.map((one) => formatDiagnostic(one)),
+    });
+  }
   const { model, diagnostics } = parseUnit(name.name, content);
   const lines = diagnostics.map((diagnostic) => formatDiagnostic(diagnostic));
   if (model === undefined || diagnostics.some(({ severity }) => severity === "error")) {

@@ -50,39 +50,37 @@ function read(
   }
 }
 
-/** Something that strangers on the network could do, and how to keep them from it. */
+/** A listener on the network that lacks authentication or encryption, and how to fix that. */
 export interface OpenDoor {
+  readonly port: "listen-api" | "listen-client" | "listen-peer";
+  /** It accepts callers without authentication. */
+  readonly isOpen: boolean;
   readonly what: string;
   readonly mend: string;
 }
 
-/** What the configuration leaves open on addresses that others reach. */
+/** Returns the listeners that the configuration exposes to other hosts. */
 export function openDoors(config: Config): OpenDoor[] {
   const doors = [...apiDoors(config), ...(config.store === "embedded" ? storeDoors(config) : [])];
-  return doors
-    .filter(({ port }) => !isLoopback(parseAddress(config[port]).host))
-    .map(({ what, mend }) => ({ what, mend }));
+  return doors.filter(({ port }) => !isLoopback(parseAddress(config[port]).host));
 }
 
-interface Door extends OpenDoor {
-  readonly port: "listen-api" | "listen-client" | "listen-peer";
-}
-
-function apiDoors(config: Config): Door[] {
+function apiDoors(config: Config): OpenDoor[] {
   if (config["api-cert-file"] !== "") return [];
   const what = "tokens for the API cross the network unencrypted";
-  return [{ port: "listen-api", what, mend: "--api-cert-file and --api-key-file" }];
+  return [{ port: "listen-api", isOpen: false, what, mend: "--api-cert-file and --api-key-file" }];
 }
 
-function storeDoors(config: Config): Door[] {
-  const asksClients = config["trusted-ca-file"] !== "" || config["client-cert-auth"];
-  const door = (port: Door["port"], mend: string): Door => ({
+function storeDoors(config: Config): OpenDoor[] {
+  const door = (port: OpenDoor["port"], options: string): OpenDoor => ({
     port,
-    what: `whoever reaches the store at ${config[port]} can change all that the cluster does`,
-    mend: `${mend}; or let only the cluster's machines reach this port`,
+    isOpen: true,
+    what: `the store at ${config[port]} is open to the network without authentication`,
+    mend: `set ${options}, or listen on a loopback address`,
   });
+  // Without a CA of its own, --client-cert-auth accepts certificates of every public authority.
   return [
-    ...(asksClients
+    ...(config["trusted-ca-file"] !== ""
       ? []
       : [door("listen-client", "--cert-file, --key-file and --trusted-ca-file")]),
     ...(config["peer-cert-file"] !== ""

@@ -11,8 +11,8 @@ import { Authenticator } from "../api/auth/authenticator.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
 import { NodeRoutes } from "../api/node-routes.js";
 import { Peers } from "../api/peers.js";
+import { workerForwarding } from "../api/worker-forwarding.js";
 import { type Closer, closeAll } from "../closers.js";
-import { openDoors } from "../config/api-access.js";
 import { ApiCertificate } from "../config/api-certificate.js";
 import { checkReach } from "../config/check-reach.js";
 import { openDataDirectory } from "../config/data-directory.js";
@@ -28,6 +28,7 @@ import { Registry } from "../state/registry.js";
 import { UnitModels } from "../state/unit-models.js";
 import type { NodeStore } from "../store/node-store.js";
 import { openStore } from "../store/open-store.js";
+import { machineAccess } from "./access.js";
 import type { Feature } from "./feature.js";
 import { openImages } from "./images.js";
 import { openMembership } from "./membership.js";
@@ -68,24 +69,32 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   // The member that is made in it is of this cluster, whatever the others say.
   if (config.store === "embedded") directory.keepCluster();
 
-  const { store, signal } = await openStore({ ...options, directory });
+  const keys = registryKeys(config["key-prefix"]);
+  const models = new UnitModels();
+  // The store takes connections before there is a view.
+  const policy: { view?: ClusterView } = {};
+  const listedView = (): ClusterView | undefined => (policy.view?.listed ? policy.view : undefined);
+  const { authorizer, isWorker, misspelt } = machineAccess(
+    config,
+    { keys, models, view: listedView },
+    log,
+  );
+  const { store, signal } = await openStore({ ...options, directory, authorizer, isWorker });
   closers.push({ what: "store", close: () => store.close() });
   const { keyValue, requestBytes } = store;
 
-  const keys = registryKeys(config["key-prefix"]);
   const view = new ClusterView({
     store: keyValue,
     keys,
     onError: (error) => log.warn({ reason: messageOf(error) }, "the view of the cluster broke off"),
   });
-  const models = new UnitModels();
+  policy.view = view;
   const planner = new ClusterPlanner(view, models, config.strategy);
   const registry = new Registry({ store: keyValue, keys, view });
   const known = { config, store: keyValue, keys, view, models, planner, registry, machineId, log };
 
-  for (const { what, mend } of openDoors(config)) log.warn({ mend }, what);
   const access = new ApiCertificate(config);
-  const authenticator = new Authenticator(view);
+  const authenticator = new Authenticator(view, machineId);
   const peers = new Peers({ view, authenticator, tls: () => access.tls });
   authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
   const features: Feature[] = [];
@@ -99,8 +108,10 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     commands: directory.commands,
     health,
     peers,
+    misspelt,
     resolvers: features.flatMap(({ resolver }) => resolver ?? []),
   });
+  if (isWorker) routes.router.intercept(workerForwarding({ view, tls: () => access.tls }));
   const api = await ApiServer.start({
     router: routes.router,
     address: parseAddress(config["listen-api"]),
@@ -144,8 +155,10 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const patience = { log, signal, whySilent: () => store.whySilent() };
   await claimCluster(keyValue, keys, config["cluster-id"], patience);
   directory.keepCluster();
-  const peerKey = await firstValue(keyValue, keys.peerKey, newPeerKey(), patience);
-  authenticator.peerKey = new PeerKey(peerKey);
+  if (!isWorker) {
+    const peerKey = await firstValue(keyValue, keys.peerKey, newPeerKey(), patience);
+    authenticator.peerKey = new PeerKey(peerKey);
+  }
   view.start();
   joined.push({ what: "presence", close: () => presence.leave(), farewell: true });
   await presence.start(signal);
@@ -154,7 +167,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const units = await startMachineUnits({ ...known, directory, presence, hooks });
   const intervalMs = config["engine-interval"] * 1_000;
   const leads = { ...known, requestBytes, presence, intervalMs };
-  const engine = config.engine ? startEngine(leads) : undefined;
+  const engine = config.engine && !isWorker ? startEngine(leads) : undefined;
   if (engine) joined.push({ what: "engine", close: () => engine.resign(), farewell: true });
   joined.push(...units.closers);
   // Not before: what an earlier flotillad left running waits a short time to be adopted.

@@ -42,6 +42,9 @@ export async function firstValue(
   for (;;) {
     try {
       const attempt = limited(signal, 5_000);
+      // Read first: a worker may not write the key.
+      const known = await store.get(key, { signal: attempt });
+      if (known !== null) return Buffer.from(known.value).toString("utf8");
       await store.txn(
         { compare: [unchanged(key, 0)], success: [putOp(key, value)] },
         { signal: attempt },

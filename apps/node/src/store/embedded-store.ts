@@ -6,7 +6,7 @@ import type { Config } from "../config/options.js";
 import { messageOf, NodeError } from "../errors.js";
 import { firstMembers } from "./first-members.js";
 import { FullDisk } from "./full-disk.js";
-import type { NodeStore } from "./node-store.js";
+import { describeMember, type NodeStore } from "./node-store.js";
 import { storeTls } from "./store-tls.js";
 import { whySilent } from "./why-silent.js";
 
@@ -23,7 +23,7 @@ const LEARNERS_MAX = 8;
 export async function openEmbeddedStore(
   config: Config,
   directory: string,
-  events: Pick<MemberOptions, "onPeerRefused" | "onForced">,
+  events: Pick<MemberOptions, "authorizer" | "onPeerRefused" | "onForced">,
   log: Logger,
 ): Promise<NodeStore> {
   const tls = storeTls(config);
@@ -52,6 +52,7 @@ export async function openEmbeddedStore(
     keyValue: member.local,
     members: member.cluster,
     member,
+    isWorker: false,
     requestBytes: REQUEST_BYTES,
     describe() {
       const { members: known, leader } = member.status();
@@ -60,7 +61,7 @@ export async function openEmbeddedStore(
         kind: "embedded",
         endpoints: member.clientUrls,
         ...(name === undefined ? {} : { leader: name }),
-        members: known.map((each) => ({ name: each.name, clientUrls: each.clientUrls })),
+        members: known.map(describeMember),
       };
     },
     follows: (signal) => disk.follows(signal),

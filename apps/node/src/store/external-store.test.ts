@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
+import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
 import { loadConfig } from "../config/load-config.js";
 import { openExternalStore } from "./external-store.js";
@@ -12,7 +13,12 @@ it("gives a request up that an etcd does not answer in time", async () => {
     store: `etcd://127.0.0.1:${(silent.address() as AddressInfo).port}`,
     "store-request-timeout": "0.3",
   };
-  const store = openExternalStore(loadConfig({ flags, environment: {} }));
+  const store = openExternalStore({
+    config: loadConfig({ flags, environment: {} }),
+    directory: { path: "/nonexistent" },
+    isWorker: false,
+    log: pino({ level: "silent" }),
+  });
   onTestFinished(() => store.close());
   const began = performance.now();
   await expect(store.keyValue.range("key")).rejects.toMatchObject({ code: "timeout" });

@@ -1,9 +1,21 @@
+import { join } from "node:path";
 import { connect } from "@flotilla/kv/client";
-import type { Config } from "../config/options.js";
-import { type NodeStore, REQUEST_BYTES } from "./node-store.js";
+import { NodeError } from "../errors.js";
+import { MemberFollower } from "./member-follower.js";
+import {
+  describeMember,
+  type NodeStore,
+  type OpenStoreOptions,
+  REQUEST_BYTES,
+} from "./node-store.js";
 
 /** An existing etcd v3 cluster: `etcd://host:2379,host:2379`, with TLS `etcds://`. */
-export function openExternalStore(config: Config): NodeStore {
+export function openExternalStore(
+  options: Pick<OpenStoreOptions, "config" | "log" | "isWorker"> & {
+    readonly directory: { readonly path: string };
+  },
+): NodeStore {
+  const { config, directory, isWorker, log } = options;
   const [scheme, addresses = ""] = config.store.split("://");
   const secure = scheme === "etcds";
   const endpoints = addresses
@@ -16,21 +28,48 @@ export function openExternalStore(config: Config): NodeStore {
   };
   const tls = Object.fromEntries(Object.entries(files).filter(([, file]) => file !== ""));
   const username = config["store-username"];
-  const client = connect({
-    endpoints,
+  const settings = {
     timeoutMs: config["store-request-timeout"] * 1_000,
     ...(secure ? { tls } : {}),
     ...(username === "" ? {} : { auth: { username, password: config["store-password"] } }),
+  };
+  let fail: (error: NodeError) => void = () => {};
+  const failed = new Promise<never>((_, reject) => {
+    fail = reject;
   });
+  failed.catch(() => {});
+  const follower = new MemberFollower({
+    configured: endpoints,
+    file: join(directory.path, "store-endpoints.json"),
+    isWorker,
+    connect: (urls) => connect({ ...settings, endpoints: urls }),
+    onLockedOut: (cause) => {
+      const hint =
+        "to bring it back, empty its data directory and run flotillad join with a new token";
+      fail(
+        new NodeError("not-allowed", `the store refuses this machine: ${cause.message}`, {
+          hint,
+          cause,
+        }),
+      );
+    },
+    log,
+  });
+  const { client } = follower;
   return {
     keyValue: client,
     members: client.cluster,
+    isWorker,
     requestBytes: REQUEST_BYTES,
-    describe: () => ({ kind: "external", endpoints, members: [] }),
+    describe: () => ({
+      kind: "external",
+      endpoints: client.endpoints,
+      members: isWorker ? follower.members.map(describeMember) : [],
+    }),
     follows: async () => undefined,
     whySilent: () => undefined,
-    // A remote store cannot end this process: while it is away, the node waits for it.
-    failed: new Promise<never>(() => undefined),
-    close: async () => client.close(),
+    // While a remote store is away, the node waits for it. Only a lockout ends the process.
+    failed,
+    close: () => follower.close(),
   };
 }

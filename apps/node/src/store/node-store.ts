@@ -1,5 +1,5 @@
 import type { ClusterInfo } from "@flotilla/client";
-import type { KeyValue, MemberAdmin, StoreMember } from "@flotilla/kv";
+import type { Authorizer, KeyValue, MemberAdmin, StoreMember, StoreMemberInfo } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
@@ -14,6 +14,8 @@ export interface NodeStore {
   readonly members: MemberAdmin;
   /** The member in this process; absent with an external store. */
   readonly member?: StoreMember;
+  /** This machine uses the managers' store and may write only its own records. */
+  readonly isWorker: boolean;
   /** What it takes in one request, bytes. */
   readonly requestBytes: number;
   /** What `/flotilla/v1/cluster` tells of it. */
@@ -27,9 +29,21 @@ export interface NodeStore {
   close(): Promise<void>;
 }
 
+/** Returns a store member as the API shows it. */
+export function describeMember({
+  name,
+  clientUrls,
+  learner,
+}: StoreMemberInfo): ClusterInfo["store"]["members"][number] {
+  return { name, clientUrls, ...(learner && { learner }) };
+}
+
 export interface OpenStoreOptions {
   readonly config: Config;
   readonly directory: DataDirectory;
+  /** Limits the connections to an embedded store. */
+  readonly authorizer: Authorizer;
+  readonly isWorker: boolean;
   readonly log: Logger;
   /** Aborts when the node is told to stop. */
   readonly signal: AbortSignal;

@@ -43,12 +43,13 @@ async function open(
   onPeerRefused: (error: Error) => void,
 ): Promise<NodeStore> {
   const { directory, log } = options;
-  if (options.config.store !== "embedded") return openExternalStore(options.config);
+  if (options.config.store !== "embedded") return openExternalStore(options);
   const config = await withDiscoveredCluster(options);
   return openEmbeddedStore(
     config,
     directory.store,
     {
+      authorizer: options.authorizer,
       onPeerRefused,
       onForced: ({ done, removed, uncommitted }) => {
         const lost = removed.map(({ name, id }) => name || id.toString(16));

@@ -20,7 +20,12 @@ export interface ClusterInfo {
     readonly endpoints: readonly string[];
     /** Name of the store's leader as this member knows it; absent where unknown or external. */
     readonly leader?: string;
-    readonly members: readonly { readonly name: string; readonly clientUrls: readonly string[] }[];
+    readonly members: readonly {
+      readonly name: string;
+      readonly clientUrls: readonly string[];
+      /** Present if the member has no vote. */
+      readonly learner?: boolean;
+    }[];
   };
   /** Machine ID of the engine's leader. */
   readonly engine?: string;

@@ -34,6 +34,17 @@ export interface MachineReport {
   /** Its own certificates, and until when they hold, milliseconds since 1970. */
   readonly certificates: readonly { readonly file: string; readonly expiresAt: number }[];
   readonly units: readonly UnitUsage[];
+  /** Listeners on the network that lack authentication or encryption. Absent on older machines. */
+  readonly exposedListeners?: readonly {
+    /** The listener's option, such as `listen-client`. */
+    readonly option: string;
+    /** It accepts callers without authentication. */
+    readonly open: boolean;
+    readonly problem: string;
+    readonly hint: string;
+  }[];
+  /** The daemon's `FLOTILLA_*` variables that set nothing. Absent on older machines. */
+  readonly unknownVariables?: readonly { readonly name: string; readonly suggestion?: string }[];
 }
 
 /** What the cluster's machines say of themselves. */

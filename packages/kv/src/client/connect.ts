@@ -260,6 +260,12 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     return this.#caller.endpoints.all.map(({ url }) => url);
   }
 
+  /** Sends calls to these servers from now on. Calls in progress continue where they are. */
+  setEndpoints(urls: readonly string[]): void {
+    if (urls.length === 0) throw new KvError("invalid-options", "a client needs an endpoint");
+    this.#caller.endpoints.replace(urls);
+  }
+
   /** Goes to all members of the cluster from now on, as they advertise themselves, and to no other. */
   async syncMembers(options?: CallOptions): Promise<readonly string[]> {
     const { members } = await this.cluster.list(options);

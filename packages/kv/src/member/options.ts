@@ -125,6 +125,7 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
     browserRules: {
       corsOrigins: options.corsOrigins ?? [],
       hostWhitelist: options.hostWhitelist ?? ["*"],
+      refusesOtherOrigins: options.authorizer !== undefined,
     },
     clientKeepAlive: resolveKeepAlive(options.clientKeepAlive),
     limits: {

@@ -12,6 +12,7 @@ import {
   USER_ROLES,
 } from "../../state/identity.js";
 import { ANONYMOUS, type Caller } from "./caller.js";
+import { managerHint } from "./managers.js";
 import { type PeerKey, TOLERANCE_MS } from "./peer-key.js";
 import { findToken } from "./tokens.js";
 
@@ -25,6 +26,7 @@ export type Access = "none" | Role | "peer" | "machine";
  */
 export class Authenticator {
   readonly #view: ClusterView;
+  readonly #machineId: string | undefined;
   readonly #claims = new WeakMap<Socket, CertificateClaim>();
   /** Requests whose signature was accepted. It must not expire while the response streams. */
   readonly #signed = new WeakSet<IncomingMessage>();
@@ -36,7 +38,9 @@ export class Authenticator {
    */
   requiresCertificate = false;
 
-  constructor(view: ClusterView) {
+  /** A worker may call its own managers-only routes, so it needs to know `machineId`, its own. */
+  constructor(view: ClusterView, machineId?: string) {
+    this.#machineId = machineId;
     this.#view = view;
   }
 
@@ -45,9 +49,10 @@ export class Authenticator {
     if (needed === "none") return ANONYMOUS;
     if (needed === "peer" || needed === "machine") {
       const caller = this.#machineOf(request);
-      if (needed === "machine" || caller.role === "manager") return caller;
+      const isSelf = caller.machineId !== undefined && caller.machineId === this.#machineId;
+      if (needed === "machine" || caller.role === "manager" || isSelf) return caller;
       throw new NodeError("not-allowed", "only managers may make this request", {
-        hint: "run the command on a manager, or use a context that points to one",
+        hint: managerHint(this.#view),
       });
     }
     const caller = this.#userOf(request);

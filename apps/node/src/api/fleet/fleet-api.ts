@@ -1,8 +1,11 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { splitPins } from "@flotilla/client";
 import * as v from "valibot";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { type Registry, unitHash } from "../../state/registry.js";
+import { resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
 import type { Access } from "../auth/authenticator.js";
+import { visibleContent } from "../auth/credentials.js";
 import { describeError } from "../http-errors.js";
 import { type Call, type MountHandler, readBody } from "../router.js";
 import type { UnitReader } from "../unit-info.js";
@@ -22,6 +25,8 @@ export interface FleetApiOptions {
   readonly reader: UnitReader;
   /** Entries a page, fleet's token_limit. */
   readonly pageSize: number;
+  /** Pin the images and secrets that a new unit refers to. */
+  readonly resolvers?: readonly UnitResolver[];
   /** Why this node cannot speak for the cluster now; undefined when it can. */
   readonly unavailable: () => string | undefined;
 }
@@ -181,7 +186,8 @@ class FleetCall {
     const { name, hash, machine, load, active, sub } = state;
     const unit = this.#options.view.units.get(name)?.value;
     // fleet's hash is over the options as it writes them, and clients compare it with their own.
-    const fleetHash = unit?.hash === hash ? unitHash(contentOf(optionsOf(unit.content))) : hash;
+    const fleetHash =
+      unit?.hash === hash ? unitHash(contentOf(optionsOf(splitPins(unit.content).source))) : hash;
     return {
       name,
       hash: fleetHash,
@@ -204,7 +210,7 @@ class FleetCall {
     }
     return {
       name,
-      options: optionsOf(content),
+      options: optionsOf(visibleContent(splitPins(content).source, this.#call.caller)),
       desiredState: info.desired,
       ...(info.current === undefined ? {} : { currentState: info.current }),
       ...(info.target === undefined ? {} : { machineID: info.target }),
@@ -230,7 +236,7 @@ class FleetCall {
       throw new FleetError(400, message);
     }
     const unit = unitName({ name: item });
-    const { registry, view } = this.#options;
+    const { registry, view, resolvers = [] } = this.#options;
     const known = view.units.get(item)?.value.content;
     const options = body.output.options ?? [];
     const content = contentOf(options);
@@ -238,7 +244,8 @@ class FleetCall {
       throw new FleetError(409, "unit does not exist and options field empty");
     }
     const isNew =
-      options.length > 0 && (known === undefined || contentOf(optionsOf(known)) !== content);
+      options.length > 0 &&
+      (known === undefined || contentOf(optionsOf(splitPins(known).source)) !== content);
     if (!isNew && desiredState === "") {
       throw new FleetError(409, "must provide DesiredState to update existing unit");
     }
@@ -247,7 +254,8 @@ class FleetCall {
     refuseRunningTemplate(unit, desired);
     if (isNew) {
       checkUnit(unit, content);
-      await registry.putUnit(item, content, desired, { replace: true });
+      const pinned = await resolveUnit(resolvers, item, content);
+      await registry.putUnit(item, pinned, desired, { replace: true });
     } else await registry.setDesired(item, desired);
     this.#send(isNew ? 201 : 204);
   }

@@ -12,6 +12,8 @@ export interface BrowserRules {
   readonly corsOrigins: readonly string[];
   /** Host names that plain requests may be for; any with "*", the default. */
   readonly hostWhitelist: readonly string[];
+  /** Refuses requests from other origins, because a browser would lend them its user's access. */
+  readonly refusesOtherOrigins?: boolean;
 }
 
 /**
@@ -25,8 +27,15 @@ export function withBrowserRules(listener: RequestListener, rules: BrowserRules)
     if (!isHostAllowed(request, hosts)) {
       response.writeHead(MISDIRECTED, { "content-type": "text/plain" });
       response.end("this member is not asked under that host name: see --host-whitelist\n");
+    } else if (rules.refusesOtherOrigins && !isOriginAllowed(request, origins)) {
+      response.writeHead(403, { "content-type": "text/plain" });
+      response.end("requests from web pages are refused\n");
     } else if (!answersPreflight(request, response, origins)) listener(request, response);
   };
+}
+
+function isOriginAllowed({ headers }: IncomingMessage, origins: ReadonlySet<string>): boolean {
+  return headers.origin === undefined || origins.has(ANY) || origins.has(headers.origin);
 }
 
 function isHostAllowed(request: IncomingMessage, hosts: ReadonlySet<string>): boolean {

@@ -1,0 +1,13 @@
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import type { UnitModels } from "../../../state/unit-models.js";
+
+/** What the store's access policies know about the cluster. */
+export interface PolicyContext {
+  readonly keys: RegistryKeys;
+  /** DNS domain of the cluster's services. */
+  readonly domain: string;
+  readonly models: UnitModels;
+  /** Undefined until the cluster state has been listed. Rules that need it refuse until then. */
+  readonly view: () => ClusterView | undefined;
+}

@@ -1,0 +1,52 @@
+import { readFileSync } from "node:fs";
+import type { Logger } from "pino";
+import type { PolicyContext } from "../api/auth/store/policy-context.js";
+import { StoreAuthorizer } from "../api/auth/store/store-authorizer.js";
+import { openDoors } from "../config/api-access.js";
+import {
+  type MisspeltVariable,
+  missesClientTls,
+  misspeltVariables,
+} from "../config/misspelt-variables.js";
+import type { Config } from "../config/options.js";
+import { isMachineCertificate } from "../state/identity.js";
+
+/** What the configuration means for access to this machine and by it. */
+export interface MachineAccess {
+  readonly authorizer: StoreAuthorizer;
+  /** The machine uses the managers' store with a certificate from the built-in CA. */
+  readonly isWorker: boolean;
+  readonly misspelt: readonly MisspeltVariable[];
+}
+
+/** Sets up the store's authorizer, and logs open listeners and misspelt variables. */
+export function machineAccess(
+  config: Config,
+  context: Omit<PolicyContext, "domain">,
+  log: Logger,
+): MachineAccess {
+  const misspelt = misspeltVariables(process.env);
+  for (const { name, suggestion } of misspelt) {
+    if (suggestion === undefined) continue;
+    log.error(
+      { hint: `did you mean ${suggestion}?` },
+      `${name} is not a setting and has no effect`,
+    );
+  }
+  for (const { what, mend } of openDoors(config)) log.warn({ mend }, what);
+  const trustsNetwork = !missesClientTls(config, misspelt);
+  return {
+    authorizer: new StoreAuthorizer({ ...context, domain: config.domain, trustsNetwork }),
+    isWorker: config.store !== "embedded" && hasMachineCertificate(config["store-cert-file"]),
+    misspelt,
+  };
+}
+
+function hasMachineCertificate(file: string): boolean {
+  try {
+    return file !== "" && isMachineCertificate(readFileSync(file, "utf8"));
+  } catch {
+    // Opening the store reports an unusable file.
+    return false;
+  }
+}
