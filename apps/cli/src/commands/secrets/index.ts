@@ -20,8 +20,11 @@ export function addSecrets(program: Command, context: ContextOf, _environment: E
     .command("get <name>")
     .alias("cat")
     .description("print a config file")
+    .addOption(formatOption())
     .action(async (name: string, _: unknown, command: Command) => {
-      const content = await context(command).api.secrets.readConfig(name);
+      const { api, output } = context(command);
+      const content = Buffer.from(await api.secrets.readConfig(name));
+      if (output.isData) return await output.show({ value: content.toString("base64") }, () => "");
       // Not through `output`, which writes text: the content may be binary.
       await new Promise((resolve) => process.stdout.write(content, resolve));
     });

@@ -2,6 +2,7 @@ import { writeFile } from "node:fs/promises";
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
 import { CliError, messageOf } from "../../errors.js";
+import { formatOption } from "../../output/format-option.js";
 import { readValue } from "./read-value.js";
 
 /** Adds `flotilla secret key`. */
@@ -10,29 +11,33 @@ export function addKeyCommands(secret: Command, context: ContextOf): void {
   key
     .command("export [file]")
     .description("write the cluster key to a new file or standard output; a restore needs it")
+    .addOption(formatOption())
     .action(async (file: string | undefined, _: unknown, command: Command) => {
       const { api, output } = context(command);
       const text = await api.secrets.exportKey();
-      if (file === undefined || file === "-") return await output.write(text);
+      if (file === undefined || file === "-") return await output.show({ key: text }, () => text);
       await writeFile(file, text, { mode: 0o600, flag: "wx", flush: true }).catch((error) => {
         throw new CliError(`cannot write the key: ${messageOf(error)}`, {
           hint: "name a file that does not exist yet",
         });
       });
-      await output.say(`Wrote the cluster key to ${file}. Keep it apart from your backups.\n`);
+      const said = `Wrote the cluster key to ${file}. Keep it apart from your backups.\n`;
+      await output.show({ file }, () => said);
     });
   key
     .command("import <file>")
     .description("give an exported key to a restored cluster; - reads standard input")
+    .addOption(formatOption())
     .action(async (file: string, _: unknown, command: Command) => {
       const { api, output, warn } = context(command);
       await api.secrets.importKey((await readValue(file, warn)).toString("utf8"));
-      await output.say("Imported the cluster key\n");
+      await output.show({ result: "imported" }, () => "Imported the cluster key\n");
     });
   key
     .command("reset")
     .description("abandon a lost key; every secret and config file must be set again")
     .option("--force", "confirm that the stored values become unreadable")
+    .addOption(formatOption())
     .action(async ({ force }: { force?: true }, command: Command) => {
       if (!force) {
         throw new CliError("a reset makes all stored secrets and config files unreadable", {
@@ -41,6 +46,9 @@ export function addKeyCommands(secret: Command, context: ContextOf): void {
       }
       const { api, output } = context(command);
       await api.secrets.resetKey();
-      await output.say("Reset the cluster key. Set every secret and config file again.\n");
+      await output.show(
+        { result: "reset" },
+        () => "Reset the cluster key. Set every secret and config file again.\n",
+      );
     });
 }
