@@ -60,7 +60,7 @@ export function createProgram(environment: Environment): Command {
   program.commandsGroup("Secrets:");
   addSecrets(program, context, environment);
   program.commandsGroup("Machines:");
-  addMembership(program, context, environment);
+  addMembership(program, context);
   addDoctor(program, context);
   addMachines(program, context);
   addMember(program, context);
@@ -74,7 +74,7 @@ export function createProgram(environment: Environment): Command {
   program.commandsGroup("More:").helpCommand(true);
   addKv(program, context);
   addTokens(program, context);
-  addContexts(program, createOutput, environment);
+  addContexts(program, createOutput, environment, context);
   addCompletion(program, context, environment);
   program
     .command("fd-forward <socket>")

@@ -1,10 +1,81 @@
+import type {
+  ClientCertificateInfo,
+  JoinTokenInfo,
+  MachineRole,
+  MemberInfo,
+  NewClientCertificate,
+  NewJoinToken,
+  PostClientCertificate,
+  PostJoinToken,
+} from "./api/membership.js";
+import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 
-/** Calls for join tokens, certificates and machine roles. */
+/**
+ * Calls for join tokens, certificates and machine roles.
+ *
+ * @example
+ * ```ts
+ * const { token } = await cluster.membership.createJoinToken({ role: "worker" });
+ * console.log(`flotillad join ${token}`);
+ * ```
+ */
 export class MembershipClient {
-  readonly connection: Connection;
+  readonly #connection: Connection;
 
   constructor(connection: Connection) {
-    this.connection = connection;
+    this.#connection = connection;
+  }
+
+  /** Lists the machines that have joined, including those that are down or removed. */
+  members(options?: CallOptions): Promise<MemberInfo[]> {
+    return call(this.#connection, "GET /flotilla/v1/members", options);
+  }
+
+  /** Starts to promote or demote a machine. {@link MembershipClient.members} shows the progress. */
+  async setRole(id: string, role: MachineRole, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { id }, body: { role } };
+    await call(this.#connection, "PUT /flotilla/v1/members/:id/role", input);
+  }
+
+  /** Locks a machine out permanently. For a manager, this completes in the background. */
+  async remove(id: string, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { id } };
+    await call(this.#connection, "DELETE /flotilla/v1/members/:id", input);
+  }
+
+  /** Lists the valid join tokens, without their secrets. */
+  joinTokens(options?: CallOptions): Promise<JoinTokenInfo[]> {
+    return call(this.#connection, "GET /flotilla/v1/join-tokens", options);
+  }
+
+  /** Creates a join token. Its secret is returned only here. */
+  createJoinToken(body: PostJoinToken, options?: CallOptions): Promise<NewJoinToken> {
+    return call(this.#connection, "POST /flotilla/v1/join-tokens", { ...options, body });
+  }
+
+  /** Revokes a join token. */
+  async revokeJoinToken(id: string, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { id } };
+    await call(this.#connection, "DELETE /flotilla/v1/join-tokens/:id", input);
+  }
+
+  /** Lists the valid client certificates. */
+  certificates(options?: CallOptions): Promise<ClientCertificateInfo[]> {
+    return call(this.#connection, "GET /flotilla/v1/certificates", options);
+  }
+
+  /** Issues a client certificate for a public key. */
+  issueCertificate(
+    body: PostClientCertificate,
+    options?: CallOptions,
+  ): Promise<NewClientCertificate> {
+    return call(this.#connection, "POST /flotilla/v1/certificates", { ...options, body });
+  }
+
+  /** Revokes a client certificate. */
+  async revokeCertificate(id: string, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { id } };
+    await call(this.#connection, "DELETE /flotilla/v1/certificates/:id", input);
   }
 }

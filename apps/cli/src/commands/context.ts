@@ -1,5 +1,7 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
+import type { ContextOf } from "../context.js";
+import { deleteStoredFiles } from "../contexts/context-bundle.js";
 import {
   CONTEXT_OPTIONS,
   type NamedContext,
@@ -11,6 +13,7 @@ import type { Environment } from "../global-options.js";
 import { formatOption } from "../output/format-option.js";
 import type { Output } from "../output/output.js";
 import { type Columns, rowsText } from "../output/rows.js";
+import { addCertificates } from "./membership/certificates.js";
 
 /** A context without its secrets. */
 interface ContextInfo {
@@ -30,11 +33,12 @@ const COLUMNS: Columns<ContextInfo> = {
   as: ({ as }) => as ?? "",
 };
 
-/** `flotilla context`: the clusters that this user works with, by name. It needs none of them. */
+/** `flotilla context`: the clusters that this user works with, by name. */
 export function addContexts(
   program: Command,
   outputOf: (command: Command) => Output,
   environment: Environment,
+  contextOf: ContextOf,
 ): void {
   const context = program.command("context").description("clusters that you work with, by name");
   const tell = async (command: Command, name: string, text: string): Promise<void> => {
@@ -90,8 +94,10 @@ export function addContexts(
       const { [name]: _removed, ...rest } = contexts;
       const stays = current === undefined || current === name ? {} : { current };
       writeContexts(environment, { ...stays, contexts: rest });
+      deleteStoredFiles(environment, contexts[name], rest);
       await tell(command, name, `Removed context ${name}\n`);
     });
+  addCertificates(context, contextOf, outputOf, environment);
 }
 
 function infosOf(environment: Environment): ContextInfo[] {

@@ -141,7 +141,7 @@ export class MachinePresence {
     const result = await store.txn(
       {
         compare: [isThere(key)],
-        success: [putOp(key, encodeRecord("machine", this.#record), id)],
+        success: [putOp(key, encodeRecord("machine", { ...this.#record, handedOver: true }), id)],
       },
       { signal },
     );
@@ -239,7 +239,7 @@ export class MachinePresence {
     const other = known === null ? undefined : decodeRecord("machine", known.value);
     const foreign = other !== undefined && other.directoryId !== directoryId;
     const twin = which === "again" && other !== undefined && other.bootId !== bootId;
-    if (foreign || twin) {
+    if (foreign || twin || (other !== undefined && mayBeOriginal(other, this.#record))) {
       throw new NodeError(
         "duplicate-machine",
         `machine ID ${machine} is in use by ${other.name} (${other.api})`,
@@ -271,6 +271,17 @@ export class MachinePresence {
     log.info({ machine, ttlSeconds }, "registered");
     for (const listener of this.#listeners) listener(id);
   }
+}
+
+/**
+ * Whether a record may be that of a running daemon of which this one is a copy. The data directory's
+ * lock excludes that only at the same location. After a reboot, the old record expires within a TTL.
+ */
+function mayBeOriginal(other: MachineRecord, own: MachineRecord): boolean {
+  if (other.handedOver === true) return false;
+  if (other.locationId !== undefined) return other.locationId !== own.locationId;
+  // The first release records no location, and an upgrade from it must adopt its units at once.
+  return other.name !== own.name && other.api !== own.api;
 }
 
 function codeOf(error: unknown): unknown {

@@ -150,8 +150,10 @@ function takeLock(path: string, own: string, me: string): () => void {
       if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
     }
     const holder = readLock(path);
+    // This process has the directory open already, and that use releases the lock.
+    if (holder === me) return () => undefined;
     const [pid, started] = holder.split(" ");
-    if (holder !== me && pid !== undefined && startTime(Number(pid)) === started) {
+    if (pid !== undefined && startTime(Number(pid)) === started) {
       throw new NodeError("data-directory-in-use", `${path}: held by process ${pid}`, {
         hint: "stop that flotillad first, or give another --data-dir",
       });

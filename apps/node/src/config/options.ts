@@ -1,4 +1,4 @@
-import { parseSize } from "@flotilla/units";
+import { parseSize, parseTimeSpan } from "@flotilla/units";
 import * as v from "valibot";
 import { IMAGE_OPTIONS } from "./image-options.js";
 
@@ -105,6 +105,21 @@ const number = (min: number, max: number) =>
     v.minValue(min, `must be at least ${min}`),
     v.maxValue(max, `must be at most ${max}`),
   );
+
+/** `90d` or `30s` → milliseconds. */
+const lifetime = v.pipe(
+  v.string(),
+  v.rawTransform(({ dataset, addIssue, NEVER }) => {
+    try {
+      return Math.round(parseTimeSpan(dataset.value));
+    } catch {
+      addIssue({ message: "must be a time span such as 90d" });
+      return NEVER;
+    }
+  }),
+  v.minValue(5_000, "must be at least 5s"),
+  v.maxValue(3_653 * 86_400_000, "must be at most 10y"),
+);
 
 const flag = v.pipe(
   v.picklist(["true", "false"], "must be true or false"),
@@ -240,6 +255,11 @@ export const OPTIONS = {
     schema: v.string(),
     default: "",
     help: "PEM file of who signed the certificates of the other nodes, and of callers: OU=read, deploy or admin",
+  },
+  "certificate-lifetime": {
+    schema: lifetime,
+    default: "90d",
+    help: "lifetime of the machine certificates that this manager issues; they are renewed at half of it",
   },
   "listen-dns": {
     schema: v.union([v.literal("off"), address], 'must be HOST:PORT or "off"'),

@@ -1,112 +1,75 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Command, CommanderError, Option } from "commander";
+import { CommanderError } from "commander";
 import type { Logger } from "pino";
-import { usualFleetConf } from "../config/fleet-conf.js";
-import { environmentName, loadConfig, unknownVariables } from "../config/load-config.js";
-import { type Config, OPTIONS } from "../config/options.js";
+import { unknownVariables } from "../config/load-config.js";
+import type { Config } from "../config/options.js";
 import { messageOf, NodeError } from "../errors.js";
 import { notifyReady } from "../notify-ready.js";
-import { VERSION } from "../version.js";
+import { type Environment, type Invocation, parseArguments } from "./arguments.js";
+import { type ConfigSource, configSource } from "./config-source.js";
 import type { FlotillaNode } from "./running-node.js";
 
 /** What a process that is told to stop takes at most, milliseconds; after that it just ends. */
 const DRAIN_LIMIT_MS = 150_000;
 
-interface Invocation {
-  readonly flags: Readonly<Record<string, string>>;
-  readonly file: string | undefined;
-  readonly dev: boolean;
-  readonly printConfig: boolean;
-  readonly restore: string | undefined;
-  /** Variables that look like options', and are of none. */
-  readonly unknown: readonly string[];
-}
+/** The exit code of a machine that was removed. The service unit does not restart after it. */
+const EXIT_REMOVED = 78;
 
-/** Runs flotillad until it is told to stop. Resolves to the exit code: 0 clean, 1 failed, 2 bad options. */
-export async function main(
-  argv: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): Promise<number> {
-  let config: Config;
+/**
+ * Runs flotillad until it is told to stop. Resolves to the exit code: 0 clean, 1 failed, 2 bad options,
+ * 78 removed from the cluster.
+ */
+export async function main(argv: readonly string[], environment: Environment): Promise<number> {
   let invocation: Invocation;
-  let read: () => Config;
-  const ignored = new Set<string>();
   try {
-    invocation = { ...parseArguments(argv), unknown: unknownVariables(environment) };
-    const { flags, dev, file } = invocation;
-    read = () =>
-      loadConfig({
-        flags,
-        environment,
-        onIgnored: (setting) => ignored.add(setting),
-        ...(dev ? { defaults: DEV_DEFAULTS } : {}),
-        ...(file === undefined ? {} : { file }),
-      });
-    config = read();
+    invocation = parseArguments(argv);
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
-    complain(error);
-    return 2;
+    throw error;
+  }
+  if (invocation.setup === undefined) return await start(invocation, environment);
+  try {
+    const { setUp } = await import("./setup/set-up.js");
+    const daemon = await setUp(invocation.setup, invocation, environment);
+    if (daemon === undefined) return 0;
+    // The other flags were saved.
+    const flags = { "data-dir": daemon.dataDirectory };
+    return await start({ ...invocation, flags, file: undefined }, environment, daemon.onUp);
+  } catch (error) {
+    return failure(error, NodeError.is(error) && error.code === "bad-option" ? 2 : 1);
+  }
+}
+
+async function start(
+  invocation: Invocation,
+  environment: Environment,
+  onUp?: () => void,
+): Promise<number> {
+  let source: ConfigSource;
+  let config: Config;
+  try {
+    source = configSource(invocation, environment, invocation.dev ? DEV_DEFAULTS : undefined);
+    config = source.read();
+  } catch (error) {
+    return failure(error, 2);
   }
   if (invocation.printConfig) {
     process.stdout.write(`${JSON.stringify(config, null, 2)}\n`);
     return 0;
   }
-  if (invocation.restore !== undefined) return await restore(config, invocation.restore);
-  if (config["data-dir"] !== DEV_DEFAULTS["data-dir"])
-    return await run(config, invocation, read, ignored);
+  if (invocation.restore !== undefined) return await restore(config, source, invocation.restore);
+  const options = { unknown: unknownVariables(environment), onUp: invocation.dev ? tellDev : onUp };
+  if (config["data-dir"] !== DEV_DEFAULTS["data-dir"]) return await run(config, source, options);
   // A folder that was given is never removed, only the one that is made here.
   const temporary = mkdtempSync(join(tmpdir(), "flotilla-dev-"));
   try {
-    const inTemporary = (): Config => ({ ...read(), "data-dir": temporary });
-    return await run(inTemporary(), invocation, inTemporary, ignored);
+    const read = (): Config => ({ ...source.read(), "data-dir": temporary });
+    return await run(read(), { ...source, read }, options);
   } finally {
     rmSync(temporary, { recursive: true, force: true });
   }
-}
-
-function parseArguments(argv: readonly string[]): Omit<Invocation, "unknown"> {
-  const command = new Command("flotillad")
-    .description("one machine of a Flotilla cluster: store member, engine, agent, API")
-    .version(VERSION)
-    .option(
-      "--config <file>",
-      "JSON file of options, or a fleet.conf (default /etc/fleet/fleet.conf where there is no /etc/flotilla)",
-    )
-    .option("--dev", "a cluster of one in a temporary folder, on free ports", false)
-    .option("--print-config", "print the settings in force and exit", false)
-    .addOption(
-      new Option(
-        "--restore <file>",
-        "make this member's store out of a snapshot and exit; then start it as ever",
-      ).conflicts("dev"),
-    )
-    .allowExcessArguments(false)
-    .exitOverride();
-  for (const [name, { help, default: value }] of Object.entries(OPTIONS)) {
-    const shown = value === "" ? "" : ` (default ${value})`;
-    const isFlag = value === "true" || value === "false";
-    const argument = isFlag ? "[value]" : "<value>";
-    command.option(`--${name} ${argument}`, `${help}${shown} [${environmentName(name)}]`);
-  }
-  command.parse(argv, { from: "user" });
-  const flags: Record<string, string> = {};
-  for (const name of Object.keys(OPTIONS)) {
-    const camel = name.replaceAll(/-(.)/g, (_, letter: string) => letter.toUpperCase());
-    const value: unknown = command.getOptionValue(camel);
-    if (typeof value === "string" || value === true) flags[name] = String(value);
-  }
-  const { config, dev, printConfig, restore } = command.opts<{
-    config?: string;
-    dev: boolean;
-    printConfig: boolean;
-    restore?: string;
-  }>();
-  // A cluster of one in a temporary folder is not the one that the file is about.
-  const file = config ?? (dev ? undefined : usualFleetConf());
-  return { flags, file, dev, printConfig, restore };
 }
 
 /** `--dev`: what is not given is temporary and free. */
@@ -120,24 +83,34 @@ const DEV_DEFAULTS = {
 };
 
 /** Exit code as of `main`. */
-async function restore(config: Config, from: string): Promise<number> {
+async function restore(
+  config: Config,
+  { enrollment }: ConfigSource,
+  from: string,
+): Promise<number> {
   const { restoreStore } = await import("../store/restore-store.js");
+  const { restoreManager } = await import("./setup/restore.js");
   try {
-    const store = await restoreStore(config, from);
+    const store = await (enrollment
+      ? restoreManager(config, enrollment, from)
+      : restoreStore(config, from));
     process.stdout.write(`restored ${from} in ${store}\n`);
     return 0;
   } catch (error) {
-    complain(error);
-    return 1;
+    return failure(error, 1);
   }
 }
 
 async function run(
   config: Config,
-  { dev, file, unknown }: Invocation,
-  read: () => Config,
-  ignored: ReadonlySet<string>,
+  { read, file, ignored, enrollment }: ConfigSource,
+  options: {
+    /** Variables that look like options', and are of none. */
+    readonly unknown: readonly string[];
+    readonly onUp: ((node: FlotillaNode) => void) | undefined;
+  },
 ): Promise<number> {
+  const { unknown, onUp } = options;
   // Loaded only now: a bad option, --help and --version answer without the whole machine.
   const [{ pino }, { createNode }] = await Promise.all([import("pino"), import("./node.js")]);
   const log = pino({ level: config["log-level"], base: { name: config.name } });
@@ -159,14 +132,18 @@ async function run(
   process.on("SIGHUP", () => void reloadNode(node, read, log));
   process.on("SIGUSR1", () => node?.report());
   try {
-    node = await createNode({ config, log, signal: stopping.signal });
+    const { signal } = stopping;
+    if (enrollment === undefined) node = await createNode({ config, log, signal });
+    else {
+      const { EnrolledNode } = await import("./enrolled/enrolled-node.js");
+      node = await EnrolledNode.start({ enrollment, read, log, signal });
+    }
   } catch (error) {
     if (error === stopping.signal.reason) return 0;
-    complain(error);
-    return 1;
+    return failure(error, 1);
   }
   void notifyReady(log);
-  if (dev) tellDev(node);
+  onUp?.(node);
   const stopped = new Promise<void>((resolve) => {
     if (stopping.signal.aborted) resolve();
     else stopping.signal.addEventListener("abort", () => resolve(), { once: true });
@@ -175,8 +152,7 @@ async function run(
     await Promise.race([stopped, node.failed]);
   } catch (error) {
     // Nothing is drained: the disk can no longer be trusted, and the process must not go on.
-    complain(error);
-    return 1;
+    return failure(error, 1);
   }
   log.info(keepUnits ? "handing over" : "draining");
   const limit = setTimeout(() => process.exit(1), DRAIN_LIMIT_MS);
@@ -213,10 +189,11 @@ API ${apiUrl}, for who has a token (flotilla token create)${dns === undefined ? 
   );
 }
 
-/** One clear error on stderr, with its mend. */
-function complain(error: unknown): void {
+/** Prints an error with its hint, and returns the exit code. */
+function failure(error: unknown, exitCode: number): number {
   process.stderr.write(`flotillad: ${messageOf(error)}\n`);
   if (NodeError.is(error) && error.hint !== undefined) {
     process.stderr.write(`  mend: ${error.hint}\n`);
   }
+  return NodeError.is(error) && error.code === "machine-removed" ? EXIT_REMOVED : exitCode;
 }

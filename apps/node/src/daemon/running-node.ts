@@ -82,6 +82,16 @@ export class RunningNode implements FlotillaNode {
     this.#parts = parts;
   }
 
+  /** The cluster's records as this node has them. */
+  get view(): ClusterView {
+    return this.#parts.view;
+  }
+
+  /** Whether the store answers this machine's heartbeats. */
+  get isHealthy(): boolean {
+    return this.#parts.health().status === "ok";
+  }
+
   /** The cluster as this node sees it. */
   cluster(): ClusterInfo {
     const { config, machineId, member, view, dns } = this.#parts;

@@ -1,10 +1,13 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
-import type { Environment } from "../../global-options.js";
+import { addJoinTokens } from "./join-tokens.js";
+import { addRoles } from "./roles.js";
 
-/** Commands for join tokens, certificates and machine roles. */
-export function addMembership(
-  _program: Command,
-  _context: ContextOf,
-  _environment: Environment,
-): void {}
+/** `flotilla machine`: the machines of a cluster that `flotillad init` created. */
+export function addMembership(program: Command, context: ContextOf): void {
+  const machine = program
+    .command("machine")
+    .description("add, list, promote, demote and remove machines");
+  addJoinTokens(machine, context);
+  addRoles(machine, context);
+}

@@ -9,6 +9,8 @@ const schemas = {
     role: v.picklist(["manager", "worker"]),
     /** The machine is locked out permanently. */
     removed: v.exactOptional(v.boolean()),
+    /** The machine is locked out as soon as it has no vote in the store. */
+    removing: v.exactOptional(v.boolean()),
     /** SHA-256 of the machine's public key (SPKI, DER), in hex. Renewals keep the key. */
     keyFingerprint: v.string(),
     /** The address in its certificate. */

@@ -1,0 +1,149 @@
+import { ClientError, type MachineRole, type MemberInfo } from "@flotilla/client";
+import type { Command } from "commander";
+import type { Context, ContextOf } from "../../context.js";
+import { CliError, messageOf } from "../../errors.js";
+import { tells } from "../../output/format-option.js";
+import { machineId } from "../../output/machine-names.js";
+import { type Columns, rowsText } from "../../output/rows.js";
+import { poll } from "../../units/wait.js";
+import { blocking, type GivenWaitOptions, waitOptions } from "../wait-options.js";
+
+const ID_PREFIX_MIN = 3;
+
+const COLUMNS: Columns<MemberInfo> = {
+  name: ({ name }) => name,
+  role: ({ role }) => role,
+  store: ({ store }) => store ?? "",
+  state: ({ state }) => state,
+  ip: ({ ip }) => ip,
+  machine: ({ id }, full) => machineId(id, full),
+};
+
+type Goal = MachineRole | "removed";
+
+const VERBS: readonly (readonly [verb: string, goal: Goal, description: string])[] = [
+  ["promote", "manager", "make workers managers; their units keep running"],
+  ["demote", "worker", "make managers workers; their units keep running"],
+  ["remove", "removed", "lock machines out permanently; their units start elsewhere"],
+];
+
+/** `flotilla machine ls`, `promote`, `demote` and `remove`. */
+export function addRoles(machine: Command, context: ContextOf): void {
+  tells(machine.command("ls").alias("list"))
+    .description("list the machines with their roles, including those that are down")
+    .option("--all", "include removed machines", false)
+    .option("--no-legend", "no heading")
+    .action(async ({ all }: { all: boolean }, command: Command) => {
+      const { api, output, warn } = context(command);
+      const members = await api.membership.members();
+      if (members.length === 0)
+        warn("flotillad init did not create this cluster; see flotilla list-machines");
+      const shown = members.filter(({ state }) => all || state !== "removed");
+      await output.show(shown, () => rowsText(shown, COLUMNS, Object.keys(COLUMNS), output));
+    });
+  for (const [verb, goal, description] of VERBS) {
+    tells(blocking(machine.command(`${verb} <machine...>`)))
+      .description(description)
+      .action((names: string[], options: GivenWaitOptions, command: Command) =>
+        change(context(command), names, goal, waitOptions(options)),
+      );
+  }
+}
+
+/** Returns the machine with this name, or else the one whose ID begins with it. */
+export function findMember(members: readonly MemberInfo[], text: string): MemberInfo {
+  const prefix = text.replace(/\.\.\.$/, "").toLowerCase();
+  const named = members.filter(({ name }) => name === text);
+  const begun = members.filter(({ id }) => prefix.length >= ID_PREFIX_MIN && id.startsWith(prefix));
+  // A removed machine's name can be used again.
+  const byName = named.find(({ state }) => state !== "removed") ?? named[0];
+  const found = byName ?? (begun.length === 1 ? begun[0] : undefined);
+  if (found !== undefined) return found;
+  const message =
+    begun.length > 1
+      ? `"${text}" matches ${begun.length} machines`
+      : `there is no machine "${text}"`;
+  throw new CliError(message, { hint: "flotilla machine ls lists their names and IDs" });
+}
+
+/** Returns what a change is still waiting for, or undefined if it is complete. */
+export function pendingStep(
+  member: MemberInfo,
+  members: readonly MemberInfo[],
+  goal: Goal,
+): string | undefined {
+  const { state, store } = member;
+  if (goal !== "manager") {
+    if (store !== undefined) return `it is still a ${store} in the store`;
+    const isDone = goal === "removed" ? state === "removed" : state !== "changing";
+    return isDone ? undefined : "the change is in progress";
+  }
+  if (state === "down") return undefined;
+  if (state !== "up") return "it is restarting as a manager";
+  const running = members.filter(
+    (each) => each.store === "voter" || (each.store && each.state === "up"),
+  );
+  return store === "voter" || running.length === 2 ? undefined : "its store is catching up";
+}
+
+async function change(
+  context: Context,
+  names: readonly string[],
+  goal: Goal,
+  options: ReturnType<typeof waitOptions>,
+): Promise<void> {
+  const { api, output } = context;
+  let members = await api.membership.members();
+  const answering = (await api.cluster()).machine;
+  // The machine that answers goes last, because it stops answering once it is removed.
+  const targets = [...new Set(names.map((name) => findMember(members, name)))].sort(
+    (a, b) => Number(a.id === answering) - Number(b.id === answering),
+  );
+  await using outcomes = output.outcomes<
+    Pick<MemberInfo, "id" | "name"> & { readonly result: Goal | "triggered" }
+  >();
+  for (const { id, name } of targets) {
+    if (goal === "removed") await api.membership.remove(id);
+    else await api.membership.setRole(id, goal);
+    if (!options.block) {
+      await outcomes.add({ id, name, result: "triggered" }, `Triggered the change of ${name}\n`);
+      continue;
+    }
+    const what = goal === "removed" ? "removed" : `a ${goal}`;
+    const note = await poll(context, `${name} to be ${what}`, options, async () => {
+      try {
+        members = await api.membership.members();
+      } catch (error) {
+        if (!ClientError.is(error)) throw error;
+        const hasExited = goal === "removed" && id === answering && error.code === "unreachable";
+        if (!hasExited) return { waiting: messageOf(error) };
+        members = members.filter((each) => each.id !== id);
+        return { value: "" };
+      }
+      const member = members.find((each) => each.id === id);
+      const isSeen = member !== undefined && (goal === "removed" || member.role === goal);
+      const waiting = isSeen ? pendingStep(member, members, goal) : "the change is in progress";
+      if (waiting !== undefined) return { waiting };
+      return { value: member?.state === "down" ? "; it is down, and follows when it starts" : "" };
+    });
+    await outcomes.add({ id, name, result: goal }, `Machine ${name} is ${what}${note}\n`);
+  }
+  if (options.block) advise(context, members, goal === "removed" ? targets : []);
+}
+
+function advise(
+  { warn }: Context,
+  members: readonly MemberInfo[],
+  removed: readonly MemberInfo[],
+): void {
+  if (members.filter(({ role, state }) => role === "manager" && state !== "removed").length === 2) {
+    warn(
+      "With two managers, only one votes in the store. Promote a third to survive the loss of any machine.",
+    );
+  }
+  if (removed.length > 0) {
+    warn(
+      "If a removed machine is not trusted, revoke the join tokens it knows: flotilla machine token ls",
+    );
+  }
+}

@@ -1,0 +1,144 @@
+import { rmSync } from "node:fs";
+import { KvError } from "@flotilla/kv";
+import type { Config } from "../../config/options.js";
+import { NodeError } from "../../errors.js";
+import { limited } from "../../limited.js";
+import { clusterKeyPath } from "../../secrets/cluster-key.js";
+import { createNode } from "../node.js";
+import type { FlotillaNode, RunningNode } from "../running-node.js";
+import { isExpulsion, MembershipMonitor, type RestartReason } from "./membership-monitor.js";
+import { type EnrolledOptions, prepareStart } from "./prepare-start.js";
+
+/** How long a failed node waits for the managers to explain the failure. */
+const EXPLANATION_MS = 5_000;
+
+/**
+ * The node of a machine that ran `flotillad init` or `join`. When the machine's role changes, it hands
+ * its units over to a new node in the same process, so they keep running.
+ */
+export class EnrolledNode implements FlotillaNode {
+  readonly failed: Promise<never>;
+  readonly #options: EnrolledOptions;
+  readonly #running: Promise<void>;
+  /** The node that is up. There is none during a change of role. */
+  #node: RunningNode | undefined;
+  #first: Pick<FlotillaNode, "machineId" | "apiUrl" | "socket" | "dns"> | undefined;
+  #onUp: () => void = () => undefined;
+
+  private constructor(options: EnrolledOptions) {
+    this.#options = options;
+    this.#running = this.#run();
+    this.failed = this.#running.then(() => new Promise<never>(() => undefined));
+    this.failed.catch(() => undefined);
+  }
+
+  /** Resolves when the node is up. Abort the signal before calling `drain` or `handOver`. */
+  static async start(options: EnrolledOptions): Promise<EnrolledNode> {
+    const enrolled = new EnrolledNode(options);
+    const up = new Promise<void>((resolve) => {
+      enrolled.#onUp = resolve;
+    });
+    await Promise.race([up, enrolled.#running]);
+    if (enrolled.#first === undefined) options.signal.throwIfAborted();
+    return enrolled;
+  }
+
+  get machineId(): string {
+    return this.#first!.machineId;
+  }
+
+  get apiUrl(): string {
+    return this.#first!.apiUrl;
+  }
+
+  get socket(): string {
+    return this.#first!.socket;
+  }
+
+  get dns(): string | undefined {
+    return this.#first!.dns;
+  }
+
+  async reload(config: Config): Promise<void> {
+    await this.#node?.reload(config);
+  }
+
+  report(): void {
+    this.#node?.report();
+  }
+
+  async drain(): Promise<void> {
+    await this.#running.catch(() => undefined);
+    await this.#node?.drain();
+  }
+
+  async handOver(): Promise<void> {
+    await this.#running.catch(() => undefined);
+    await this.#node?.handOver();
+  }
+
+  async #run(): Promise<void> {
+    const { signal, log, enrollment, read } = this.#options;
+    let reason: RestartReason | undefined;
+    try {
+      for (;;) {
+        reason = await this.#runOnce(reason === "removed from the store");
+        if (reason === undefined || signal.aborted) return;
+        log.info({ reason }, "restarting the node; its units keep running");
+        await this.#takeNode()?.handOver();
+      }
+    } catch (error) {
+      if (error === signal.reason) return;
+      if (isExpulsion(error)) await this.#takeNode()?.drain();
+      if (NodeError.is(error) && error.code === "machine-removed") {
+        enrollment.deleteAuthorityKey();
+        rmSync(clusterKeyPath(read()["data-dir"]), { force: true });
+      }
+      throw error;
+    }
+  }
+
+  /** Starts a node and returns why it has to restart, or undefined when the daemon stops. */
+  async #runOnce(storeIsStale: boolean): Promise<RestartReason | undefined> {
+    const { log, enrollment } = this.#options;
+    const { config, machineId } = await prepareStart(this.#options, { storeIsStale });
+    const monitor = new MembershipMonitor(this.#options, config, machineId);
+    const over = new AbortController();
+    const signal = AbortSignal.any([this.#options.signal, over.signal]);
+    const monitoring = monitor.run(signal).finally(() => over.abort());
+    monitoring.catch(() => undefined);
+    try {
+      const node = (await createNode({ config, log, signal })) as RunningNode;
+      this.#node = node;
+      this.#first ??= { machineId, apiUrl: node.apiUrl, socket: node.socket, dns: node.dns };
+      monitor.node = node;
+      const { bootstrap, ...state } = enrollment.state;
+      if (bootstrap) enrollment.saveState(state);
+      this.#onUp();
+      return await Promise.race([monitoring, node.failed]);
+    } catch (error) {
+      over.abort();
+      const reason = await monitoring;
+      if (reason !== undefined || this.#options.signal.aborted) return reason;
+      return await this.#explain(error, monitor);
+    }
+  }
+
+  /** A node that the store refuses may have lost its role while it was not listening. */
+  async #explain(error: unknown, monitor: MembershipMonitor): Promise<RestartReason> {
+    const code = NodeError.is(error) || KvError.is(error) ? error.code : "";
+    if (!/^(wrong-cluster|member-|not-allowed|permission-denied)/.test(code)) throw error;
+    const attempt = limited(this.#options.signal, EXPLANATION_MS);
+    const reason = await monitor.checkIn(attempt).catch((answer: unknown) => {
+      if (isExpulsion(answer)) throw answer;
+    });
+    if (reason === undefined) throw error;
+    return reason;
+  }
+
+  #takeNode(): RunningNode | undefined {
+    const node = this.#node;
+    this.#node = undefined;
+    return node;
+  }
+}

@@ -1,0 +1,134 @@
+import type { MachineRole } from "@flotilla/client";
+import { parseAddress } from "../../address.js";
+import type { Config } from "../../config/options.js";
+import { machineRemoved } from "../../controllers/membership/admission.js";
+import { messageOf, NodeError } from "../../errors.js";
+import { isRenewalDue } from "../../pki/renewal-time.js";
+import { sleep } from "../../sleep.js";
+import { knownMembers, managerAddresses } from "../../state/member-view.js";
+import type { RunningNode } from "../running-node.js";
+import { checkBindable } from "../setup/network.js";
+import { checkIn } from "./check-in.js";
+import type { EnrolledOptions } from "./prepare-start.js";
+
+const INTERVAL_MS = 500;
+/** A node without contact to the store asks the managers why after this long. */
+const SILENCE_MS = 2_000;
+const BACKOFF_MS_MAX = 5_000;
+
+/** Why a node has to restart. */
+export type RestartReason = "role changed" | "removed from the store" | "managers changed";
+
+/** Whether an error means that the cluster no longer has this machine. */
+export function isExpulsion(error: unknown): boolean {
+  return NodeError.is(error) && ["machine-removed", "unauthenticated"].includes(error.code);
+}
+
+/**
+ * Follows a machine's membership during one run of its node: renews its certificate, saves the managers'
+ * addresses, and detects promotion, demotion and removal.
+ */
+export class MembershipMonitor {
+  /** The node, once it is up. */
+  node: RunningNode | undefined;
+  readonly #options: EnrolledOptions;
+  readonly #config: Config;
+  readonly #machineId: string;
+  readonly #role: MachineRole;
+  #healthyAt = performance.now();
+  #problem: string | undefined;
+
+  constructor(options: EnrolledOptions, config: Config, machineId: string) {
+    this.#options = options;
+    this.#config = config;
+    this.#machineId = machineId;
+    this.#role = options.enrollment.state.role;
+  }
+
+  /** Resolves when the node has to restart or the signal aborts. Rejects on {@link isExpulsion}. */
+  async run(signal: AbortSignal): Promise<RestartReason | undefined> {
+    let pauseMs = INTERVAL_MS;
+    while (!signal.aborted) {
+      let hasAsked = true;
+      try {
+        hasAsked = await this.#needsCheckIn();
+        const reason = hasAsked ? await this.checkIn(signal) : undefined;
+        if (reason !== undefined) return reason;
+        this.#problem = undefined;
+      } catch (error) {
+        if (isExpulsion(error)) throw error;
+        if (!signal.aborted) this.#report(error);
+      }
+      pauseMs = hasAsked ? Math.min(pauseMs * 1.5, BACKOFF_MS_MAX) : INTERVAL_MS;
+      await sleep(pauseMs, signal);
+    }
+    return undefined;
+  }
+
+  /** Asks the managers once, saves their answer, and returns why the node has to restart, if it does. */
+  async checkIn(signal: AbortSignal): Promise<RestartReason | undefined> {
+    const { enrollment, log } = this.#options;
+    const { addresses, managers } = enrollment.state;
+    const answer = await checkIn(enrollment, addresses, signal);
+    if (answer.role === "manager" && this.#role === "worker") {
+      // A daemon that could not start as a manager would take its units down with it.
+      for (const option of ["listen-peer", "listen-client"] as const) {
+        await checkBindable(parseAddress(this.#config[option]), option);
+      }
+    }
+    enrollment.accept(answer, addresses);
+    if (answer.certificate !== undefined) this.#renewed();
+    if (answer.role !== this.#role) {
+      log.info({ role: answer.role }, "this machine has a new role");
+      return "role changed";
+    }
+    if (this.#role === "manager") return answer.store ? undefined : "removed from the store";
+    const haveChanged = JSON.stringify(managers) !== JSON.stringify(answer.managers);
+    return haveChanged && this.node === undefined ? "managers changed" : undefined;
+  }
+
+  /** Does what needs no other machine, and returns whether the managers have to be asked. */
+  async #needsCheckIn(): Promise<boolean> {
+    const { enrollment, read } = this.#options;
+    const record = this.node?.view.records.member.get(this.#machineId)?.value;
+    if (record?.removed) throw machineRemoved(record);
+    if (this.node?.isHealthy) this.#healthyAt = performance.now();
+    if (record !== undefined) this.#saveManagers();
+    const isDue = isRenewalDue(enrollment.certificate, Date.now());
+    const authority = isDue && this.#role === "manager" ? enrollment.authority : undefined;
+    if (authority !== undefined) {
+      await enrollment.selfIssue(authority, this.#machineId, read()["certificate-lifetime"]);
+      this.#renewed();
+    }
+    if (enrollment.state.bootstrap || enrollment.otherManagers.length === 0) return false;
+    return (
+      (isDue && authority === undefined) ||
+      (this.node !== undefined && record?.role !== this.#role) ||
+      performance.now() - this.#healthyAt > SILENCE_MS
+    );
+  }
+
+  #saveManagers(): void {
+    const { enrollment } = this.#options;
+    if (!this.node?.isHealthy) return;
+    const managers = managerAddresses(knownMembers(this.node.view));
+    const { state } = enrollment;
+    if (managers.length === 0 || JSON.stringify(managers) === JSON.stringify(state.managers))
+      return;
+    enrollment.saveState({ ...state, managers });
+  }
+
+  #renewed(): void {
+    const { enrollment, log } = this.#options;
+    log.info({ expires: enrollment.certificate.validTo }, "renewed the certificate");
+  }
+
+  #report(error: unknown): void {
+    const { enrollment, log } = this.#options;
+    const reason = messageOf(error);
+    if (reason === this.#problem) return;
+    this.#problem = reason;
+    const certificateExpires = enrollment.certificate.validTo;
+    log.warn({ reason, certificateExpires }, "cannot check in with the managers; retrying");
+  }
+}

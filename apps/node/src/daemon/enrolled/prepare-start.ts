@@ -1,0 +1,108 @@
+import { rmSync } from "node:fs";
+import { KvError } from "@flotilla/kv";
+import { connect } from "@flotilla/kv/client";
+import type { Logger } from "pino";
+import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
+import type { Config } from "../../config/options.js";
+import { messageOf, NodeError } from "../../errors.js";
+import type { Enrollment } from "../../pki/enrollment.js";
+import { isUnreachable } from "../../pki/manager-client.js";
+import { isSameAddresses } from "../../pki/protocol.js";
+import { isRenewalDue, isValidAt } from "../../pki/renewal-time.js";
+import { sleep } from "../../sleep.js";
+import { checkIn } from "./check-in.js";
+import { addressesOf } from "./enrolled-config.js";
+import { deleteStore, discardStore, hasStoreData } from "./store-directory.js";
+
+const RETRY_MS = 1_000;
+/** An unchanged reason for waiting is logged again after this many attempts. */
+const LOG_EVERY = 60;
+
+/** What the daemon of a machine that ran `flotillad init` or `join` works with. */
+export interface EnrolledOptions {
+  readonly enrollment: Enrollment;
+  /** Reads the configuration for the machine's current role. */
+  readonly read: () => Config;
+  readonly log: Logger;
+  /** Aborts when the daemon is told to stop. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Makes sure that the machine has a valid certificate and, if it is a manager, a place in the store.
+ * An ordinary restart needs no other machine. Otherwise this waits until a manager answers.
+ */
+export async function prepareStart(
+  options: EnrolledOptions,
+  { storeIsStale }: { readonly storeIsStale: boolean },
+): Promise<{ readonly config: Config; readonly machineId: string }> {
+  const { read, log, signal } = options;
+  const config = read();
+  using directory = openDataDirectory(config["data-dir"], config["cluster-id"]);
+  if (storeIsStale) discardStore(directory.store);
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return { config: await prepare(options, directory), machineId: directory.machineId };
+    } catch (error) {
+      signal.throwIfAborted();
+      if (!isUnreachable(error) && !KvError.is(error)) throw error;
+      const hint =
+        "if the managers have new addresses, run flotillad's join command again with a new token";
+      if (attempt % LOG_EVERY === 0)
+        log.warn({ reason: messageOf(error), hint }, "waiting for a manager");
+      await sleep(RETRY_MS, signal);
+    }
+  }
+}
+
+async function prepare(options: EnrolledOptions, directory: DataDirectory): Promise<Config> {
+  const { enrollment, read, log, signal } = options;
+  const config = read();
+  const addresses = addressesOf(config);
+  const { authority, state } = enrollment;
+  const hasSeat = (): boolean => state.bootstrap === true || hasStoreData(directory.store);
+  const isManager = state.role === "manager";
+  if (isManager && !hasSeat() && enrollment.otherManagers.length === 0) {
+    throw new NodeError(
+      "corrupt-store",
+      `${directory.store} is missing, and there is no other manager`,
+      {
+        hint: `restore a backup: flotillad --data-dir ${directory.path} --restore FILE`,
+      },
+    );
+  }
+  if (isManager && authority !== undefined && isRenewalDue(enrollment.certificate, Date.now())) {
+    await enrollment.selfIssue(authority, directory.machineId, config["certificate-lifetime"]);
+    log.info({ expires: enrollment.certificate.validTo }, "renewed the certificate");
+  }
+  const isExpired = !isValidAt(enrollment.certificate, Date.now());
+  const isReady = isManager
+    ? authority !== undefined && hasSeat()
+    : !isExpired && isSameAddresses(state.addresses, addresses);
+  if (!isReady) {
+    const answer = await checkIn(enrollment, addresses, signal);
+    enrollment.accept(answer, addresses);
+    if (isExpired)
+      log.info({ expires: enrollment.certificate.validTo }, "renewed the expired certificate");
+    if (answer.store === undefined) discardStore(directory.store);
+  }
+  if (enrollment.state.role === "worker") deleteStore(directory.store);
+  if (enrollment.state.role === "worker" || hasSeat()) return read();
+  rmSync(directory.store, { recursive: true, force: true });
+  return { ...read(), join: await addLearner(enrollment, signal) };
+}
+
+/** Adds this machine to the store as a learner. Returns the other managers' client URLs. */
+async function addLearner(enrollment: Enrollment, signal: AbortSignal): Promise<string[]> {
+  const { caFile, certFile, keyFile, otherManagers, state } = enrollment;
+  const { peerUrl } = state.addresses;
+  const endpoints = otherManagers.map(({ clientUrl }) => clientUrl);
+  await using client = connect({ endpoints, tls: { caFile, certFile, keyFile } });
+  const { members } = await client.cluster.list({ signal });
+  const old = members.find(({ peerUrls }) => peerUrls.includes(peerUrl));
+  if (old?.name === "") return endpoints;
+  // A member that has lost its log must not come back under its ID: it would forget its votes.
+  if (old !== undefined) await client.cluster.remove(old.id, { signal });
+  await client.cluster.add([peerUrl], { learner: true, signal });
+  return endpoints;
+}

@@ -1,0 +1,79 @@
+import { randomBytes } from "node:crypto";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import type { DataDirectory } from "../../config/data-directory.js";
+import { createAuthority } from "../../pki/authority.js";
+import type { Enrollment } from "../../pki/enrollment.js";
+import { addPendingRecords, clearPendingRecords } from "../../pki/pending-records.js";
+import { clusterKeyPath, writeClusterKey } from "../../secrets/cluster-key.js";
+import { registryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
+import { restoreStore } from "../../store/restore-store.js";
+import { addressesOf, enrolledConfig } from "../enrolled/enrolled-config.js";
+import { discardStore } from "../enrolled/store-directory.js";
+import { defaultAddress } from "./network.js";
+import { chooseOptions, type GivenOptions } from "./options.js";
+import { warn } from "./report.js";
+import { ownRecord, readBackup } from "./restore.js";
+import type { SavedSetup } from "./saved-setup.js";
+
+/** Makes a data directory that of a new cluster's first manager. Returns the set-up to save. */
+export async function createCluster(
+  given: GivenOptions,
+  directory: DataDirectory,
+  enrollment: Enrollment,
+  from: { readonly restore?: string; readonly clusterKey?: string },
+): Promise<SavedSetup> {
+  const { options, config: chosen } = await chooseOptions(
+    given,
+    async () => defaultAddress() ?? loopback(),
+  );
+  const keys = registryKeys(chosen["key-prefix"]);
+  const backup =
+    from.restore === undefined
+      ? undefined
+      : await readBackup(from.restore, from.clusterKey, keys, directory);
+  const clusterId =
+    backup?.clusterId ?? given.load({ "cluster-id": randomBytes(8).toString("hex") })["cluster-id"];
+  const setup: SavedSetup = {
+    command: "init",
+    options: { ...options, "cluster-id": clusterId, "key-prefix": chosen["key-prefix"] },
+  };
+
+  const addresses = addressesOf(chosen);
+  const { api, clientUrl } = addresses;
+  enrollment.saveState({
+    role: "manager",
+    addresses,
+    managers: [{ api, clientUrl }],
+    bootstrap: true,
+  });
+  // An interrupted attempt may have left these.
+  clearPendingRecords(enrollment);
+  discardStore(directory.store);
+  rmSync(join(directory.path, "cluster-id"), { force: true });
+
+  const authority = backup?.authority ?? (await createAuthority(clusterId, Date.now()));
+  enrollment.saveAuthority(authority.certificate, authority.key);
+  await enrollment.selfIssue(authority, directory.machineId, chosen["certificate-lifetime"]);
+  const records = { [keys.of("member", directory.machineId)]: ownRecord(chosen, enrollment) };
+  for (const [id, record] of backup?.members ?? []) {
+    // This machine takes the place of one with its name or address. With a new CA, none can return.
+    const isReplaced = record.name === chosen.name || record.api === api || !backup?.authority;
+    if (!isReplaced || id === directory.machineId) continue;
+    const { removing: _, ...rest } = record;
+    records[keys.of("member", id)] = encodeRecord("member", { ...rest, removed: true });
+  }
+  addPendingRecords(enrollment, records);
+  if (backup !== undefined) {
+    if (backup.key !== undefined) await writeClusterKey(clusterKeyPath(directory.path), backup.key);
+    const sources = { flags: { "data-dir": directory.path }, environment: {} };
+    await restoreStore(enrolledConfig(setup, enrollment, sources), backup.file);
+  }
+  return setup;
+}
+
+function loopback(): string {
+  warn("this host has no network address, so only daemons on it can join; see --public-ip");
+  return "127.0.0.1";
+}

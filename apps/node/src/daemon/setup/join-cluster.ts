@@ -1,0 +1,119 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { isLoopback } from "../../address.js";
+import type { DataDirectory } from "../../config/data-directory.js";
+import type { Config } from "../../config/options.js";
+import { NodeError } from "../../errors.js";
+import type { Enrollment } from "../../pki/enrollment.js";
+import { authorityFingerprint } from "../../pki/fingerprint.js";
+import type { JoinToken } from "../../pki/join-token.js";
+import {
+  fetchAuthority,
+  isUnreachable,
+  requestCheckIn,
+  requestJoin,
+} from "../../pki/manager-client.js";
+import { hostOf, type JoinResponse } from "../../pki/protocol.js";
+import { addressesOf } from "../enrolled/enrolled-config.js";
+import { discardStore } from "../enrolled/store-directory.js";
+import { sourceAddress } from "./network.js";
+import { chooseOptions, type GivenOptions, isNameGiven } from "./options.js";
+import type { SavedSetup } from "./saved-setup.js";
+
+/** A manager that is starting or changing its role answers again within seconds. */
+const PATIENCE_MS = 5_000;
+const RETRY_MS = 500;
+/** A repeated join waits this long for a manager before it starts the daemon anyway. */
+const REJOIN_MS = 3_000;
+const NEVER = new AbortController().signal;
+
+/** Enrolls a new machine. Returns the set-up to save. */
+export async function joinCluster(
+  token: JoinToken,
+  given: GivenOptions,
+  directory: DataDirectory,
+  enrollment: Enrollment,
+): Promise<SavedSetup> {
+  const manager = await retrying(() => fetchAuthority(token, NEVER));
+  const host = hostOf(manager.api);
+  const { options, config } = await chooseOptions(given, () => sourceAddress(host));
+  if (isLoopback(config["public-ip"]) && !isLoopback(host)) {
+    throw new NodeError("bad-option", `--public-ip: ${host} cannot reach ${config["public-ip"]}`, {
+      hint: "give the address at which other machines reach this one",
+    });
+  }
+  const answer = await enroll(token, manager, config, directory, enrollment, !isNameGiven(given));
+  const { "cluster-id": clusterId = "", "key-prefix": keyPrefix = "" } = answer.options;
+  const fixed = { name: answer.name, "cluster-id": clusterId, "key-prefix": keyPrefix };
+  return { command: "join", options: { ...answer.options, ...options, ...fixed } };
+}
+
+/** Throws `wrong-cluster` if a machine that is set up belongs to another cluster than the token. */
+export function checkSameCluster(token: JoinToken, config: Config, enrollment: Enrollment): void {
+  if (authorityFingerprint(enrollment.ca) === token.fingerprint) return;
+  const message = `${config["data-dir"]} belongs to cluster ${config["cluster-id"]}, but the token is for another`;
+  throw new NodeError("wrong-cluster", message, {
+    hint: "give another --data-dir, or stop flotillad and empty this one",
+  });
+}
+
+/**
+ * Reconnects a machine that is set up. It learns the managers' addresses from the token, and enrolls
+ * again if the cluster was restored from a backup that is older than the machine.
+ */
+export async function rejoinCluster(
+  token: JoinToken,
+  config: Config,
+  directory: DataDirectory,
+  enrollment: Enrollment,
+): Promise<void> {
+  const addresses = addressesOf(config);
+  const known = enrollment.otherManagers.map(({ api }) => api);
+  const apis = [...new Set([...token.apis, ...known])].filter((api) => api !== addresses.api);
+  const signal = AbortSignal.timeout(REJOIN_MS);
+  try {
+    const answer = await requestCheckIn(
+      apis,
+      enrollment.credentials,
+      { addresses, renew: true },
+      signal,
+    );
+    enrollment.accept(answer, addresses);
+  } catch (error) {
+    if (isUnreachable(error) || error === signal.reason) return;
+    if (!NodeError.is(error) || error.code !== "unauthenticated") throw error;
+    await enroll(token, await fetchAuthority(token, NEVER), config, directory, enrollment, false);
+    discardStore(directory.store);
+  }
+}
+
+async function enroll(
+  token: JoinToken,
+  manager: { readonly api: string; readonly ca: string },
+  config: Config,
+  { machineId }: DataDirectory,
+  enrollment: Enrollment,
+  mayRename: boolean,
+): Promise<JoinResponse> {
+  const addresses = addressesOf(config);
+  // The key is on disk before the cluster hears of it, so a repeated request finds the same record.
+  const publicKey = enrollment.publicKey().export({ type: "spki", format: "pem" }).toString();
+  const machine = { machineId, name: config.name, mayRename, publicKey, addresses };
+  const body = { tokenId: token.id, secret: token.secret, ...machine };
+  const answer = await retrying(() => requestJoin(manager, body, NEVER));
+  enrollment.saveAuthority(manager.ca);
+  enrollment.saveCertificate(answer.certificate);
+  enrollment.saveState({ role: answer.role, addresses, managers: answer.managers });
+  return answer;
+}
+
+async function retrying<T>(attempt: () => Promise<T>): Promise<T> {
+  const deadline = performance.now() + PATIENCE_MS;
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      if (!isUnreachable(error) || performance.now() > deadline) throw error;
+      await sleep(RETRY_MS);
+    }
+  }
+}

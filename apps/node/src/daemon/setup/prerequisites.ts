@@ -1,0 +1,43 @@
+import { accessSync, constants, statSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { NodeError } from "../../errors.js";
+import { warn } from "./report.js";
+
+/** Returns the path of a program in the directories of `path`. */
+export function findProgram(name: string, path: string): string | undefined {
+  const candidates = path
+    .split(delimiter)
+    .filter(Boolean)
+    .map((directory) => join(directory, name));
+  return candidates.find((file) => {
+    try {
+      accessSync(file, constants.X_OK);
+      return statSync(file).isFile();
+    } catch {
+      return false;
+    }
+  });
+}
+
+/** Warns of each missing program that some units need. Throws if Perl is missing: no unit runs without it. */
+export function checkPrerequisites(path: string): void {
+  const has = (name: string): boolean => findProgram(name, path) !== undefined;
+  if (!has("crun") && !has("runc")) {
+    warn(
+      "crun (or runc) is not on PATH, so this machine cannot run containers; install the package crun",
+    );
+  }
+  if (!has("nft")) {
+    warn(
+      "nftables (nft) is not on PATH, and container networks need it; install the package nftables",
+    );
+  }
+  if (has("perl")) return;
+  throw new NodeError(
+    "failed",
+    "Perl (perl) is not on PATH, and flotillad needs it to start units",
+    {
+      hint: "install the package perl-base (Debian, Ubuntu) or perl-interpreter (Fedora)",
+    },
+  );
+}

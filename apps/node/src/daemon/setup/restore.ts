@@ -1,0 +1,133 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { type StoreMember, startMember } from "@flotilla/kv";
+import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
+import type { Config } from "../../config/options.js";
+import { readAuthorityBackup } from "../../controllers/membership/authority-backup.js";
+import { messageOf, NodeError } from "../../errors.js";
+import type { Authority } from "../../pki/authority.js";
+import type { Enrollment } from "../../pki/enrollment.js";
+import { keyFingerprint } from "../../pki/fingerprint.js";
+import { addPendingRecords } from "../../pki/pending-records.js";
+import { type ClusterKey, readClusterKey, unseal } from "../../secrets/cluster-key.js";
+import { type RegistryKeys, registryKeys } from "../../state/keys.js";
+import { type Members, MemberTable } from "../../state/member-table.js";
+import { encodeRecord } from "../../state/records.js";
+import { restoreStore } from "../../store/restore-store.js";
+import { warn } from "./report.js";
+
+/** What `flotillad init --restore` takes from a backup. */
+export interface Backup {
+  readonly file: string;
+  readonly clusterId: string;
+  readonly members: Members;
+  readonly key: ClusterKey | undefined;
+  /** Absent without the cluster key, and in a backup of a cluster without a built-in CA. */
+  readonly authority: Authority | undefined;
+}
+
+/** Returns the member record of a manager that starts a store, encoded. */
+export function ownRecord({ name }: Config, enrollment: Enrollment): string {
+  const fingerprint = keyFingerprint(enrollment.publicKey());
+  const { addresses } = enrollment.state;
+  const record = { name, keyFingerprint: fingerprint, ...addresses, joinedAt: Date.now() };
+  return encodeRecord("member", { ...record, role: "manager" });
+}
+
+/** Restores a backup on a manager, as the store's only member. Returns the store's directory. */
+export async function restoreManager(
+  config: Config,
+  enrollment: Enrollment,
+  from: string,
+): Promise<string> {
+  if (enrollment.state.role !== "manager" || enrollment.authority === undefined) {
+    throw new NodeError("bad-option", `--restore: ${config.name} is not a manager`, {
+      hint: "restore on one manager, or on a new machine with `flotillad init --restore`",
+    });
+  }
+  using directory = openDataDirectory(config["data-dir"], config["cluster-id"]);
+  const keys = registryKeys(config["key-prefix"]);
+  const clusterId = await inBackup(from, directory, (member) => clusterIdOf(member, keys, from));
+  if (clusterId !== config["cluster-id"]) {
+    const message = `--restore: ${from} is a backup of cluster ${clusterId}, not of ${config["cluster-id"]}`;
+    throw new NodeError("wrong-cluster", message, {
+      hint: "use `flotillad init --restore` on an empty machine",
+    });
+  }
+  await restoreStore(config, from);
+  // The backup may be older than this machine's promotion.
+  addPendingRecords(enrollment, {
+    [keys.of("member", directory.machineId)]: ownRecord(config, enrollment),
+  });
+  enrollment.saveState({ ...enrollment.state, bootstrap: true });
+  return directory.store;
+}
+
+/** Reads a backup, and decrypts its CA with the key in `keyFile`. */
+export async function readBackup(
+  file: string,
+  keyFile: string | undefined,
+  keys: RegistryKeys,
+  directory: DataDirectory,
+): Promise<Backup> {
+  const key = keyFile === undefined ? undefined : await readClusterKey(keyFile);
+  if (keyFile !== undefined && key === undefined) {
+    throw new NodeError("bad-option", `--cluster-key: ${keyFile} does not exist`);
+  }
+  return await inBackup(file, directory, async (member) => {
+    const clusterId = await clusterIdOf(member, keys, file);
+    const members = await new MemberTable(member.local, keys).list(new AbortController().signal);
+    const authority =
+      key &&
+      (await readAuthorityBackup(member.local, keys, async (label, sealed) =>
+        unseal(key, label, sealed),
+      ).catch((cause: unknown) => {
+        const message = `--cluster-key: ${keyFile} does not fit ${file}: ${messageOf(cause)}`;
+        throw new NodeError("bad-option", message, { hint: "give the key of that cluster", cause });
+      }));
+    if (authority === undefined) {
+      const why = key === undefined ? "without --cluster-key" : "as the backup has no CA";
+      warn(
+        `${why}, the cluster gets a new CA: every machine must join again with an empty data directory`,
+      );
+    }
+    return { file, clusterId, members, key, authority };
+  });
+}
+
+async function clusterIdOf(
+  { local }: StoreMember,
+  keys: RegistryKeys,
+  file: string,
+): Promise<string> {
+  const stored = await local.get(keys.cluster);
+  if (stored !== null) return Buffer.from(stored.value).toString("utf8");
+  throw new NodeError("bad-option", `--restore: ${file} has no cluster under ${keys.prefix}`, {
+    hint: "give a file from `flotilla kv save`, and the cluster's --key-prefix if it has one",
+  });
+}
+
+/** Opens a backup as a temporary store. It listens only inside a directory that others cannot enter. */
+async function inBackup<T>(
+  from: string,
+  directory: DataDirectory,
+  read: (member: StoreMember) => Promise<T>,
+): Promise<T> {
+  const [client, peer] = [join(directory.commands, "c"), join(directory.commands, "p")];
+  try {
+    await using member = await startMember({
+      restore: { from },
+      listenClientUrls: [`unix://${client}`],
+      listenPeerUrls: [`unix://${peer}`],
+    }).catch((cause: unknown) => {
+      throw new NodeError("failed", `--restore: ${messageOf(cause)}`, {
+        hint: "nothing was restored; give a file from `flotilla kv save`",
+        cause,
+      });
+    });
+    await member.ready();
+    return await read(member);
+  } finally {
+    for (const socket of [client, peer]) rmSync(socket, { force: true });
+  }
+}

@@ -1,0 +1,34 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "valibot";
+import { readJsonFile, writeJsonFile } from "../../pki/files.js";
+
+/** What `flotillad init` or `join` saved. It is written last, so its presence marks a complete set-up. */
+export interface SavedSetup {
+  readonly command: "init" | "join";
+  /** Daemon options by name. Flags, environment variables and a config file take precedence. */
+  readonly options: Readonly<Record<string, string>>;
+  /** The absolute path that `--config` named. */
+  readonly configFile?: string;
+}
+
+const Schema: v.GenericSchema<unknown, SavedSetup> = v.looseObject({
+  command: v.picklist(["init", "join"]),
+  options: v.record(v.string(), v.string()),
+  configFile: v.exactOptional(v.string()),
+});
+
+/** Returns undefined if the data directory has no saved set-up. */
+export function readSavedSetup(dataDirectory: string): SavedSetup | undefined {
+  const path = pathOf(dataDirectory);
+  // Also false without permission: `--print-config` must work for any user.
+  return existsSync(path) ? readJsonFile(path, Schema) : undefined;
+}
+
+export function writeSavedSetup(dataDirectory: string, setup: SavedSetup): void {
+  writeJsonFile(pathOf(dataDirectory), setup);
+}
+
+function pathOf(dataDirectory: string): string {
+  return join(dataDirectory, "setup.json");
+}

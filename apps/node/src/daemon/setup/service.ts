@@ -1,0 +1,123 @@
+import { execFile } from "node:child_process";
+import { existsSync, mkdirSync, realpathSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { OPTIONS } from "../../config/options.js";
+import { messageOf, NodeError } from "../../errors.js";
+import { readIfPresent, writeDurably } from "../../pki/files.js";
+import { findProgram } from "./prerequisites.js";
+
+const MARKER = "# Written by flotillad init or join. Change it with: systemctl edit";
+const SYSTEMCTL_MS = 120_000;
+
+/** Returns the text of the service unit that runs `command`. */
+export function serviceUnit(command: readonly string[], path: string): string {
+  return `${MARKER}
+[Unit]
+Description=Flotilla
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart=${command.map((word, i) => quote(i === 0 ? word : word.replaceAll("$", "$$$$"))).join(" ")}
+ExecReload=/bin/kill -HUP $MAINPID
+Environment=${quote(`PATH=${path}`)}
+Restart=always
+RestartSec=1
+# The machine was removed from the cluster.
+RestartPreventExitStatus=78
+# Units keep running during a restart, and the next daemon adopts them.
+KillMode=process
+KillSignal=SIGUSR2
+LimitNOFILE=65536
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** Quotes a word as systemd.syntax(7) describes, and escapes specifiers. */
+function quote(word: string): string {
+  const escaped = word.replaceAll(/["\\]/g, "\\$&").replaceAll("\n", "\\n").replaceAll("\r", "\\r");
+  return `"${escaped.replaceAll("%", "%%")}"`;
+}
+
+/** The systemd service that runs the daemon of one data directory. */
+export class Service {
+  readonly name: string;
+  readonly #file: string;
+  readonly #systemctl: string;
+  readonly #dataDirectory: string;
+  readonly #path: string;
+
+  private constructor(root: string, systemctl: string, machine: Machine) {
+    const isDefault = machine.dataDirectory === OPTIONS["data-dir"].default;
+    this.name = isDefault ? "flotillad.service" : `flotillad-${machine.id.slice(0, 8)}.service`;
+    this.#file = join(root, "etc/systemd/system", this.name);
+    this.#systemctl = systemctl;
+    this.#dataDirectory = machine.dataDirectory;
+    this.#path = machine.path;
+  }
+
+  /** Returns undefined if the host was not booted with systemd; see sd_booted(3). */
+  static find(root: string, machine: Machine): Service | undefined {
+    const systemctl = findProgram("systemctl", machine.path);
+    if (systemctl === undefined || !existsSync(join(root, "run/systemd/system"))) return undefined;
+    return new Service(root, systemctl, machine);
+  }
+
+  /** Installs, enables and starts the service. A running one is not restarted. */
+  async start(): Promise<void> {
+    const old = readIfPresent(this.#file);
+    if (old !== undefined && !old.startsWith(MARKER)) {
+      throw new NodeError("failed", `${this.#file} exists and was not written by flotillad`, {
+        hint: `remove it and repeat this command, or make it run: flotillad --data-dir ${this.#dataDirectory}`,
+      });
+    }
+    const program = [process.execPath, realpathSync(process.argv[1] ?? "")];
+    try {
+      mkdirSync(dirname(this.#file), { recursive: true });
+      writeDurably(
+        this.#file,
+        serviceUnit([...program, "--data-dir", this.#dataDirectory], this.#path),
+        0o644,
+      );
+    } catch (cause) {
+      throw new NodeError("failed", `cannot install ${this.name}: ${messageOf(cause)}`, {
+        hint: "repeat this command as root, or with --foreground",
+        cause,
+      });
+    }
+    await this.#run("daemon-reload");
+    await this.#run("enable", "--now", this.name);
+  }
+
+  /** Whether systemd has given the service up. */
+  hasFailed(): Promise<boolean> {
+    return this.#run("show", "--property=ActiveState", this.name).then(
+      (output) => output.trim() === "ActiveState=failed",
+      () => false,
+    );
+  }
+
+  async #run(...args: string[]): Promise<string> {
+    try {
+      return (await promisify(execFile)(this.#systemctl, args, { timeout: SYSTEMCTL_MS })).stdout;
+    } catch (cause) {
+      const reason = (cause as { stderr?: string }).stderr?.trim() || messageOf(cause);
+      throw new NodeError("failed", `systemctl ${args.join(" ")} failed: ${reason}`, {
+        hint: "fix the cause and repeat this command",
+        cause,
+      });
+    }
+  }
+}
+
+/** The machine that a service runs. */
+export interface Machine {
+  readonly id: string;
+  readonly dataDirectory: string;
+  /** The PATH on which the prerequisites were found. */
+  readonly path: string;
+}

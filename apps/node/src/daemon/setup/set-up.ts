@@ -1,0 +1,242 @@
+import { existsSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { type Client, createClient } from "@flotilla/client";
+import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
+import type { Config } from "../../config/options.js";
+import { messageOf, NodeError } from "../../errors.js";
+import { Enrollment } from "../../pki/enrollment.js";
+import { readIfPresent } from "../../pki/files.js";
+import { type JoinToken, parseJoinToken } from "../../pki/join-token.js";
+import type { Environment, Invocation, SetupCommand } from "../arguments.js";
+import { enrolledConfig } from "../enrolled/enrolled-config.js";
+import { createCluster } from "./create-cluster.js";
+import { type Issuer, offlineIssuer, onlineIssuer } from "./issuer.js";
+import { checkSameCluster, joinCluster, rejoinCluster } from "./join-cluster.js";
+import { LocalContext } from "./local-context.js";
+import { type GivenOptions, givenOptions } from "./options.js";
+import { checkPrerequisites } from "./prerequisites.js";
+import { say, shellWord, warn } from "./report.js";
+import { readSavedSetup, type SavedSetup, writeSavedSetup } from "./saved-setup.js";
+import { Service } from "./service.js";
+
+const HEALTHY_MS = 120_000;
+const POLL_MS = 250;
+
+/** The daemon that `--foreground` runs after the set-up. */
+export interface ForegroundDaemon {
+  readonly dataDirectory: string;
+  /** Prints the result. Call it when the node is up. */
+  readonly onUp: () => void;
+}
+
+/** One run of `flotillad init` or `join`. */
+interface Run {
+  readonly command: SetupCommand;
+  readonly token: JoinToken | undefined;
+  readonly given: GivenOptions;
+  readonly environment: Environment;
+  readonly dataDirectory: string;
+  readonly enrollment: Enrollment;
+}
+
+/**
+ * Runs `flotillad init` or `join`. Every step can be repeated, so an interrupted run is completed by
+ * running it again. Returns the daemon to run, if the caller has to run one.
+ */
+export async function setUp(
+  command: SetupCommand,
+  invocation: Invocation,
+  environment: Environment,
+): Promise<ForegroundDaemon | undefined> {
+  const token = command.type === "join" ? readToken(command.token) : undefined;
+  const given = givenOptions(invocation, environment);
+  const path = environment["PATH"] ?? "";
+  checkPrerequisites(path);
+  const dataDirectory = resolve(given.load()["data-dir"]);
+  const enrollment = new Enrollment(dataDirectory);
+  const run: Run = { command, token, given, environment, dataDirectory, enrollment };
+  const client = createClient({ endpoints: [`unix://${join(dataDirectory, "api.sock")}`] });
+
+  const directory = openUnlessRunning(dataDirectory);
+  if (directory === undefined) {
+    const config = await updateRunning(run);
+    await waitUntilHealthy(client, "check the daemon's log");
+    say(await finish(run, config, onlineIssuer(client)));
+    return undefined;
+  }
+  let summary: string;
+  try {
+    const config = await prepareStopped(run, directory);
+    const { authority } = enrollment;
+    summary = await finish(run, config, authority && offlineIssuer(config, enrollment, authority));
+  } finally {
+    directory[Symbol.dispose]();
+  }
+  if (command.foreground) return { dataDirectory, onUp: () => say(summary) };
+  const service = Service.find(command.systemRoot, {
+    id: directory.machineId,
+    dataDirectory,
+    path,
+  });
+  if (service === undefined) {
+    say(`${summary}\n\nThis host does not run systemd, so flotillad is not running yet.`);
+    say(
+      `Start it now, and from your init system at every boot:\n\nflotillad --data-dir ${shellWord(dataDirectory)}`,
+    );
+    return undefined;
+  }
+  await service.start();
+  await waitUntilHealthy(client, `check journalctl -u ${service.name}`, service);
+  say(`${service.name} is enabled and running.\n${summary}`);
+  return undefined;
+}
+
+function readToken(argument: string): JoinToken {
+  const text = argument === "-" ? readFileSync(0, "utf8") : argument;
+  return parseJoinToken(text.replace(/^\s*flotillad join\s/, ""));
+}
+
+/** Locks the data directory. Returns undefined if it is set up and its daemon has the lock. */
+function openUnlessRunning(path: string): DataDirectory | undefined {
+  try {
+    return openDataDirectory(path, readIfPresent(join(path, "cluster-id"))?.trim() ?? "");
+  } catch (error) {
+    const isRunning = NodeError.is(error) && error.code === "data-directory-in-use";
+    if (isRunning && readSavedSetup(path) !== undefined) return undefined;
+    throw error;
+  }
+}
+
+async function prepareStopped(run: Run, directory: DataDirectory): Promise<Config> {
+  const { command, token, given, dataDirectory, enrollment } = run;
+  const saved = readSavedSetup(dataDirectory);
+  if (saved !== undefined) {
+    const { setup, config } = merge(run, saved);
+    if (token !== undefined) await rejoinCluster(token, config, directory, enrollment);
+    writeSavedSetup(dataDirectory, setup);
+    return config;
+  }
+  const isUsed = existsSync(join(dataDirectory, "cluster-id")) || existsSync(directory.store);
+  const isInterruptedInit =
+    command.type === "init" && enrollment.exists && enrollment.state.bootstrap;
+  if (isUsed && !isInterruptedInit) {
+    const message = `${dataDirectory} has the data of a cluster that flotillad ${command.type} did not set up`;
+    throw new NodeError("wrong-cluster", message, {
+      hint: "give another --data-dir; `flotillad init --restore` takes over a backup of that cluster",
+    });
+  }
+  const created =
+    command.type === "init"
+      ? await createCluster(given, directory, enrollment, command)
+      : await joinCluster(token!, given, directory, enrollment);
+  const setup = { ...created, ...configFileOf(given) };
+  writeSavedSetup(dataDirectory, setup);
+  return configOf(run, setup);
+}
+
+async function updateRunning(run: Run): Promise<Config> {
+  const saved = readSavedSetup(run.dataDirectory)!;
+  const { setup, config } = merge(run, saved);
+  if (JSON.stringify(setup) === JSON.stringify(saved)) return config;
+  writeSavedSetup(run.dataDirectory, setup);
+  warn("flotillad is running; restart it to apply the changed options");
+  return config;
+}
+
+/** Applies the options of a repeated command to the saved set-up. Throws if they contradict it. */
+function merge(
+  run: Run,
+  saved: SavedSetup,
+): { readonly setup: SavedSetup; readonly config: Config } {
+  const { command, token, given, dataDirectory, enrollment } = run;
+  if (command.type === "init" && saved.command === "join") {
+    const message = `${dataDirectory} has already joined cluster ${saved.options["cluster-id"]}`;
+    throw new NodeError("wrong-cluster", message, {
+      hint: "`flotilla machine token` prints a join command; for a new cluster, give another --data-dir",
+    });
+  }
+  if (command.type === "init" && command.restore !== undefined) {
+    warn(`${dataDirectory} is already set up, so --restore is ignored`);
+  }
+  // Port 0 was replaced by a free port the first time.
+  const changes = Object.entries(given.options).filter(
+    ([name, value]) => !(/^listen-(api|peer|client)$/.test(name) && value.endsWith(":0")),
+  );
+  const options = Object.fromEntries(changes);
+  const config = enrolledConfig(saved, enrollment, {
+    flags: { ...options, "data-dir": dataDirectory },
+    environment: {},
+    file: given.configFile,
+  });
+  if (token !== undefined) checkSameCluster(token, config, enrollment);
+  return {
+    setup: { ...saved, options: { ...saved.options, ...options }, ...configFileOf(given) },
+    config,
+  };
+}
+
+function configFileOf({ configFile }: GivenOptions): Pick<SavedSetup, "configFile"> {
+  return configFile === undefined ? {} : { configFile: resolve(configFile) };
+}
+
+function configOf({ enrollment, dataDirectory }: Run, setup: SavedSetup): Config {
+  return enrolledConfig(setup, enrollment, {
+    flags: { "data-dir": dataDirectory },
+    environment: {},
+  });
+}
+
+/** Saves the user's context, creates the join token of `init`, and returns the text to print. */
+async function finish(run: Run, config: Config, issuer: Issuer | undefined): Promise<string> {
+  const { role } = run.enrollment.state;
+  const founder = run.command.type === "init" && role === "manager" ? issuer : undefined;
+  const lines = [
+    `${config.name} (${config["public-ip"]}) is a ${role} of cluster ${config["cluster-id"]}.`,
+    await saveContext(run, config, founder),
+  ];
+  if (founder === undefined) return lines.join("\n");
+  lines.push("", "To add machines, run this on each of them within 24 hours.");
+  lines.push("The token adds managers until there are three, and then workers.", "");
+  return [...lines, `flotillad join ${await founder.joinToken()}`].join("\n");
+}
+
+/** The first machine's user gets an admin certificate. Other contexts have the machine's own rights. */
+async function saveContext(run: Run, config: Config, founder: Issuer | undefined): Promise<string> {
+  const { environment, enrollment, dataDirectory } = run;
+  const socket = join(dataDirectory, "api.sock");
+  const context = new LocalContext(environment, socket);
+  try {
+    const { name, isCurrent } = founder
+      ? context.save(
+          config.name,
+          await context.adminFiles(enrollment.ca, founder.adminCertificate),
+          {
+            api: enrollment.state.addresses.api,
+            use: true,
+          },
+        )
+      : context.save(config.name, enrollment, { use: false });
+    return isCurrent
+      ? `The flotilla command now uses the context ${name}.`
+      : `To use this machine's API, run: flotilla context use ${name}`;
+  } catch (error) {
+    warn(`cannot save a context: ${messageOf(error)}`);
+    return `To use this machine's API, run: flotilla --endpoint ${shellWord(`unix://${socket}`)}`;
+  }
+}
+
+async function waitUntilHealthy(client: Client, hint: string, service?: Service): Promise<void> {
+  const deadline = performance.now() + HEALTHY_MS;
+  for (let poll = 1; ; poll++) {
+    const reason = await client.health().then(
+      (health) => (health.status === "ok" ? undefined : (health.reason ?? "it is degraded")),
+      () => "it does not answer",
+    );
+    if (reason === undefined) return;
+    if (performance.now() > deadline || (poll % 8 === 0 && (await service?.hasFailed()))) {
+      throw new NodeError("failed", `flotillad is not healthy: ${reason}`, { hint });
+    }
+    await sleep(POLL_MS);
+  }
+}

@@ -1,0 +1,134 @@
+import {
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  type KeyObject,
+  webcrypto,
+  X509Certificate,
+} from "node:crypto";
+import type { MachineRole, Role } from "@flotilla/client";
+import { NodeError } from "../errors.js";
+import { BACKDATE_MS } from "./renewal-time.js";
+
+const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
+const AUTHORITY_LIFETIME_MS = 30 * 365 * 86_400_000;
+
+/** The default lifetime of a certificate for a person or program, in milliseconds. */
+export const CLIENT_LIFETIME_MS: number = 365 * 86_400_000;
+
+/** A certificate authority: its certificate and private key, both PEM. */
+export interface Authority {
+  readonly certificate: string;
+  readonly key: string;
+}
+
+/** The contents of a certificate. */
+export interface CertificateRequest {
+  /** The common name: a machine ID, or the name of a person or program. */
+  readonly name: string;
+  /** The organizational unit. */
+  readonly role: MachineRole | Role;
+  readonly publicKey: KeyObject;
+  /** IP addresses and host names that it may serve. Without any, it is for clients only. */
+  readonly hosts: readonly string[];
+  /** Milliseconds since the epoch. */
+  readonly now: number;
+  readonly lifetimeMs: number;
+}
+
+/** Generates a P-256 private key (PKCS #8, PEM). */
+export function generateKey(): string {
+  const { privateKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+  return privateKey.export({ type: "pkcs8", format: "pem" }).toString();
+}
+
+/** Parses a public key from a request. Throws `bad-request` unless it is a P-256 key. */
+export function parsePublicKey(pem: string): KeyObject {
+  try {
+    const key = createPublicKey(pem);
+    if (key.asymmetricKeyDetails?.namedCurve === "prime256v1") return key;
+  } catch {
+    // Reported below.
+  }
+  throw new NodeError("bad-request", "publicKey: must be a P-256 public key in PEM format");
+}
+
+/** Creates the CA of a new cluster. */
+export async function createAuthority(clusterId: string, now: number): Promise<Authority> {
+  const x509 = await loadX509();
+  const key = generateKey();
+  const publicKey = await webPublicKey(createPublicKey(key));
+  const { keyCertSign, cRLSign } = x509.KeyUsageFlags;
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    name: [{ O: ["Flotilla"] }, { CN: [clusterId] }],
+    notBefore: new Date(now - BACKDATE_MS),
+    notAfter: new Date(now + AUTHORITY_LIFETIME_MS),
+    signingAlgorithm: ALGORITHM,
+    keys: { publicKey, privateKey: await webPrivateKey(key) },
+    extensions: [
+      new x509.BasicConstraintsExtension(true, 0, true),
+      new x509.KeyUsagesExtension(keyCertSign | cRLSign, true),
+      await x509.SubjectKeyIdentifierExtension.create(publicKey),
+    ],
+  });
+  return { certificate: `${certificate.toString("pem")}\n`, key };
+}
+
+/** Issues a certificate (PEM). */
+export async function issueCertificate(
+  authority: Authority,
+  { name, role, publicKey, hosts, now, lifetimeMs }: CertificateRequest,
+): Promise<string> {
+  const x509 = await loadX509();
+  const issuer = new x509.X509Certificate(authority.certificate);
+  const { serverAuth, clientAuth } = x509.ExtendedKeyUsage;
+  const names = [...new Set(hosts)].map((value) => ({
+    type: /^[\d.]+$|:/.test(value) ? ("ip" as const) : ("dns" as const),
+    value,
+  }));
+  const certificate = await x509.X509CertificateGenerator.create({
+    // Explicit string types: the library reads a plain value that starts with "#" as DER.
+    subject: new x509.Name([{ OU: [{ utf8String: role }] }, { CN: [{ utf8String: name }] }]),
+    issuer: issuer.subjectName,
+    notBefore: new Date(now - BACKDATE_MS),
+    notAfter: new Date(now + lifetimeMs),
+    signingAlgorithm: ALGORITHM,
+    publicKey: await webPublicKey(publicKey),
+    signingKey: await webPrivateKey(authority.key),
+    extensions: [
+      new x509.BasicConstraintsExtension(false, undefined, true),
+      new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+      new x509.ExtendedKeyUsageExtension(
+        names.length > 0 ? [serverAuth, clientAuth] : [clientAuth],
+      ),
+      await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
+      ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
+    ],
+  });
+  return `${certificate.toString("pem")}\n`;
+}
+
+/** Whether a private key belongs to a certificate. */
+export function isKeyOf(certificate: string, key: string): boolean {
+  try {
+    return new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key));
+  } catch {
+    return false;
+  }
+}
+
+/** The library is large, and a daemon signs only every few weeks. */
+async function loadX509(): Promise<typeof import("@peculiar/x509")> {
+  await import("reflect-metadata");
+  return await import("@peculiar/x509");
+}
+
+function webPublicKey(key: KeyObject): Promise<webcrypto.CryptoKey> {
+  const der = key.export({ type: "spki", format: "der" });
+  return webcrypto.subtle.importKey("spki", der, ALGORITHM, true, ["verify"]);
+}
+
+function webPrivateKey(pem: string): Promise<webcrypto.CryptoKey> {
+  const der = createPrivateKey(pem).export({ type: "pkcs8", format: "der" });
+  return webcrypto.subtle.importKey("pkcs8", der, ALGORITHM, false, ["sign"]);
+}

@@ -1,0 +1,152 @@
+import { createPublicKey, type KeyObject, X509Certificate } from "node:crypto";
+import { existsSync, rmSync } from "node:fs";
+import { join, resolve } from "node:path";
+import type { MachineRole } from "@flotilla/client";
+import * as v from "valibot";
+import { NodeError } from "../errors.js";
+import { type Authority, generateKey, isKeyOf, issueCertificate } from "./authority.js";
+import { readIfPresent, readJsonFile, writeDurably, writeJsonFile } from "./files.js";
+import type { Credentials } from "./manager-client.js";
+import {
+  AddressesSchema,
+  type CheckInResponse,
+  certificateHosts,
+  type MachineAddresses,
+  type ManagerAddresses,
+} from "./protocol.js";
+
+/** What a machine last learned about its place in the cluster. */
+export interface EnrollmentState {
+  readonly role: MachineRole;
+  /** The addresses that the cluster has on record for this machine. */
+  readonly addresses: MachineAddresses;
+  readonly managers: readonly ManagerAddresses[];
+  /** The machine creates the cluster's store. Cleared after its first start. */
+  readonly bootstrap?: boolean;
+}
+
+const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
+  role: v.picklist(["manager", "worker"]),
+  addresses: AddressesSchema,
+  managers: v.array(v.object({ api: v.string(), clientUrl: v.string() })),
+  bootstrap: v.exactOptional(v.boolean()),
+});
+
+/**
+ * A machine's keys, certificates and role, in `DATA-DIR/pki`. Each file is replaced atomically. The
+ * machine's key never changes, so a renewal replaces one file.
+ */
+export class Enrollment {
+  readonly directory: string;
+  readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+  readonly #caKeyFile: string;
+  readonly #stateFile: string;
+  #state: EnrollmentState | undefined;
+  #certificate: X509Certificate | undefined;
+
+  constructor(dataDirectory: string) {
+    this.directory = resolve(dataDirectory, "pki");
+    this.caFile = join(this.directory, "ca.crt");
+    this.certFile = join(this.directory, "machine.crt");
+    this.keyFile = join(this.directory, "machine.key");
+    this.#caKeyFile = join(this.directory, "ca.key");
+    this.#stateFile = join(this.directory, "state.json");
+  }
+
+  get state(): EnrollmentState {
+    this.#state ??= readJsonFile(this.#stateFile, StateSchema) ?? missing(this.#stateFile);
+    return this.#state;
+  }
+
+  /** Whether the machine has a role, which `flotillad init` and `join` give it. */
+  get exists(): boolean {
+    return existsSync(this.#stateFile);
+  }
+
+  /** The CA certificate, PEM. */
+  get ca(): string {
+    return required(this.caFile);
+  }
+
+  get certificate(): X509Certificate {
+    this.#certificate ??= new X509Certificate(required(this.certFile));
+    return this.#certificate;
+  }
+
+  get credentials(): Credentials {
+    return { ca: this.ca, cert: required(this.certFile), key: required(this.keyFile) };
+  }
+
+  /** The CA with its key. Only managers have it. */
+  get authority(): Authority | undefined {
+    const key = readIfPresent(this.#caKeyFile);
+    return key === undefined ? undefined : { certificate: this.ca, key };
+  }
+
+  /** The managers other than this machine. */
+  get otherManagers(): readonly ManagerAddresses[] {
+    const { managers, addresses } = this.state;
+    return managers.filter(({ api }) => api !== addresses.api);
+  }
+
+  /** Returns the machine's public key, and generates the key pair on first use. */
+  publicKey(): KeyObject {
+    if (readIfPresent(this.keyFile) === undefined) writeDurably(this.keyFile, generateKey());
+    return createPublicKey(required(this.keyFile));
+  }
+
+  saveState(state: EnrollmentState): void {
+    writeJsonFile(this.#stateFile, state);
+    this.#state = state;
+  }
+
+  saveCertificate(certificate: string): void {
+    if (!isKeyOf(certificate, required(this.keyFile))) {
+      throw new NodeError("failed", `the new certificate does not match ${this.keyFile}`);
+    }
+    writeDurably(this.certFile, certificate);
+    this.#certificate = undefined;
+  }
+
+  /** Saves the CA certificate, and its key if given. Without a key, a saved one is deleted. */
+  saveAuthority(certificate: string, key?: string): void {
+    writeDurably(this.caFile, certificate);
+    if (key === undefined) this.deleteAuthorityKey();
+    else writeDurably(this.#caKeyFile, key);
+  }
+
+  deleteAuthorityKey(): void {
+    rmSync(this.#caKeyFile, { force: true });
+  }
+
+  /** Signs this manager's own certificate, which works while the cluster is down. */
+  async selfIssue(authority: Authority, machineId: string, lifetimeMs: number): Promise<void> {
+    const hosts = certificateHosts(this.state.addresses);
+    const request = { name: machineId, publicKey: this.publicKey(), hosts, lifetimeMs };
+    this.saveCertificate(
+      await issueCertificate(authority, { ...request, role: "manager", now: Date.now() }),
+    );
+  }
+
+  /** Saves what a manager answered to a check-in with these addresses. */
+  accept(answer: CheckInResponse, addresses: MachineAddresses): void {
+    const { role, certificate, caKey, managers } = answer;
+    if (caKey !== undefined && this.authority?.key !== caKey) this.saveAuthority(this.ca, caKey);
+    if (role === "worker") this.deleteAuthorityKey();
+    if (certificate !== undefined) this.saveCertificate(certificate);
+    const state = { ...this.state, role, addresses, managers };
+    if (JSON.stringify(state) !== JSON.stringify(this.state)) this.saveState(state);
+  }
+}
+
+function required(path: string): string {
+  return readIfPresent(path) ?? missing(path);
+}
+
+function missing(path: string): never {
+  throw new NodeError("failed", `${path} is missing`, {
+    hint: "restore it from a copy; or run `flotilla machine remove`, empty the data directory and join again",
+  });
+}

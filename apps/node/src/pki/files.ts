@@ -1,0 +1,72 @@
+import {
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname } from "node:path";
+import * as v from "valibot";
+import { messageOf, NodeError } from "../errors.js";
+
+/** Replaces a file atomically and durably. Only its owner can read it, unless `mode` says otherwise. */
+export function writeDurably(path: string, text: string, mode = 0o600): void {
+  const next = `${path}.${process.pid}.tmp`;
+  try {
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+    writeFileSync(next, text, { mode });
+    sync(next);
+    renameSync(next, path);
+    sync(dirname(path));
+  } catch (cause) {
+    rmSync(next, { force: true });
+    throw new NodeError("failed", `cannot write ${path}: ${messageOf(cause)}`, { cause });
+  }
+}
+
+function sync(path: string): void {
+  const file = openSync(path, "r");
+  try {
+    fsyncSync(file);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Returns a file's text, or undefined if it does not exist. */
+export function readIfPresent(path: string): string | undefined {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (cause) {
+    const { code } = cause as NodeJS.ErrnoException;
+    if (code === "ENOENT" || code === "ENOTDIR") return undefined;
+    throw new NodeError("failed", `cannot read ${path}: ${messageOf(cause)}`, {
+      cause,
+      ...(code === "EACCES" ? { hint: "run this as root, or give another --data-dir" } : {}),
+    });
+  }
+}
+
+/** Reads and validates a JSON file. Returns undefined if it does not exist. */
+export function readJsonFile<T>(path: string, schema: v.GenericSchema<unknown, T>): T | undefined {
+  const text = readIfPresent(path);
+  if (text === undefined) return undefined;
+  try {
+    return v.parse(schema, JSON.parse(text.replace(/^\uFEFF/, "")));
+  } catch (cause) {
+    const field = v.isValiError(cause) ? v.getDotPath(cause.issues[0]) : null;
+    const place = field === null ? path : `${path}: ${field}`;
+    throw new NodeError("bad-option", `${place}: ${messageOf(cause)}`, {
+      hint: "fix the file, or restore it from a copy",
+      cause,
+    });
+  }
+}
+
+/** Writes a JSON file with {@link writeDurably}. */
+export function writeJsonFile(path: string, value: unknown): void {
+  writeDurably(path, `${JSON.stringify(value, null, 2)}\n`);
+}
