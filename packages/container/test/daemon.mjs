@@ -26,4 +26,5 @@ await sandbox.exec({
   argv: ["sh", "-c", options.script],
   environment: { NOTIFY_SOCKET: sandbox.notifySocket },
   tag: "main",
+  ...(options.container ? { container: options.container } : {}),
 });

@@ -14,6 +14,9 @@ const listing = (directory: string) =>
     .split("\n")
     .sort();
 
+// A file without any test fails.
+if (IMAGE_RUNTIMES.length === 0) test.skip("no container can be made here", () => {});
+
 describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
   test("has its own namespaces, podman's capabilities, and reports its exit code", async () => {
     const { sandbox, output, specOf, start, enter, warnings } = await observeImage({ oci });
@@ -190,16 +193,18 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
   test("is throttled to its CPU quota, sees the limit, and an OOM kill is detected", async ({
     skip,
   }) => {
-    const limits = { cpuQuotaPercent: 50, memoryMaxBytes: 48 << 20 };
+    const limits = { cpuQuotaPercent: 50, cpuQuotaPeriodMs: 10, memoryMaxBytes: 48 << 20 };
     const { sandbox, start, enter, specOf } = await observeImage({ oci }, limits);
     if (sandbox.ignoredLimits.length > 0) return skip("no cpu or memory controller");
     const main = await start({}, "echo ready; while :; do :; done");
     const quota =
       "cd /sys/fs/cgroup; echo $(cat cpu.max cpu*/cpu.cfs_quota_us cpu*/cpu.cfs_period_us 2>&-)";
-    expect(await enter(quota)).toBe("50000 100000\n");
+    expect(await enter(quota)).toBe("5000 10000\n");
     expect(await readFile(`/proc/${main.pid}/cgroup`, "utf8")).toMatch(
       /^(0:|\d+:cpu(,\w+)?):.*test\.service$/m,
     );
+    const counters = `cat /sys/fs/cgroup/cpu.stat /sys/fs/cgroup/cpu*/cpu.stat 2>&-`;
+    await until(async () => /^nr_throttled [1-9]/m.test(await enter(counters)));
     await sandbox.signal(main.pid, "SIGKILL");
     await main.exited;
     expect(await sandbox.oomKilled()).toBe(false);

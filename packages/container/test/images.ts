@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdir, symlink } from "node:fs/promises";
+import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type {
   ContainerSpec,
@@ -9,6 +9,7 @@ import type {
   Warning,
 } from "../src/index.js";
 import { checkContainerSupport } from "../src/index.js";
+import { defaultPerl } from "../src/programs.js";
 import { busyboxRoot, CONTAINER_CASES } from "./containers.js";
 import { observe, temporaryDirectory, testRuntime, until } from "./support.js";
 
@@ -84,4 +85,16 @@ export async function observeImage(
   const enter = (script: string, process: Partial<ProcessSpec> = {}) =>
     text(script, { process: { container: "enter", ...process } });
   return { ...observed, runtime, directory, root, warnings, specOf, text, start, enter };
+}
+
+/**
+ * Options for a runtime whose "host" network is a new namespace with a loopback interface, so that
+ * tests can use fixed ports. The command `setUp` runs first, in a mount namespace of its own.
+ */
+export async function isolatedHost(setUp = "true"): Promise<Partial<RuntimeOptions>> {
+  const perl = join(await temporaryDirectory(), "perl");
+  const isolated = `exec unshare -nm sh -c '/bin/busybox ip link set lo up && ${setUp} && exec "$@"' sh`;
+  const script = `case $1 in *spawner.pl) ${isolated} ${defaultPerl()} "$@";; esac`;
+  await writeFile(perl, `#!/bin/sh\n${script}\nexec ${defaultPerl()} "$@"\n`, { mode: 0o700 });
+  return { perl };
 }

@@ -5,6 +5,7 @@ import {
   MOUNTS,
   type OciMount,
   READONLY_PATHS,
+  ROOT,
 } from "../oci/config.js";
 import type { OciProgram } from "../oci/detect.js";
 import { SEARCH_PATH } from "../oci/starter.js";
@@ -64,11 +65,12 @@ export function containerConfig(input: ConfigInput): object {
   return {
     ociVersion: "1.0.2",
     process: input.process,
-    root: { path: join(input.stage, "root"), readonly: container.readOnly ?? false },
+    root: { path: join(input.stage, "root") },
     hostname: state.hostname,
     mounts: [
       ...kernelMounts(container).filter((mount) => !isProvided(mount.destination)),
       ...mounts,
+      ...rootFlags(input),
     ],
     linux: {
       namespaces: namespaces.map((type) => ({ type })),
@@ -83,6 +85,12 @@ export function containerConfig(input: ConfigInput): object {
     },
     annotations: filter?.annotations,
   };
+}
+
+/** crun mounts the root again without its flags, unless a user namespace has locked them. */
+function rootFlags({ program, container, state }: ConfigInput): readonly OciMount[] {
+  if (program !== "crun" || state.firstId > 0) return [];
+  return [{ ...ROOT, options: [...ROOT.options, "nodev", ...(container.readOnly ? ["ro"] : [])] }];
 }
 
 function kernelMounts({ shmSizeBytes }: ContainerSpec): readonly OciMount[] {

@@ -11,6 +11,9 @@ import { createInRoot, replace } from "./mount-points.js";
 import { failing } from "./start-failure.js";
 import type { ImageView } from "./view.js";
 
+/** The mount options for flags of the `bind` step. */
+const OPTIONS: Readonly<Record<string, string>> = { r: "ro", d: "nodev" };
+
 type MountOf<Kind> = Extract<ContainerMount, { kind: Kind }>;
 
 /**
@@ -87,14 +90,14 @@ export class MountPlan {
   addHostPath(source: string, destination: string, flags: string): void {
     const name = this.#name();
     this.steps.push(["bind", source, name, flags]);
-    this.#addStaged(name, destination);
+    this.#addStaged(name, destination, flags);
   }
 
   /** Adds the host's sysfs, which only the owner of the network namespace can mount. */
   addHostSysfs(): void {
     const name = this.#name();
     this.steps.push(["sysfs", name]);
-    this.#addStaged(name, "/sys");
+    this.#addStaged(name, "/sys", "rd");
   }
 
   /** Adds a mount that the container runtime makes by itself. */
@@ -155,9 +158,11 @@ export class MountPlan {
     return destination;
   }
 
-  #addStaged(name: string, destination: string): void {
+  #addStaged(name: string, destination: string, flags = ""): void {
     const source = join(this.#bundle.stage, name);
-    this.add({ destination, type: "bind", source, options: ["rbind"] });
+    // Without a user namespace the flags are not locked, and crun clears those that it is not given.
+    const repeated = this.#firstId > 0 ? [] : [...flags].flatMap((flag) => OPTIONS[flag] ?? []);
+    this.add({ destination, type: "bind", source, options: ["rbind", ...repeated] });
   }
 
   async #own(path: string, uid: number, gid: number, mode: number): Promise<void> {

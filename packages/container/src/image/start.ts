@@ -83,6 +83,8 @@ export async function prepareContainer(
     const steps = [
       ...(isMapped ? [["users", String(state.firstId), String(ID_COUNT)]] : []),
       ...overlaySteps(containerOverlay(container.root, isMapped)),
+      // Not left to the container runtime, which would clear `nodev` when it remounts the root.
+      ...(container.readOnly ? [["read-only", "root"]] : []),
       ...plan.steps,
       ...lowPortSteps(start, state),
     ];

@@ -47,7 +47,12 @@ export const MOUNTS: readonly OciMount[] = [
 ];
 
 /** Changes the root's options. For crun `/` alone is no destination. */
-const ROOT = { destination: "/.", type: "bind", source: "/", options: ["remount", "bind"] };
+export const ROOT: OciMount = {
+  destination: "/.",
+  type: "bind",
+  source: "/",
+  options: ["remount", "bind"],
+};
 
 export const MASKED_PATHS: readonly string[] = [
   "/proc/acpi",
