@@ -61,6 +61,28 @@ ExecStart=/bin/sh -c 'trap "echo bye; exit 0" TERM; ls /; hostname; id; echo $GR
     await expect.poll(() => one.written("deaf.service")).toEqual(["killed TERM"]);
   });
 
+  it("runs a forking daemon, a + command with full privileges, and signals $MAINPID", async () => {
+    const root = busyboxRoot(one.directory);
+    await one.launch(
+      "forks.service",
+      `[Service]
+RootDirectory=${root}
+Type=forking
+User=web
+PIDFile=/etc/daemon.pid
+ExecStartPre=+/bin/busybox chown web /etc
+ExecStart=/bin/sh -c '(echo up; while :; do sleep 0.1; done) & echo $$! > /etc/daemon.pid'
+ExecStop=/bin/sh -c 'kill -HUP $$MAINPID && echo signalled'
+`,
+    );
+    await one.untilWritten("forks.service", "up");
+    const { mainPid } = await one.untilSub("forks.service", "active (running)");
+    expect(readFileSync(join(root, "etc/daemon.pid"), "utf8")).toBe(`${mainPid}\n`);
+    await one.member.api.put("forks.service", { desired: "loaded" });
+    await one.untilWritten("forks.service", "signalled");
+    await waitFor("the daemon to exit", () => !isAlive(mainPid));
+  });
+
   it.skipIf(!limits)("is limited: memory and tasks", async () => {
     const root = busyboxRoot(one.directory);
     await one.launch(

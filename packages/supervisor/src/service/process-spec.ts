@@ -117,7 +117,24 @@ export async function processSpec(
     ...(service.nice !== undefined && { nice: service.nice }),
     ...(await protectionOf(context, section, command, files)),
     ...userSettings(service, settings, section, command),
+    ...inRootDirectory(service, settings, section, command),
   };
+}
+
+/** How a command differs from the confined default in the container of a RootDirectory=. */
+function inRootDirectory(
+  service: ServiceSection,
+  settings: UnitSettings,
+  section: ExecSection,
+  command: ExecCommand,
+): Pick<ProcessSpec, "elevated" | "sharesPids"> {
+  if (service.rootDirectory === undefined) return {};
+  const keepsRoot = command.privileges === "no-setuid";
+  const elevated = isSandboxed(settings, section, command) ? keepsRoot && "capabilities" : "full";
+  // A daemon must outlive its parent, and $MAINPID is a PID of the host.
+  const sharesPids =
+    service.type === "forking" || command.argv.some((word) => word.includes("MAINPID"));
+  return { ...(elevated && { elevated }), ...(sharesPids && { sharesPids }) };
 }
 
 /** Only root can give files away and mount them. */
