@@ -20,7 +20,7 @@ const rings = new WeakMap<DataDirectory, KeyRing>();
 
 function ringOf(context: FeatureContext): KeyRing {
   const { config, directory, member, peers, log } = context;
-  const external = config.engine ? "engine" : "worker";
+  const external = config.engine && !member.isWorker ? "engine" : "worker";
   const ring =
     rings.get(directory) ??
     new KeyRing({

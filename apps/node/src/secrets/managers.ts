@@ -39,7 +39,11 @@ export function currentKeyId(view: ClusterView): string | undefined {
  * lead the engine.
  */
 export function managersOf(view: ClusterView): Manager[] {
-  const all = [...view.records.secretManager].map(([id, { value }]) => ({ ...value, id }));
+  const all = [...view.records.secretManager].flatMap(([id, { value }]) => {
+    // The record of a demoted or removed machine stays for as long as its lease.
+    const member = view.records.member.get(id)?.value;
+    return member?.removed || member?.role === "worker" ? [] : [{ ...value, id }];
+  });
   const embedded = all.filter((manager) => manager.embedded);
   return embedded.length > 0 ? embedded : all;
 }

@@ -40,21 +40,29 @@ export function secretRoutes(router: Router, { view, vault, ring }: SecretRoutes
       });
   }
   router
-    .on("GET /flotilla/v1/configs/:name", async (call) => {
-      ring.requireManager();
-      const name = nameOf("config", call);
-      const reference = referenceOf("config", name);
-      await view.refresh();
-      const version = currentVersion(view, reference);
-      if (version === undefined) throw unknownSecret("config", name);
-      const value = Buffer.from(await vault.read(valueId(reference, version)));
-      sendJson(call.response, 200, { value: value.toString("base64") });
-    })
-    .on("GET /flotilla/v1/secret-key", async ({ response }) => {
-      const key = formatClusterKey(await ring.obtain());
-      response.setHeader("cache-control", "no-store");
-      sendJson(response, 200, { key });
-    })
+    .on(
+      "GET /flotilla/v1/configs/:name",
+      async (call) => {
+        ring.requireManager();
+        const name = nameOf("config", call);
+        const reference = referenceOf("config", name);
+        await view.refresh();
+        const version = currentVersion(view, reference);
+        if (version === undefined) throw unknownSecret("config", name);
+        const value = Buffer.from(await vault.read(valueId(reference, version)));
+        sendJson(call.response, 200, { value: value.toString("base64") });
+      },
+      { manager: true },
+    )
+    .on(
+      "GET /flotilla/v1/secret-key",
+      async ({ response }) => {
+        const key = formatClusterKey(await ring.obtain());
+        response.setHeader("cache-control", "no-store");
+        sendJson(response, 200, { key });
+      },
+      { manager: true },
+    )
     .on("PUT /flotilla/v1/secret-key", async (call) => {
       const key = parseClusterKey(await readField(call, "key"));
       if (key === undefined) {
