@@ -47,7 +47,7 @@
 #   resume  REQ ID CREDIT                        reply (as to sandbox), then what was held of it
 #
 #   from the helper
-#   ready   VERSION PID OLDEST                   once, at start; it serves daemons of protocol OLDEST or newer
+#   ready   VERSION PID OLDEST FEATURE…          once, at start; it serves daemons of protocol OLDEST or newer
 #   refused MESSAGE                              in place of ready
 #   reply   REQ ok [VALUE]… | reply REQ error CODE MESSAGE
 #   executed PID [STEP CODE MESSAGE]             execve succeeded, or why not

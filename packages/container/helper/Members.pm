@@ -76,20 +76,39 @@ sub signal_all {
 # default for granted thus stops in a container as it does outside.
 sub deliver {
   my ($box, $number, $pid) = @_;
-  return kill $number, $pid unless $box->{main}{$pid} && withheld($pid, $number);
+  my $before = $box->{main}{$pid} && unhandled($pid, $number);
+  kill $number, $pid or return 0;
+  return 1 unless $before && was_dropped($pid, $number, $before);
   $box->{stands_for}{$pid} = $number;
-  return kill 9, $pid;
+  kill 9, $pid;
+  return 1;
 }
 
-sub withheld {
+# The status of a container's first process if it shows no sign of handling the signal.
+sub unhandled {
   my ($pid, $number) = @_;
-  return 0 if $harmless{$number};
-  my $status = slurp("/proc/$pid/status") // return 0;
-  return 0 unless $status =~ /^NSpid:(?:\s+\d+)+\s+1$/m;
-  # Caught, ignored, or blocked (a signalfd, sigwait): it is the process's own business.
-  for my $mask ($status =~ /^Sig(?:Blk|Ign|Cgt):\s+([0-9a-f]+)$/mg) {
+  return undef if $harmless{$number};
+  my $status = slurp("/proc/$pid/status") // return undef;
+  return undef unless $status =~ /^NSpid:(?:\s+\d+)+\s+1$/m;
+  # Caught, ignored, blocked (a signalfd) or pending: it is the process's own business.
+  for my $mask ($status =~ /^(?:SigBlk|SigIgn|SigCgt|ShdPnd):\s+([0-9a-f]+)$/mg) {
     my $digit = substr $mask, -1 - int(($number - 1) / 4), 1;
-    return 0 if hex($digit) >> ($number - 1) % 4 & 1;
+    return undef if hex($digit) >> ($number - 1) % 4 & 1;
+  }
+  # During sigtimedwait, in which tini and dumb-init sleep, the status does not show the blocked signals.
+  return undef if (slurp("/proc/$pid/syscall") // '') =~ /^$SYS->{rt_sigtimedwait} /;
+  return (slurp("/proc/$pid/wchan") // '') =~ /sigtimedwait/ ? undef : $status;
+}
+
+# A process that has just been woken from sigtimedwait looks like one without a handler. If it took
+# the signal, it has it pending, or blocks it, or has gone to sleep again since the last look.
+sub was_dropped {
+  my ($pid, $number, $before) = @_;
+  my $sleeps = sub { $_[0] =~ /^voluntary_ctxt_switches:\s+(\d+)/m ? $1 : 0 };
+  for (1 .. 16) {
+    my $after = unhandled($pid, $number) // return 0;
+    return 1 if $sleeps->($after) == $sleeps->($before);
+    $before = $after;
   }
   return 1;
 }

@@ -17,6 +17,7 @@ my %generic = (
   personality => 92, keyctl => 219, setns => 268, memfd_create => 279, kcmp => 272,
   epoll_create1 => 20, epoll_ctl => 21, epoll_pwait => 22, close_range => 436,
   inotify_init1 => 26, inotify_add_watch => 27, mq_open => 180, bpf => 280, set_mempolicy => 237,
+  rt_sigtimedwait => 137,
 );
 my %numbers = (
   x86_64 => {
@@ -27,6 +28,7 @@ my %numbers = (
     personality => 135, keyctl => 250, setns => 308, memfd_create => 319, kcmp => 312,
     epoll_create1 => 291, epoll_ctl => 233, epoll_pwait => 281, close_range => 436,
     inotify_init1 => 294, inotify_add_watch => 254, mq_open => 240, bpf => 321, set_mempolicy => 238,
+    rt_sigtimedwait => 128,
   },
   aarch64 => \%generic,
   riscv64 => \%generic,

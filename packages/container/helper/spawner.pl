@@ -49,6 +49,8 @@ use constant {
   KEPT_CREDIT  => 256 << 10,   # output held of a sandbox while there is no daemon
   KEPT_ENDED   => 256,         # ended processes that a sandbox remembers
 };
+# What a daemon may not assume of every helper of this VERSION; see src/helper/protocol.ts.
+use constant FEATURES => qw(sigwait);
 
 my (@locks, $lock_wait_ms, $grace_ms);
 my (%sandbox, %process);             # by id; by pid
@@ -93,7 +95,7 @@ sub main {
     && open(STDIN, '<', '/dev/null') && open(STDOUT, '>', '/dev/null') or refuse("dup: $!");
   attach($input, $output);
   add_watch(fileno($signals), sub { sysread $signals, my $ignored, 4096; reap() }, 0);
-  send_frame('ready', VERSION, $$, OLDEST);
+  send_frame('ready', VERSION, $$, OLDEST, FEATURES);
   turn() until $over;
   end_conversation();
   end_spare();
@@ -166,7 +168,7 @@ my %unsandboxed = (
 );
 my %unanswered = (
   close     => \&close_descriptor,
-  connected => sub { send_frame('ready', VERSION, $$, OLDEST) },
+  connected => sub { send_frame('ready', VERSION, $$, OLDEST, FEATURES) },
   credit    => \&add_credit,
   adopt     => sub { push @adopting, @_ },
   hold      => \&hold_on,

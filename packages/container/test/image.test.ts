@@ -4,7 +4,14 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { findInit } from "../src/image/support.js";
 import { openPseudoTerminal } from "../src/index.js";
-import { busyboxLayer, IMAGE_RUNTIMES, layerOf, observeImage } from "./images.js";
+import {
+  busyboxLayer,
+  hasTini,
+  IMAGE_RUNTIMES,
+  layerOf,
+  observeImage,
+  stopTini,
+} from "./images.js";
 import { isAlive, temporaryDirectory, until } from "./support.js";
 
 const listing = (directory: string) =>
@@ -188,6 +195,11 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
     await sandbox.signal(main.pid, "SIGUSR1");
     expect(await main.exited).toEqual({ type: "exited", code: 3 });
     expect(output.stdout).toBe("1 ready\n");
+  });
+
+  test.runIf(hasTini)("an entrypoint that waits in sigtimedwait gets its signal", async () => {
+    const { sandbox, root } = await observeImage({ oci });
+    expect(await stopTini(sandbox, { root, network: "none" })).toEqual({ type: "exited", code: 3 });
   });
 
   test("is throttled to its CPU quota, sees the limit, and an OOM kill is detected", async ({

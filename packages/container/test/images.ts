@@ -1,10 +1,13 @@
 import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { mkdir, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type {
   ContainerSpec,
+  ProcessExit,
   ProcessSpec,
   RuntimeOptions,
+  Sandbox,
   SandboxSpec,
   Warning,
 } from "../src/index.js";
@@ -97,4 +100,30 @@ export async function isolatedHost(setUp = "true"): Promise<Partial<RuntimeOptio
   const script = `case $1 in *spawner.pl) ${isolated} ${defaultPerl()} "$@";; esac`;
   await writeFile(perl, `#!/bin/sh\n${script}\nexec ${defaultPerl()} "$@"\n`, { mode: 0o700 });
   return { perl };
+}
+
+const TINI = "/usr/bin/tini-static";
+
+/** Whether the Debian package tini is installed. */
+export const hasTini: boolean = existsSync(TINI);
+
+/**
+ * Runs a shell below tini, which sleeps in sigtimedwait and so shows neither a handler nor a blocked
+ * signal. The shell exits with code 3 on SIGTERM. Returns how the container exits on that signal.
+ */
+export async function stopTini(sandbox: Sandbox, container: ContainerSpec): Promise<ProcessExit> {
+  let output = "";
+  sandbox.onOutput = ({ data }) => {
+    output += Buffer.from(data);
+  };
+  const script = "trap 'exit 3' TERM; echo ready; while :; do sleep 0.05; done";
+  const { pid, exited } = await sandbox.exec({
+    path: "/tini",
+    argv: ["/tini", "--", "sh", "-c", script],
+    environment: {},
+    container: { ...container, mounts: [{ kind: "bind", source: TINI, path: "/tini" }] },
+  });
+  await until(() => output.includes("ready"));
+  await sandbox.signal(pid, "SIGTERM");
+  return exited;
 }

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createRuntime, type ProcessSpec } from "../src/index.js";
 import { buildSources, HELPER } from "./built.js";
-import { busyboxLayer, IMAGE_RUNTIMES } from "./images.js";
+import { busyboxLayer, hasTini, IMAGE_RUNTIMES, stopTini } from "./images.js";
 import { exists, isAlive, temporaryDirectory, testRuntime, until } from "./support.js";
 
 const DAEMON = fileURLToPath(new URL("./daemon.mjs", import.meta.url));
@@ -102,6 +102,9 @@ describe.runIf(IMAGE_RUNTIMES.length > 0)("after a daemon is killed", () => {
     const entered = await sandbox.exec(shell("exit 4", "enter"));
     expect(await entered.exited).toEqual({ type: "exited", code: 4 });
     expect(isAlive(main!.pid)).toBe(true);
+    if (!hasTini) return;
+    const other = await runtime.create({ id: "tini.service", notify: false });
+    expect(await stopTini(other, await containerSpec())).toEqual({ type: "exited", code: 3 });
   });
 
   test.each([

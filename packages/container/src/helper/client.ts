@@ -7,7 +7,7 @@ import { KeptThings } from "./kept.js";
 import { KeptDescriptors } from "./kept-descriptors.js";
 import { connectHelper, type HelperLink, type HelperOptions, spawnHelper } from "./link.js";
 import { Listeners } from "./listeners.js";
-import { encodeFrame, FRAME_BYTES_MAX, FrameReader } from "./protocol.js";
+import { encodeFrame, FRAME_BYTES_MAX, FrameReader, type HelperFeature } from "./protocol.js";
 
 /** While so many requests wait for the helper's answer, what would begin something waits with its caller. */
 export const REQUESTS_MAX = 4096;
@@ -55,6 +55,7 @@ export class Helper {
   readonly #processes = new Map<number, ProcessEvents>();
   readonly #kept: KeptThings = new KeptThings();
   #pid: number;
+  #features: readonly string[] = [];
   #nextRequest = 1;
   #lost: ContainerError | undefined;
   #onReady: ((error?: ContainerError) => void) | undefined;
@@ -114,6 +115,10 @@ export class Helper {
 
   get pid(): number {
     return this.#pid;
+  }
+
+  has(feature: HelperFeature): boolean {
+    return this.#features.includes(feature);
   }
 
   get lost(): boolean {
@@ -298,6 +303,7 @@ export class Helper {
   readonly #handlers: Readonly<Record<string, (fields: Buffer[]) => void>> = {
     ready: (fields) => {
       this.#pid = Number(fields[1]);
+      this.#features = fields.slice(3).map(String);
       this.#onReady?.(versionError(fields.map(Number)));
     },
     refused: ([reason]) => this.#onReady?.(refusal(String(reason))),

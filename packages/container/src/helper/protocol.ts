@@ -12,6 +12,13 @@ export const PROTOCOL_VERSION = 11;
  */
 export const OLDEST_HELPER_VERSION = 11;
 
+/**
+ * What a helper can name in `ready`. The daemon has a fallback for each, because an adopted helper
+ * may be older. `sigwait`: it recognizes a container's PID 1 that waits for a signal in sigtimedwait,
+ * and does not kill it as one without a handler.
+ */
+export type HelperFeature = "sigwait";
+
 /** Whether a daemon can use a helper. */
 export type Compatibility = "compatible" | "too-old" | "too-new";
 

@@ -38,6 +38,10 @@ export class ImageLauncher {
     this.#prefix = `${createHash("sha256").update(sandbox.id).digest("hex").slice(0, 16)}-`;
   }
 
+  get hasContainer(): boolean {
+    return this.#container !== undefined;
+  }
+
   async launch(spec: ProcessSpec, container: ContainerSpec | "enter"): Promise<Launch> {
     // Validates strings and limits as for a process on the host.
     processSettings(spec);

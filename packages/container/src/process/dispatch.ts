@@ -21,6 +21,10 @@ export class DispatchingLauncher implements Launcher {
     this.#sandbox = sandbox;
   }
 
+  get runsImage(): boolean {
+    return this.#images?.hasContainer ?? false;
+  }
+
   notifyPath(hostPath: string): string {
     return this.#default.notifyPath(hostPath);
   }

@@ -18,7 +18,7 @@ import type {
 } from "../runtime.js";
 import { parseNotify } from "./notify.js";
 import { OUTPUT_WINDOW_BYTES, OutputGate } from "./output-gate.js";
-import { exitOf, signalNumber } from "./signals.js";
+import { exitOf, sendSignal, signalNumber } from "./signals.js";
 
 /** How a specification becomes something that the helper can execute. */
 export interface Launch {
@@ -34,6 +34,8 @@ export interface Launch {
 export interface Launcher {
   /** Whether there may be cgroups beside those that the helper makes. */
   readonly makesCgroups: boolean;
+  /** Whether an image container runs in the sandbox. */
+  readonly runsImage?: boolean;
   /** NOTIFY_SOCKET as the unit's processes see it. */
   notifyPath(hostPath: string): string;
   launch(spec: ProcessSpec): Promise<Launch>;
@@ -189,13 +191,23 @@ export class HelperSandbox implements Sandbox {
   async signal(pid: number, signal: string): Promise<void> {
     const number = signalNumber(signal);
     const helper = await this.#attached();
-    await helper.request("signal", this.id, [String(pid), String(number)]);
+    if (this.#signalsDirectly(helper, number) && (await this.pids()).includes(pid)) {
+      sendSignal(pid, number);
+    } else await helper.request("signal", this.id, [String(pid), String(number)]);
   }
 
   async signalAll(signal: string): Promise<void> {
     const number = signalNumber(signal);
     const helper = await this.#attached();
-    await helper.request("signal-all", this.id, [String(number)]);
+    if (this.#signalsDirectly(helper, number)) {
+      for (const pid of await this.pids()) sendSignal(pid, number);
+    } else await helper.request("signal-all", this.id, [String(number)]);
+  }
+
+  /** An older helper would kill an init such as tini instead of signalling it. */
+  #signalsDirectly(helper: Helper, number: number): boolean {
+    const { runsImage = false } = this.#parts.launcher;
+    return runsImage && !helper.has("sigwait") && number !== signalNumber("SIGKILL");
   }
 
   async pids(): Promise<readonly number[]> {

@@ -30,3 +30,12 @@ export function exitOf(status: number): ProcessExit {
   if (signal === 0) return { type: "exited", code: (status >> 8) & 0xff };
   return { type: "signaled", signal: signalName(signal), coreDumped: (status & 0x80) !== 0 };
 }
+
+/** Sends a signal to a process unless it has exited. */
+export function sendSignal(pid: number, number: number): void {
+  try {
+    process.kill(pid, number);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+  }
+}
