@@ -17,18 +17,21 @@ import {
   useScratch,
 } from "./support/stores.js";
 
+const bundle = createRequire(import.meta.url)("../src/worker/from-source.cjs");
 const scratch = useScratch();
 
 /** How many evenly spaced points to try. `KILLS=100` tries all of them. */
 const KILLS = Number(process.env["KILLS"] ?? 4);
 
-describe.runIf(isRoot)("SIGKILL", { timeout: 120_000 + KILLS * 30_000 }, () => {
+describe.runIf(isRoot)("SIGKILL", { timeout: 120_000 + KILLS * 5_000 }, () => {
   const source = new MemorySource();
   let full: string;
   let expected: unknown;
 
   async function contentOf(store: ImageStore) {
-    return (await store.unpack("app")).lowerDirectories.map((path) => describeTree(path));
+    return (await store.unpack("app")).lowerDirectories.map((path) =>
+      Object.entries(describeTree(path)).map(([name, { mode, content }]) => [name, mode, content]),
+    );
   }
 
   beforeAll(async () => {
@@ -41,9 +44,8 @@ describe.runIf(isRoot)("SIGKILL", { timeout: 120_000 + KILLS * 30_000 }, () => {
   });
 
   async function runChild(directory: string, step: number, ...rest: string[]) {
-    const jiti = join(createRequire(import.meta.url).resolve("jiti/package.json"), "..");
-    const args = [`${jiti}/lib/jiti-cli.mjs`, `${import.meta.dirname}/crash/main.ts`, directory];
-    const child = spawn(process.execPath, [...args, String(step), ...rest], {
+    const program = bundle(join(import.meta.dirname, "crash/main.ts"));
+    const child = spawn(process.execPath, [program, directory, String(step), ...rest], {
       stdio: ["ignore", "pipe", "inherit"],
     });
     const [output, [status, signal]] = await Promise.all([text(child.stdout), once(child, "exit")]);

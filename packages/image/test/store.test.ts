@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { gzipSync } from "node:zlib";
 import { beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { type CreateImageOptions, digestOf, type ImageStore } from "../src/index.js";
@@ -112,7 +113,7 @@ describe("prune", () => {
     source.image("v1", [tar([file("a")]), tar([file("b")])]);
     let pulling = true;
     const pruning = (async () => {
-      while (pulling) await store.prune({ all: true });
+      for (; pulling; await sleep(2)) await store.prune({ all: true });
     })();
     try {
       for (let round = 0; round < 5; round++) {

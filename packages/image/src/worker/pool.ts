@@ -1,3 +1,4 @@
+import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 import { ImageError } from "../errors.js";
 import { CHUNK_BYTES } from "../system/files.js";
@@ -25,6 +26,12 @@ interface Thread {
 }
 
 type Outcome = Extract<JobMessage, { type: "done" | "failed" }>;
+
+function workerScript(): string {
+  if (!import.meta.url.endsWith(".ts")) return packageFile("dist/worker.js");
+  const bundle = createRequire(import.meta.url)(packageFile("src/worker/from-source.cjs"));
+  return bundle(packageFile("src/worker/main.ts"));
+}
 
 /**
  * Runs each job on a thread of its own and reuses idle threads. Callers bound the number of jobs.
@@ -85,8 +92,7 @@ export class WorkerPool {
   }
 
   #start(): Thread {
-    const entry = import.meta.url.endsWith(".ts") ? "src/worker/from-source.mjs" : "dist/worker.js";
-    const worker = new Worker(packageFile(entry), {
+    const worker = new Worker(workerScript(), {
       execArgv: [],
       resourceLimits: { maxYoungGenerationSizeMb: 4 },
     });

@@ -1,0 +1,45 @@
+/**
+ * Compares our unpacked Debian base with umoci's: `npm run test:debian`, as root. It runs
+ * debootstrap, which takes minutes, unless ROOTFS names the result of an earlier run.
+ */
+
+import { mkdirSync } from "node:fs";
+import { expect, it } from "vitest";
+import { run } from "../support/host.js";
+import { useScratch } from "../support/stores.js";
+import { expectSameAsUmoci } from "../support/umoci.js";
+
+const scratch = useScratch();
+
+it("unpacks and repacks Debian as umoci does", { timeout: 1_800_000 }, async () => {
+  const work = scratch.path();
+  mkdirSync(work);
+  const rootfs = process.env["ROOTFS"] ?? `${work}/debian`;
+  if (process.env["ROOTFS"] === undefined) {
+    await run("unshare", ["-m", "debootstrap", "--variant=minbase", "bookworm", rootfs]);
+  }
+  // A minimal Debian has no extended attributes, so the second layer adds some.
+  const script = `
+    umoci init --layout layout; umoci new --image layout:latest
+    tar -C "$0" --xattrs --format=pax --numeric-owner -cf base.tar .
+    umoci raw add-layer --image layout:latest base.tar
+    umoci unpack --image layout:latest bundle
+    rm -r bundle/rootfs/usr/share/doc bundle/rootfs/etc/motd
+    setfattr -n security.capability -v 0x01000002c0200000000000000000000000000000 bundle/rootfs/bin/ls
+    setfattr -n user.note -v 0xff00 bundle/rootfs/etc
+    umoci repack --image layout:latest bundle
+    tar -C layout -cf image.tar .`;
+  await run("sh", ["-ec", script, rootfs], work);
+
+  const store = await scratch.open();
+  await store.load(`${work}/image.tar`);
+  const { entries, xattrs } = await expectSameAsUmoci(store, "latest", scratch.path());
+  expect(entries).toBeGreaterThan(5_000);
+  expect(xattrs).toHaveLength(2);
+
+  const repacked = await store.createImage({
+    layers: [await store.diff({ upperDirectory: rootfs })],
+  });
+  const again = await expectSameAsUmoci(store, repacked.digest, scratch.path());
+  expect(again.entries).toBeGreaterThan(entries);
+});
