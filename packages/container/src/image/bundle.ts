@@ -1,4 +1,5 @@
-import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { chmodSync, chownSync, mkdtempSync, writeFileSync } from "node:fs";
+import { readFile, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Identity } from "../oci/users.js";
 import type { ProcessSpec } from "../runtime.js";
@@ -21,6 +22,7 @@ export interface ContainerState {
 /**
  * The directory of one container or entering process, on tmpfs and accessible to root only. It
  * also holds the container runtime's state, so removing it is all the cleanup there is.
+ * Small writes are synchronous: on tmpfs they take less time than a trip to the thread pool.
  */
 export class Bundle {
   readonly path: string;
@@ -39,8 +41,8 @@ export class Bundle {
     this.pidFile = join(path, "pid");
   }
 
-  static async create(directory: string, prefix: string): Promise<Bundle> {
-    return new Bundle(await mkdtemp(join(directory, prefix)));
+  static create(directory: string, prefix: string): Bundle {
+    return new Bundle(mkdtempSync(join(directory, prefix)));
   }
 
   /** The host PID of the process, once it has started. */
@@ -48,14 +50,24 @@ export class Bundle {
     return readFile(this.pidFile, "utf8").then(Number, () => undefined);
   }
 
-  async write(name: string, value: object): Promise<string> {
+  /** Writes a JSON file and returns its path. */
+  write(name: string, value: object): string {
     const path = join(this.path, name);
-    await writeFile(path, JSON.stringify(value), { mode: 0o600 });
+    writeFileSync(path, JSON.stringify(value), { mode: 0o600 });
     return path;
   }
 
-  async saveState(state: ContainerState): Promise<void> {
-    await this.write("container.json", state);
+  /** Writes a file to mount into the container, owned by a host ID, and returns its path. */
+  writeMounted(name: string, content: string | Buffer, owner: number, mode: number): string {
+    const path = join(this.path, name);
+    writeFileSync(path, content);
+    chownSync(path, owner, owner);
+    chmodSync(path, mode);
+    return path;
+  }
+
+  saveState(state: ContainerState): void {
+    this.write("container.json", state);
   }
 
   /** Undefined for the bundle of an entering process. */

@@ -39,7 +39,7 @@ export async function enterContainer(
     spec.path,
     ...spec.argv.slice(1),
   ]);
-  const file = await bundle.write("process.json", processConfig(spec, state, args));
+  const file = bundle.write("process.json", processConfig(spec, state, args));
   return runtimeLaunch(host, {
     spec,
     state,

@@ -3,7 +3,7 @@ import type { ContainerSpec } from "../runtime.js";
 
 const LOOPBACK = ["127.0.0.1\tlocalhost", "::1\tlocalhost ip6-localhost ip6-loopback"];
 
-/** The generated files of a container, by their path in it. */
+/** The generated files of a container, by their name in /etc. */
 export async function etcFiles(
   spec: ContainerSpec,
   hostname: string,
@@ -19,9 +19,9 @@ export async function etcFiles(
   ]);
   const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
   return new Map([
-    ["/etc/hostname", text([hostname])],
-    ["/etc/hosts", text(hostsLines(spec, hostname, hosts))],
-    ["/etc/resolv.conf", text(resolverLines(spec, resolver))],
+    ["hostname", text([hostname])],
+    ["hosts", text(hostsLines(spec, hostname, hosts))],
+    ["resolv.conf", text(resolverLines(spec, resolver))],
   ]);
 }
 

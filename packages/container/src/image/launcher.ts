@@ -125,7 +125,7 @@ export class ImageLauncher {
   ): Promise<Launch> {
     let bundle: Bundle | undefined;
     try {
-      bundle = await Bundle.create(await this.#host.bundles.path(), this.#prefix);
+      bundle = Bundle.create(await this.#host.bundles.path(), this.#prefix);
       this.#bundles.add(bundle);
       const launch = await prepare(bundle);
       if (this.#deleted.signal.aborted) {

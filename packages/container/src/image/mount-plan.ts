@@ -1,6 +1,6 @@
 import type { Stats } from "node:fs";
-import { chmod, chown, copyFile, mkdir, readdir, stat, writeFile } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { chmod, chown, copyFile, mkdir, readdir, stat } from "node:fs/promises";
+import { join, resolve } from "node:path";
 import type { OciMount } from "../oci/config.js";
 import { isWithin, resolveInRoot } from "../oci/root.js";
 import type { Step } from "../oci/steps.js";
@@ -59,18 +59,22 @@ export class MountPlan {
     }
   }
 
-  /** Adds a generated file that the container's root can edit, unless a mount provides it. */
-  async addGenerated(path: string, content: string): Promise<void> {
-    if (this.covers(path)) return;
-    const directory = await createInRoot(this.#view.root, dirname(path), "directory");
-    const destination = join(directory, basename(path));
-    const file = join(this.#bundle.path, basename(path));
-    await Promise.all([
-      // Often a link to a file that only a booted system has.
-      replace(join(this.#view.root, destination), "file"),
-      writeFile(file, content).then(() => this.#own(file, 0, 0, 0o644)),
-    ]);
-    this.addHostPath(file, destination, "d");
+  /** Adds generated files of /etc that the container's root can edit, unless a mount provides them. */
+  async addGenerated(files: ReadonlyMap<string, string>): Promise<void> {
+    const needed = [...files].filter(([name]) => !this.covers(join("/etc", name)));
+    if (needed.length === 0) return;
+    const directory = await createInRoot(this.#view.root, "/etc", "directory");
+    if (/^\/(?:dev|proc|sys)(?:\/|$)/.test(directory)) {
+      throw new Error(`/etc is a link to ${directory}`);
+    }
+    // resolv.conf is often a link to a file that only a booted system has.
+    await Promise.all(
+      needed.map(([name]) => replace(join(this.#view.root, directory, name), "file")),
+    );
+    for (const [name, content] of needed) {
+      const file = this.#bundle.writeMounted(name, content, this.#firstId, 0o644);
+      this.addHostPath(file, join(directory, name), "d");
+    }
   }
 
   /** Adds a copy of a device node, because the host's node has an owner that is not mapped. */

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { chmod, stat, writeFile } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { NOTIFY_MOUNT } from "../oci/config.js";
@@ -78,7 +78,8 @@ export async function prepareContainer(
       stage: bundle.stage,
       mounts: plan.mounts,
     });
-    await Promise.all([bundle.write("config.json", config), bundle.saveState(state)]);
+    bundle.write("config.json", config);
+    bundle.saveState(state);
     const isMapped = state.firstId > 0;
     const steps = [
       ...(isMapped ? [["users", String(state.firstId), String(ID_COUNT)]] : []),
@@ -152,15 +153,18 @@ async function planMounts(
 ): Promise<MountPlan> {
   const { bundle, container, sandbox } = start;
   await populateVolumes(start, view);
-  await createKernelDirectories(view.root).catch(failing("cannot create mount points"));
+  const [files] = await Promise.all([
+    etcFiles(container, state.hostname),
+    createKernelDirectories(view.root).catch(failing("cannot create mount points")),
+  ]);
   const plan = new MountPlan(bundle, view, state.firstId);
   await plan.addAll(container.mounts ?? [], state.identity);
   for (const device of container.devices ?? []) {
     await plan.addDevice(device).catch(failing(`cannot add device ${device.source}`));
   }
-  for (const [path, content] of await etcFiles(container, state.hostname)) {
-    await plan.addGenerated(path, content).catch(failing(`cannot create ${path}`));
-  }
+  await plan
+    .addGenerated(files)
+    .catch(failing("cannot create /etc/hosts, hostname and resolv.conf"));
   if (!plan.covers(CGROUP_MOUNT)) addCgroups(plan, start);
   if (container.network === "host" && !plan.covers("/sys")) plan.addHostSysfs();
   if (sandbox.notify !== undefined) plan.addHostPath(sandbox.notify, NOTIFY_SOCKET, "");
@@ -168,10 +172,7 @@ async function planMounts(
   // Always there, because a process with a terminal may enter later.
   const starter = terminalStarter();
   if (starter !== undefined) {
-    const path = join(bundle.path, "start");
-    await writeFile(path, starter);
-    await chmod(path, 0o755);
-    plan.addHostPath(path, STARTER_MOUNT, "rx");
+    plan.addHostPath(bundle.writeMounted("start", starter, 0, 0o755), STARTER_MOUNT, "rx");
   }
   return plan;
 }

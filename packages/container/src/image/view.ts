@@ -87,8 +87,11 @@ async function prepareDirectories({ layers, upper, work }: ContainerRoot): Promi
     if ((await readdir(upper)).length === 0) await chmod(upper, 0o755);
   };
   const prepareWork = async (name: string): Promise<void> => {
-    await rm(join(work, name), { recursive: true, force: true });
-    await mkdir(join(work, name), { recursive: true, mode: 0o700 });
+    const path = join(work, name);
+    const created = await mkdir(path, { recursive: true, mode: 0o700 });
+    if (created !== undefined) return;
+    await rm(path, { recursive: true });
+    await mkdir(path, { mode: 0o700 });
   };
   await Promise.all([
     prepareUpper().catch(failing(`cannot create ${upper}`)),

@@ -17,8 +17,8 @@ export async function resolveIdentity(
   unlistedGid?: number,
 ): Promise<Identity | SpawnFailure> {
   const { user = "0", group, supplementaryGroups = [] } = spec;
-  const users = parseDatabase(await readInRoot(root, "/etc/passwd"));
-  const groups = parseDatabase(await readInRoot(root, "/etc/group"));
+  const read = (path: string): Promise<string[][]> => readInRoot(root, path).then(parseDatabase);
+  const [users, groups] = await Promise.all([read("/etc/passwd"), read("/etc/group")]);
   const isNumber = /^\d+$/.test(user);
   const entry = users.find((fields) => fields[isNumber ? 2 : 0] === user);
   if (!/^\d+$/.test(entry?.[2] ?? user)) {
