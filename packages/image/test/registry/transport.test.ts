@@ -1,0 +1,110 @@
+import { spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { createServer, type RequestListener } from "node:http";
+import { createServer as createTlsServer } from "node:https";
+import { type AddressInfo, connect, type Server, type Socket } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { describe, expect, onTestFinished, test } from "vitest";
+import { bypassesProxy } from "../../src/registry/hosts.js";
+import { createRegistryClient, type RegistryClientOptions } from "../../src/registry/index.js";
+import { layer, manifest, noWait } from "./fixtures.js";
+
+const serve: RequestListener = (_, response) => {
+  response.setHeader("content-type", manifest.mediaType).end(manifest.bytes);
+};
+
+async function listen(server: Server) {
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket) => sockets.add(socket));
+  onTestFinished(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+function open(host: string, options: RegistryClientOptions = {}) {
+  const client = createRegistryClient({ retry: noWait, ...options });
+  onTestFinished(() => client.close());
+  return client.repository(`${host}/web`);
+}
+
+function selfSigned() {
+  const directory = mkdtempSync(join(tmpdir(), "registry-tls-"));
+  const command =
+    "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out cert -subj /CN=test -addext subjectAltName=IP:127.0.0.1,DNS:registry.invalid";
+  try {
+    if (spawnSync("openssl", command.split(" "), { cwd: directory }).status !== 0) return undefined;
+    const read = (name: string) => readFileSync(join(directory, name), "utf8");
+    return { key: read("key"), cert: read("cert") };
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+const tls = selfSigned();
+
+describe.skipIf(tls === undefined)("TLS", () => {
+  test("a certificate needs its CA, or a host that is listed as insecure", async () => {
+    const host = `127.0.0.1:${await listen(createTlsServer(tls!, serve))}`;
+    await expect(open(host).getManifest("1", {})).rejects.toThrow("certificate is not trusted");
+    expect(await open(host, { ca: [tls!.cert] }).getManifest("1", {})).toEqual(manifest);
+    expect(await open(host, { insecure: ["127.0.0.0/8"] }).getManifest("1", {})).toEqual(manifest);
+  });
+
+  test("tunnels through a proxy with credentials", async () => {
+    const port = await listen(createTlsServer(tls!, serve));
+    const seen: unknown[] = [];
+    const proxy = createServer().on("connect", (request, socket: Socket) => {
+      seen.push(request.url, request.headers["proxy-authorization"]);
+      const upstream = connect(port, "127.0.0.1").on("error", () => socket.destroy());
+      socket.on("error", () => upstream.destroy()).write("HTTP/1.1 200 OK\r\n\r\n");
+      socket.pipe(upstream).pipe(socket);
+    });
+    const httpsProxy = `http://u:p@127.0.0.1:${await listen(proxy)}`;
+    const web = open("registry.invalid", { ca: [tls!.cert], proxy: { httpsProxy } });
+    expect(await web.getManifest("1", {})).toEqual(manifest);
+    expect(seen).toEqual(["registry.invalid:443", `Basic ${btoa("u:p")}`]);
+  });
+});
+
+test.each([
+  ["https://a.example", "b.example, .example", true],
+  ["https://a.example", "A.example:443", true],
+  ["https://a.example", "a.example:5000", false],
+  ["https://aa.example", "a.example", false],
+  ["https://10.1.2.3", "10.0.0.0/8", true],
+  ["https://a.example", "*", true],
+  ["http://[::1]:5000", "", true],
+  ["https://127.example", "", false],
+])("%s with NO_PROXY=%s is direct: %s", (url, noProxy, direct) => {
+  expect(bypassesProxy(new URL(url), noProxy)).toBe(direct);
+});
+
+test("retries a manifest whose connection breaks", async () => {
+  let failures = 2;
+  const server = createServer((request, response) => {
+    if (request.url === "/v2/" || failures-- <= 0) return serve(request, response);
+    response.writeHead(200, { "content-length": 1000 }).write("{", () => response.destroy());
+  });
+  expect(await open(`127.0.0.1:${await listen(server)}`).getManifest("1", {})).toEqual(manifest);
+});
+
+test("a silent server times out, and an abort ends a download", async () => {
+  const server = createServer((request, response) => {
+    if (request.url === "/v2/") response.end();
+    else if (request.url!.includes("/blobs/")) response.write("0");
+  });
+  const host = `127.0.0.1:${await listen(server)}`;
+  await expect(
+    open(host, { idleTimeoutMs: 50, retry: { attempts: 1 } }).getManifest("1", {}),
+  ).rejects.toThrow("did not respond in time");
+  const abort = new AbortController();
+  const { body } = await open(host).openBlob(layer.descriptor, { offset: 0, signal: abort.signal });
+  abort.abort(new Error("cancelled"));
+  await expect(text(body)).rejects.toThrow("cancelled");
+});
