@@ -30,6 +30,8 @@ export interface PlanOptions {
   readonly buildArgs?: Readonly<Record<string, string>> | undefined;
   /** The platform of the machine that builds. */
   readonly platform: Platform;
+  /** Accept every `FROM --platform`. */
+  readonly anyPlatform?: boolean | undefined;
 }
 
 /** A parsed Dockerfile, reduced to the work that its target needs. */
@@ -166,7 +168,7 @@ export function planBuild(content: string, options: PlanOptions): BuildPlan {
       at(instruction, () => {
         for (const word of instruction.flags.get("platform") ?? []) {
           const requested = expandWord(word, scope.globalArgs, instruction.escapeCharacter);
-          requireNativePlatform(requested, options.platform);
+          if (!options.anyPlatform) requireNativePlatform(requested, options.platform);
         }
         for (const word of originWords(instruction)) {
           const origin = resolveOrigin(scope, stage, instruction, word);

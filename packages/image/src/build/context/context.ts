@@ -1,0 +1,131 @@
+import { createReadStream } from "node:fs";
+import { realpath, stat } from "node:fs/promises";
+import { basename } from "node:path";
+import { buffer } from "node:stream/consumers";
+import { ImageError } from "../../errors.js";
+import { toBytes } from "../../system/bytes.js";
+import { errorCode, messageOf } from "../../system/failures.js";
+import { DOCKERFILE_BYTES_MAX, decodeText } from "../dockerfile/statements.js";
+import { readSmall } from "../files/content.js";
+import { parseIgnoreFile, withoutIgnored } from "../files/ignore.js";
+import { layeredTree } from "../files/layered-tree.js";
+import { ROOT, resolvePath, type Tree } from "../files/tree.js";
+
+/** The directory in which a packed context carries its Dockerfile. Builds do not see it. */
+export const PACKED_DOCKERFILE = "/.flotilla-dockerfile";
+const DEFAULT_NAMES = ["Dockerfile", "dockerfile", "Containerfile"];
+
+/** The text of a Dockerfile, with its name for error messages. */
+export interface Dockerfile {
+  readonly name: string;
+  readonly content: string;
+}
+
+/** The input of a build. */
+export interface BuildContext {
+  /** The files that `.dockerignore` leaves. Root owns them all. */
+  readonly tree: Tree;
+  readonly dockerfile: Dockerfile;
+}
+
+/** A context directory on this machine. */
+export interface LocalContextOptions {
+  readonly directory: string;
+  /**
+   * The path of the Dockerfile, relative to the working directory, or its text. It may be outside
+   * the context. Default: `Dockerfile` or `Containerfile` in the context.
+   */
+  readonly dockerfile?: string | { readonly content: string } | undefined;
+}
+
+/** Reads a text file of a tree, or returns undefined if there is none. */
+export function readText(tree: Tree, path: string): string | undefined {
+  const entry = tree.get(resolvePath(tree, toBytes(path)));
+  if (entry?.type !== "file") return undefined;
+  return decodeText(readSmall(entry, path, DOCKERFILE_BYTES_MAX));
+}
+
+/** Removes from a tree what belongs to the machine that it came from. */
+export function withoutOwners(tree: Tree): Tree {
+  const isHidden = (path: string) => `${path}/`.startsWith(`${PACKED_DOCKERFILE}/`);
+  return {
+    get(path) {
+      const entry = isHidden(path) ? undefined : tree.get(path);
+      return entry && { ...entry, ...ROOT, inLayer: false, xattrs: undefined, inode: undefined };
+    },
+    list: (path) => (isHidden(path) ? [] : tree.list(path)),
+  };
+}
+
+function noDockerfile(name: string | undefined): ImageError {
+  return new ImageError("invalid-context", `the build context has no ${name ?? "Dockerfile"}`, {
+    hint: "check the context directory, or name the Dockerfile with -f",
+  });
+}
+
+/** `NAME.dockerignore` beside the Dockerfile takes precedence over the context's `.dockerignore`. */
+function assemble(files: Tree, dockerfile: Dockerfile, own: string | undefined): BuildContext {
+  const rules =
+    own === undefined
+      ? parseIgnoreFile(readText(files, ".dockerignore") ?? "", ".dockerignore")
+      : parseIgnoreFile(own, `${dockerfile.name}.dockerignore`);
+  return { tree: withoutOwners(withoutIgnored(files, rules)), dockerfile };
+}
+
+/** Finds the Dockerfile among the files, unless its text is given, and applies the ignore file. */
+export function contextOf(files: Tree, dockerfile: string | Dockerfile | undefined): BuildContext {
+  if (typeof dockerfile === "object") return assemble(files, dockerfile, undefined);
+  for (const name of dockerfile === undefined ? DEFAULT_NAMES : [dockerfile]) {
+    const content = readText(files, name);
+    if (content === undefined) continue;
+    return assemble(files, { name, content }, readText(files, `${name}.dockerignore`));
+  }
+  throw noDockerfile(dockerfile);
+}
+
+/** Opens a host directory as a tree. */
+export async function openDirectory(directory: string): Promise<Tree> {
+  try {
+    const path = await realpath(directory);
+    if ((await stat(path)).isDirectory()) return layeredTree([path]);
+  } catch (cause) {
+    if (errorCode(cause) !== "ENOENT") throw unreadable(cause);
+  }
+  throw new ImageError("invalid-context", `the build context ${directory} is not a directory`);
+}
+
+/** Converts a failure to read the context. */
+export function unreadable(cause: unknown): ImageError {
+  if (ImageError.is(cause)) return cause;
+  return new ImageError("invalid-context", `cannot read the build context: ${messageOf(cause)}`, {
+    cause,
+    hint: errorCode(cause) === "EACCES" ? "exclude the file in .dockerignore" : undefined,
+  });
+}
+
+async function readHostText(path: string): Promise<string | undefined> {
+  const bytes = await buffer(createReadStream(path, { end: DOCKERFILE_BYTES_MAX })).catch(
+    (cause: unknown) => {
+      if (!["ENOENT", "ENOTDIR", "EISDIR"].includes(errorCode(cause)!)) throw unreadable(cause);
+    },
+  );
+  if (!bytes) return undefined;
+  if (bytes.length <= DOCKERFILE_BYTES_MAX) return decodeText(bytes);
+  throw new ImageError("too-large", `${path} is larger than ${DOCKERFILE_BYTES_MAX} bytes`);
+}
+
+/** Opens the user's own directory. Here the Dockerfile may be, or link to, a file outside it. */
+export async function openLocalContext(options: LocalContextOptions): Promise<BuildContext> {
+  const { directory, dockerfile } = options;
+  const files = await openDirectory(directory);
+  if (typeof dockerfile === "object") return contextOf(files, { name: "Dockerfile", ...dockerfile });
+  const paths = dockerfile ? [dockerfile] : DEFAULT_NAMES.map((name) => `${directory}/${name}`);
+  for (const path of paths) {
+    const content = await readHostText(path);
+    if (content === undefined) continue;
+    const own = await readHostText(`${path}.dockerignore`);
+    return assemble(files, { name: basename(path), content }, own);
+  }
+  if (!dockerfile) throw noDockerfile(undefined);
+  throw new ImageError("invalid-context", `the Dockerfile ${dockerfile} is not a file`);
+}

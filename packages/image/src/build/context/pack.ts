@@ -1,0 +1,61 @@
+import { hostPlatform } from "../../oci/platform.js";
+import { toBytes } from "../../system/bytes.js";
+import { encodeHeader, encodePadding } from "../../tar/writer.js";
+import { type PlanOptions, planBuild } from "../dockerfile/plan.js";
+import { encodeTar } from "../files/content.js";
+import { Pacer } from "../files/pacer.js";
+import { ROOT, walk } from "../files/tree.js";
+import {
+  type BuildContext,
+  type LocalContextOptions,
+  openLocalContext,
+  PACKED_DOCKERFILE,
+  unreadable,
+} from "./context.js";
+
+const BATCH_BYTES = 256 * 1024;
+
+async function* pack({ tree, dockerfile }: BuildContext): AsyncGenerator<Uint8Array> {
+  const text = Buffer.from(dockerfile.content);
+  const path = toBytes(`${PACKED_DOCKERFILE.slice(1)}/${dockerfile.name}`);
+  const size = text.length;
+  const header = encodeHeader({ type: "file", path, mode: 0o644, ...ROOT, size, mtime: 0 });
+  // Headers and small files are joined, because each chunk costs the caller a network write.
+  let batch = [header, text, encodePadding(size)];
+  let batchBytes = 0;
+  try {
+    for await (const chunk of encodeTar(walk(tree, "/"), new Pacer(undefined))) {
+      batch.push(chunk);
+      batchBytes += chunk.length;
+      if (batchBytes < BATCH_BYTES) continue;
+      yield Buffer.concat(batch);
+      [batch, batchBytes] = [[], 0];
+    }
+  } catch (error) {
+    throw unreadable(error);
+  }
+  if (batch.length > 0) yield Buffer.concat(batch);
+}
+
+/**
+ * Packs a context directory as a tar stream for `buildImage`, without the files that its ignore
+ * file excludes. The stream includes the Dockerfile. Symbolic links are packed as links.
+ *
+ * @throws ImageError `invalid-context` if the directory or the Dockerfile is missing.
+ */
+export async function packContext(options: LocalContextOptions): Promise<AsyncIterable<Uint8Array>> {
+  return pack(await openLocalContext(options));
+}
+
+/**
+ * Checks the Dockerfile's syntax and returns the normalised references of the images that it needs.
+ * Without `platform`, `FROM --platform` is not checked, because another machine may build.
+ */
+export async function contextImages(
+  options: LocalContextOptions & Partial<Pick<PlanOptions, "target" | "buildArgs" | "platform">>,
+): Promise<readonly string[]> {
+  const { name, content } = (await openLocalContext(options)).dockerfile;
+  const platform = options.platform ?? hostPlatform();
+  const anyPlatform = options.platform === undefined;
+  return planBuild(content, { ...options, name, platform, anyPlatform }).images;
+}

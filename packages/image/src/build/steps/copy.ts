@@ -1,0 +1,127 @@
+import { posix } from "node:path";
+import { ImageError } from "../../errors.js";
+import { isHostXattr } from "../../layer/finish.js";
+import { WHITEOUT_PREFIX } from "../../layer/merged-directory.js";
+import { type ByteString, quote, toBytes } from "../../system/bytes.js";
+import { readXattrs } from "../../system/syscalls.js";
+import { syntaxError } from "../dockerfile/errors.js";
+import type { InstructionOf } from "../dockerfile/instructions.js";
+import { encodeTar, fingerprint, type Listing, withHardLinks } from "../files/content.js";
+import { type CopyOptions, copyInto } from "../files/copy.js";
+import { type IgnoreRule, isIgnored, parseIgnoreRule, withoutIgnored } from "../files/ignore.js";
+import { parseChmod, resolveOwner } from "../files/permissions.js";
+import { Changes, newDirectory, ROOT, resolvePath } from "../files/tree.js";
+import { cachedLayer, nowOf, type StepContext, type StepLayer, treeOf } from "../session.js";
+import { expanderOf, variablesOf } from "../stage-state.js";
+import { collectSources, type Source, type SourceRoot } from "./sources.js";
+
+type Copy = InstructionOf<"COPY" | "ADD">;
+
+/** Adds extended attributes, such as file capabilities, to the entries that come from layers. */
+async function withXattrs(listing: Listing): Promise<Listing> {
+  const paths = listing.flatMap(([, entry]) => (entry.inLayer ? [entry.hostPath!] : []));
+  if (paths.length === 0) return listing;
+  const found = await readXattrs(paths);
+  return listing.map(([path, entry]) => {
+    const xattrs = entry.inLayer ? found.get(entry.hostPath!) : undefined;
+    if (xattrs === undefined) return [path, entry];
+    return [path, { ...entry, xattrs: new Map([...xattrs].filter(([name]) => !isHostXattr(name))) }];
+  });
+}
+
+/** Stores changes as a layer. The key covers only their content, so earlier steps may differ. */
+async function storeChanges(step: StepContext, changes: Changes): Promise<StepLayer> {
+  const { options, lease, pacer, epoch } = step;
+  const entries = changes.entries();
+  for (const [path] of entries) {
+    if (!posix.basename(path).startsWith(WHITEOUT_PREFIX)) continue;
+    throw new ImageError("unsupported", `a layer cannot hold the file ${quote(path)}`, {
+      hint: `names that start with ${WHITEOUT_PREFIX} mark deletions; rename or ignore the file`,
+    });
+  }
+  const { key, listing } = await fingerprint(withHardLinks(await withXattrs(entries)), pacer);
+  return cachedLayer(step, ["files", key], () =>
+    options.store.createLayer(encodeTar(listing, pacer, epoch), { lease, signal: options.signal }),
+  );
+}
+
+function copyOptions(step: StepContext, instruction: Copy, changes: Changes): CopyOptions {
+  const expand = expanderOf(step.state, instruction);
+  const [chown, chmod] = ["chown", "chmod"].map((name) =>
+    expand(instruction.flags.get(name)?.[0] ?? ""),
+  );
+  const owner = chown ? resolveOwner(changes, chown) : undefined;
+  const modeOf = chmod ? parseChmod(chmod) : undefined;
+  return {
+    adjust: (entry) => ({
+      ...entry,
+      ...owner,
+      mode: modeOf && entry.type !== "symlink" ? modeOf(entry) : entry.mode,
+    }),
+    parent: newDirectory(owner ?? ROOT, nowOf(step)),
+    pacer: step.pacer,
+  };
+}
+
+function withoutExcluded(sources: readonly Source[], rules: readonly IgnoreRule[]): Source[] {
+  return sources
+    .filter(({ entry, name }) => entry.type === "directory" || !isIgnored(rules, name))
+    .map((source) => ({ ...source, tree: withoutIgnored(source.tree, rules, source.path) }));
+}
+
+async function applyCopy(step: StepContext, instruction: Copy, root: SourceRoot) {
+  const expand = expanderOf(step.state, instruction);
+  const changes = new Changes(await treeOf(step, step.state));
+  const options = copyOptions(step, instruction, changes);
+  const rules = (instruction.flags.get("exclude") ?? []).map(expand).map(parseIgnoreRule);
+  const sources = withoutExcluded(await collectSources(step, instruction, root), rules);
+  const keepsParents = instruction.flags.get("parents")?.[0] === "true";
+  const written = expand(instruction.destination);
+  const destination = toBytes(posix.resolve("/", step.state.config.WorkingDir ?? "", written));
+  const isDirectory =
+    keepsParents ||
+    /(?:^|\/)\.{0,2}$/.test(written) ||
+    sources.some(({ entry }) => entry.type === "directory") ||
+    changes.get(resolvePath(changes, destination))?.type === "directory";
+  if (!isDirectory && sources.length > 1) {
+    throw syntaxError(
+      `cannot copy ${sources.length} files to the one file ${quote(destination)}`,
+      "end the destination with / to make it a directory",
+    );
+  }
+  for (const source of sources) {
+    const isNamed = source.entry.type === "directory" ? keepsParents : isDirectory;
+    const target: ByteString = isNamed ? posix.join(destination, source.name) : destination;
+    await copyInto(changes, target, source, options);
+  }
+  return storeChanges(step, changes);
+}
+
+/** Runs COPY or ADD. */
+export async function copyStep(step: StepContext, instruction: Copy): Promise<StepLayer> {
+  const { state } = step;
+  const from = instruction.flags.get("from")?.[0] || undefined;
+  const origin = from === undefined ? undefined : await step.from(from);
+  const copy = async () =>
+    applyCopy(step, instruction, { tree: origin ? await treeOf(step, origin) : step.context, from });
+  if (origin === undefined && !expanderOf(state, instruction)(checksumOf(instruction))) return copy();
+  // These sources cannot change, so an unchanged step needs no download and no hashing.
+  const { keyword, rest, heredocs, escapeCharacter } = instruction;
+  const scope = [state.key, state.config.WorkingDir, [...variablesOf(state)], escapeCharacter];
+  return cachedLayer(step, [keyword, rest, heredocs, origin?.key, scope], copy);
+}
+
+function checksumOf({ flags }: Copy): string {
+  return flags.get("checksum")?.[0] ?? "";
+}
+
+/** Creates the working directory for WORKDIR, owned by the current user, unless it exists. */
+export async function createWorkingDirectory(step: StepContext): Promise<StepLayer | undefined> {
+  const { WorkingDir = "/", User = "" } = step.state.config;
+  const changes = new Changes(await treeOf(step, step.state));
+  const path = resolvePath(changes, toBytes(WorkingDir));
+  if (changes.get(path)?.type === "directory") return undefined;
+  const directory = newDirectory(resolveOwner(changes, User), nowOf(step));
+  changes.put(path, directory, directory);
+  return storeChanges(step, changes);
+}

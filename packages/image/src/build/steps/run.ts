@@ -1,0 +1,130 @@
+import { chmod, mkdtemp, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import type { Layer } from "../../api/image.js";
+import { ImageError } from "../../errors.js";
+import { withCacheMounts } from "../cache-mounts.js";
+import { quote, syntaxError } from "../dockerfile/errors.js";
+import { formatInstruction, type InstructionOf } from "../dockerfile/instructions.js";
+import { splitHeredocWords, withHeredocs } from "../dockerfile/statements.js";
+import type { RunMount, RunRequest } from "../executor.js";
+import { removeTree } from "../scratch.js";
+import { cachedLayer, lowerDirectoriesOf, type StepContext, type StepLayer } from "../session.js";
+import { argvOf, expanderOf, variablesOf } from "../stage-state.js";
+import { type PlannedMount, planMount } from "./mounts.js";
+
+type Run = InstructionOf<"RUN">;
+type Process = Pick<RunRequest, "argv" | "environment" | "workingDirectory" | "user" | "network">;
+
+/** Where BuildKit also puts a heredoc that starts with `#!`. */
+const SCRIPT_PATH = "/dev/pipes/script";
+
+/** Build arguments that RUN sees without an ARG instruction, and that cache keys ignore. */
+export const PROXY_ARGUMENT: RegExp = /^(?:https?|ftp|no|all)_proxy$/i;
+
+function scriptMount(content: string): PlannedMount {
+  return {
+    key: content,
+    async create(scratch) {
+      const source = join(scratch, "script");
+      await writeFile(source, content);
+      await chmod(source, 0o755);
+      return { kind: "bind", source, path: SCRIPT_PATH, readOnly: true };
+    },
+  };
+}
+
+/** A heredoc alone is the script. Otherwise the shell receives the heredocs as they were written. */
+function commandOf({ command, heredocs }: Run): { command: Run["command"]; script?: PlannedMount } {
+  const [first] = heredocs;
+  if (typeof command !== "string" || first === undefined) return { command };
+  if (splitHeredocWords(command).length > 1) return { command: withHeredocs(command, heredocs) };
+  if (!first.content.startsWith("#!")) return { command: first.content };
+  return { command: SCRIPT_PATH, script: scriptMount(first.content) };
+}
+
+function networkOf({ options }: StepContext, { flags }: Run): "host" | "none" {
+  const value = flags.get("network")?.[0] ?? "default";
+  if (!["default", "host", "none"].includes(value)) {
+    throw syntaxError(`invalid network ${quote(value)}`, "use default, host or none");
+  }
+  return value === "none" || options.network === "none" ? "none" : "host";
+}
+
+async function execute(
+  step: StepContext,
+  instruction: Run,
+  request: Omit<RunRequest, "onOutput" | "signal">,
+): Promise<void> {
+  const { executor, signal } = step.options;
+  if (executor === undefined) {
+    throw new ImageError("unsupported", "cannot execute RUN: the build has no container runtime");
+  }
+  const decoders = { stdout: new StringDecoder(), stderr: new StringDecoder() };
+  const exit = await executor.run({
+    ...request,
+    signal,
+    onOutput: (stream, data) => step.onOutput(stream, decoders[stream].write(data)),
+  });
+  if (exit.type === "exited" && exit.code === 0) return;
+  const end =
+    exit.type === "exited" ? `exited with code ${exit.code}` : `was killed by ${exit.signal}`;
+  throw new ImageError("build-failed", `${quote(formatInstruction(instruction))} ${end}`);
+}
+
+async function runAndDiff(
+  step: StepContext,
+  instruction: Run,
+  command: Process,
+  planned: readonly PlannedMount[],
+): Promise<Layer> {
+  const { store, signal } = step.options;
+  const lowerDirectories = await lowerDirectoriesOf(step, step.state);
+  const scratch = await mkdtemp(join(step.scratch, "run-"));
+  const root = {
+    layers: lowerDirectories.toReversed(),
+    upper: join(scratch, "upper"),
+    work: join(scratch, "work"),
+  };
+  const environment = {
+    ...Object.fromEntries([...step.buildArgs].filter(([name]) => PROXY_ARGUMENT.test(name))),
+    ...command.environment,
+    ...Object.fromEntries(planned.flatMap(({ variable }) => (variable ? [variable] : []))),
+  };
+  try {
+    const claims = planned.flatMap(({ claim }) => claim ?? []);
+    await withCacheMounts(claims, signal, async () => {
+      const mounts: RunMount[] = [];
+      for (const { create } of planned) if (create) mounts.push(await create(scratch));
+      await execute(step, instruction, { ...command, environment, root, mounts });
+    });
+    return await store.diff({
+      upperDirectory: root.upper,
+      lowerDirectories,
+      maxMtimeSeconds: step.epoch,
+      lease: step.lease,
+      signal,
+    });
+  } finally {
+    await removeTree(scratch);
+  }
+}
+
+/** Runs RUN, unless the cache has its layer. */
+export async function runStep(step: StepContext, instruction: Run): Promise<StepLayer> {
+  const { state } = step;
+  const { command, script } = commandOf(instruction);
+  const settings: Process = {
+    argv: argvOf(state, command),
+    environment: Object.fromEntries(variablesOf(state)),
+    workingDirectory: state.config.WorkingDir || "/",
+    user: state.config.User ?? "",
+    network: networkOf(step, instruction),
+  };
+  const mounts = script ? [script] : [];
+  const expand = expanderOf(state, instruction);
+  for (const flag of instruction.mounts) mounts.push(await planMount(step, flag, expand));
+  return cachedLayer(step, ["run", state.key, settings, mounts.map(({ key }) => key)], () =>
+    runAndDiff(step, instruction, settings, mounts),
+  );
+}
