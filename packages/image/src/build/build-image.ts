@@ -100,7 +100,9 @@ export async function buildImage(options: BuildOptions): Promise<BuildResult> {
     return await withScratch(store, async (scratch) => {
       const pacer = new Pacer(signal);
       const spool = new Spool(join(scratch, "spool"), pacer);
-      return build({ options, lease, scratch, spool, pacer, transport }).finally(() => spool.close());
+      return build({ options, lease, scratch, spool, pacer, transport }).finally(() =>
+        spool.close(),
+      );
     });
   } catch (error) {
     signal?.throwIfAborted();

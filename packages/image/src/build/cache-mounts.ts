@@ -9,7 +9,9 @@ const holders = new Set<{ readonly claims: readonly CacheClaim[] }>();
 const waiters = new Set<() => void>();
 
 function heldClaims(directory: string): CacheClaim[] {
-  return [...holders].flatMap(({ claims }) => claims.filter((held) => held.directory === directory));
+  return [...holders].flatMap(({ claims }) =>
+    claims.filter((held) => held.directory === directory),
+  );
 }
 
 /** True if a running step has mounted the cache directory. */

@@ -3,7 +3,11 @@ import { digestOf } from "../oci/digest.js";
 import { formatPlatform, platformMatches } from "../oci/platform.js";
 import { encodeEnd } from "../tar/writer.js";
 import { locate, syntaxError } from "./dockerfile/errors.js";
-import { formatInstruction, type Instruction, parseInstruction } from "./dockerfile/instructions.js";
+import {
+  formatInstruction,
+  type Instruction,
+  parseInstruction,
+} from "./dockerfile/instructions.js";
 import { type BuildPlan, type Origin, resolveOrigin, type Stage } from "./dockerfile/plan.js";
 import { readStatements } from "./dockerfile/statements.js";
 import { nowOf, type Session, type StepContext, type StepLayer } from "./session.js";
@@ -79,7 +83,8 @@ export class StageBuilder {
     if (origin.kind === "scratch") return initialState(undefined);
     const key = origin.kind === "stage" ? origin.stage : origin.reference;
     const state =
-      this.#states.get(key) ?? (await (typeof key === "string" ? this.#fetch(key) : this.#build(key)));
+      this.#states.get(key) ??
+      (await (typeof key === "string" ? this.#fetch(key) : this.#build(key)));
     this.#states.set(key, state);
     return state;
   }
@@ -96,7 +101,10 @@ export class StageBuilder {
     }
     if (platformMatches(store.platform, image.config)) return initialState(image);
     const [actual, wanted] = [image.config, store.platform].map(formatPlatform);
-    throw new ImageError("wrong-platform", `the image ${reference} is for ${actual}, not ${wanted}`);
+    throw new ImageError(
+      "wrong-platform",
+      `the image ${reference} is for ${actual}, not ${wanted}`,
+    );
   }
 
   async #build(stage: Stage): Promise<StageState> {
@@ -108,7 +116,11 @@ export class StageBuilder {
     }));
     const triggers = triggersOf(base, stage);
     this.#total += triggers.length;
-    let state: StageState = { ...base, hasCommand: false, config: { ...base.config, OnBuild: undefined } };
+    let state: StageState = {
+      ...base,
+      hasCommand: false,
+      config: { ...base.config, OnBuild: undefined },
+    };
     for (const instruction of [...triggers, ...stage.instructions]) {
       state = await this.#step(stage, instruction, (step) =>
         this.#apply(stage, state, instruction, step),

@@ -118,7 +118,8 @@ async function readHostText(path: string): Promise<string | undefined> {
 export async function openLocalContext(options: LocalContextOptions): Promise<BuildContext> {
   const { directory, dockerfile } = options;
   const files = await openDirectory(directory);
-  if (typeof dockerfile === "object") return contextOf(files, { name: "Dockerfile", ...dockerfile });
+  if (typeof dockerfile === "object")
+    return contextOf(files, { name: "Dockerfile", ...dockerfile });
   const paths = dockerfile ? [dockerfile] : DEFAULT_NAMES.map((name) => `${directory}/${name}`);
   for (const path of paths) {
     const content = await readHostText(path);

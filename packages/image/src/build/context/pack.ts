@@ -43,7 +43,9 @@ async function* pack({ tree, dockerfile }: BuildContext): AsyncGenerator<Uint8Ar
  *
  * @throws ImageError `invalid-context` if the directory or the Dockerfile is missing.
  */
-export async function packContext(options: LocalContextOptions): Promise<AsyncIterable<Uint8Array>> {
+export async function packContext(
+  options: LocalContextOptions,
+): Promise<AsyncIterable<Uint8Array>> {
   return pack(await openLocalContext(options));
 }
 

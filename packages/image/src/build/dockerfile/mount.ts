@@ -44,6 +44,7 @@ export function parseMount(text: string): MountFlag {
       `supported options: ${OPTIONS[type].join(", ")}`,
     );
   }
+  if (type === "bind" && !options.has("target")) options.set("target", ".");
   const named = type === "secret" && (options.has("id") || options.has("source"));
   if (!named && !options.has("target")) {
     throw syntaxError(`a ${type} mount needs ${type === "secret" ? "id or target" : "a target"}`);

@@ -1,15 +1,15 @@
 import { createHash } from "node:crypto";
-import { closeSync, openSync, statfsSync, writeFileSync } from "node:fs";
+import { closeSync, openSync } from "node:fs";
+import { dirname } from "node:path";
 import { ImageError } from "../../errors.js";
 import { toBytes } from "../../system/bytes.js";
-import { noSpace } from "../../system/failures.js";
+import { DiskGuard } from "../../worker/jobs/disk-guard.js";
 import type { Pacer } from "./pacer.js";
 import type { Entry } from "./tree.js";
 
 const BYTES_MAX = 32 * 1024 ** 3;
-const CHECK_BYTES = 16 * 1024 * 1024;
 /** Left free for the other users of the disk, such as the cluster's log. */
-const RESERVE_BYTES = 64 * 1024 * 1024;
+const FREE_BYTES_MIN = 256 * 1024 * 1024;
 
 /** The fields of an entry that locate its content. */
 export type Content = Pick<Entry, "hostPath" | "offset" | "size" | "sha256">;
@@ -22,12 +22,13 @@ export class Spool {
   readonly #path: string;
   readonly #pacer: Pacer;
   readonly #fd: number;
+  readonly #disk: DiskGuard;
   #size = 0;
-  #checkedSize = 0;
 
   constructor(path: string, pacer: Pacer) {
     this.#path = path;
     this.#pacer = pacer;
+    this.#disk = new DiskGuard({ directory: dirname(path), minFreeBytes: FREE_BYTES_MIN });
     this.#fd = openSync(path, "wx", 0o600);
   }
 
@@ -36,8 +37,10 @@ export class Spool {
     const offset = this.#size;
     const hash = createHash("sha256");
     for await (const chunk of chunks) {
-      this.#checkLimits(this.#size + chunk.length);
-      writeFileSync(this.#fd, chunk);
+      if (this.#size + chunk.length > BYTES_MAX) {
+        throw new ImageError("too-large", "the context, archives and downloads exceed 32 GiB");
+      }
+      this.#disk.write(this.#fd, chunk);
       this.#size += chunk.length;
       hash.update(chunk);
       await this.#pacer.pause();
@@ -48,15 +51,5 @@ export class Spool {
 
   close(): void {
     closeSync(this.#fd);
-  }
-
-  #checkLimits(size: number): void {
-    if (size > BYTES_MAX) {
-      throw new ImageError("too-large", "the build's context, archives and downloads exceed 32 GiB");
-    }
-    if (size - this.#checkedSize < CHECK_BYTES) return;
-    this.#checkedSize = size;
-    const { bavail, bsize } = statfsSync(this.#path);
-    if (bavail * bsize < RESERVE_BYTES) throw noSpace("less than 64 MiB is free");
   }
 }

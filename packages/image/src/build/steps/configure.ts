@@ -46,7 +46,9 @@ function configChanges(state: StageState, instruction: Instruction): ContainerCo
       return { Env: [...environment].map(([name, value]) => `${name}=${value}`) };
     }
     case "LABEL":
-      return { Labels: { ...config.Labels, ...Object.fromEntries(instruction.pairs.map(expandPair)) } };
+      return {
+        Labels: { ...config.Labels, ...Object.fromEntries(instruction.pairs.map(expandPair)) },
+      };
     case "CMD":
       return { Cmd: argvOf(state, instruction.command) };
     case "ENTRYPOINT":
@@ -95,7 +97,11 @@ function declareArgs(
 }
 
 /** Applies an instruction's effect on the image's configuration and on the build arguments. */
-export function configure(session: Session, state: StageState, instruction: Instruction): StageState {
+export function configure(
+  session: Session,
+  state: StageState,
+  instruction: Instruction,
+): StageState {
   if (instruction.keyword === "ARG") return declareArgs(session, state, instruction);
   if (instruction.keyword === "MAINTAINER") return { ...state, author: instruction.value };
   return {

@@ -25,7 +25,10 @@ async function withXattrs(listing: Listing): Promise<Listing> {
   return listing.map(([path, entry]) => {
     const xattrs = entry.inLayer ? found.get(entry.hostPath!) : undefined;
     if (xattrs === undefined) return [path, entry];
-    return [path, { ...entry, xattrs: new Map([...xattrs].filter(([name]) => !isHostXattr(name))) }];
+    return [
+      path,
+      { ...entry, xattrs: new Map([...xattrs].filter(([name]) => !isHostXattr(name))) },
+    ];
   });
 }
 
@@ -103,8 +106,12 @@ export async function copyStep(step: StepContext, instruction: Copy): Promise<St
   const from = instruction.flags.get("from")?.[0] || undefined;
   const origin = from === undefined ? undefined : await step.from(from);
   const copy = async () =>
-    applyCopy(step, instruction, { tree: origin ? await treeOf(step, origin) : step.context, from });
-  if (origin === undefined && !expanderOf(state, instruction)(checksumOf(instruction))) return copy();
+    applyCopy(step, instruction, {
+      tree: origin ? await treeOf(step, origin) : step.context,
+      from,
+    });
+  if (origin === undefined && !expanderOf(state, instruction)(checksumOf(instruction)))
+    return copy();
   // These sources cannot change, so an unchanged step needs no download and no hashing.
   const { keyword, rest, heredocs, escapeCharacter } = instruction;
   const scope = [state.key, state.config.WorkingDir, [...variablesOf(state)], escapeCharacter];

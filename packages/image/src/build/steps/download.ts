@@ -42,7 +42,13 @@ export async function download(session: Session, url: URL, checksum: string): Pr
       throw new ImageError("build-failed", (await refusal(response, operation)).message);
     }
     const mtime = Math.floor(Date.parse(response.headers["last-modified"] ?? "") / 1000) || 0;
-    return { type: "file", mode: 0o600, ...ROOT, mtime, ...(await session.spool.add(response.body)) };
+    return {
+      type: "file",
+      mode: 0o600,
+      ...ROOT,
+      mtime,
+      ...(await session.spool.add(response.body)),
+    };
   });
   if (checksum === "") return file;
   const { algorithm } = splitDigest(checksum);

@@ -95,7 +95,12 @@ async function planBind(step: StepContext, options: Options): Promise<PlannedMou
   return {
     key,
     async create(scratch) {
-      return { kind: "bind", source: (await writeOut(step, listing, scratch)) + DATA, path, readOnly };
+      return {
+        kind: "bind",
+        source: (await writeOut(step, listing, scratch)) + DATA,
+        path,
+        readOnly,
+      };
     },
   };
 }
@@ -167,7 +172,9 @@ export async function planMount(
   const options = new Map(
     [...flag.options].map(([name, word]) => [name, name === "from" ? word : expand(word)]),
   );
-  const plan = { bind: planBind, cache: planCache, secret: planSecret, tmpfs: planTmpfs }[flag.type];
+  const plan = { bind: planBind, cache: planCache, secret: planSecret, tmpfs: planTmpfs }[
+    flag.type
+  ];
   const planned = await plan(step, options);
   return { ...planned, key: [flag.type, [...options], planned.key] };
 }

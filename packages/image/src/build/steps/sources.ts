@@ -101,7 +101,9 @@ export async function collectSources(
       sources.push(unpack === "true" ? await unpacked(step, file) : file);
     } else {
       for (const source of findPaths(root, text, flags.get("parents")?.[0] === "true")) {
-        sources.push(keyword === "ADD" && unpack !== "false" ? await unpacked(step, source) : source);
+        sources.push(
+          keyword === "ADD" && unpack !== "false" ? await unpacked(step, source) : source,
+        );
       }
     }
   }
