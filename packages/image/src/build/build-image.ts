@@ -60,7 +60,7 @@ async function build(resources: Resources): Promise<BuildResult> {
   const { tree, dockerfile } =
     typeof options.context === "string"
       ? contextOf(await openDirectory(options.context), options.dockerfile)
-      : await receiveContext(options.context, options.dockerfile, spool, pacer);
+      : await receiveContext(options.context, options, spool, pacer);
   const plan = planBuild(dockerfile.content, {
     name: dockerfile.name,
     target: options.target,

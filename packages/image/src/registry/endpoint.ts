@@ -1,3 +1,4 @@
+import { abortable } from "../concurrency/signals.js";
 import { ImageError } from "../errors.js";
 import { type Challenge, parseChallenge } from "./challenge.js";
 import type { CredentialProvider } from "./credentials.js";
@@ -38,14 +39,8 @@ interface Authorization {
 }
 
 /** Stops waiting for a shared promise on abort, without cancelling it for other callers. */
-function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  if (signal === undefined) return promise;
-  return new Promise((resolve, reject) => {
-    const abort = () => reject(signal.reason);
-    signal.addEventListener("abort", abort, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-    if (signal.aborted) abort();
-  });
+function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  return signal ? abortable(promise, signal) : promise;
 }
 
 /** One registry or mirror: its URL scheme, its authentication challenge and its cached tokens. */
@@ -153,7 +148,7 @@ export class Endpoint {
     this.#base ??= await this.#probe(signal);
     const { origin } = this.#base;
     const url = new URL(path, this.#base);
-    let authorization = await abortable(this.#authorization(scopes), signal);
+    let authorization = await unlessAborted(this.#authorization(scopes), signal);
     for (let renewed = false; ; renewed = true) {
       if (authorization?.refused) throw this.#denied(request, authorization, authorization.refused);
       const value = authorization?.value;
@@ -174,7 +169,7 @@ export class Endpoint {
       if (renewed || this.#challenge === undefined) {
         throw this.#denied(request, authorization, reason);
       }
-      authorization = await abortable(this.#authorization(scopes, authorization), signal);
+      authorization = await unlessAborted(this.#authorization(scopes, authorization), signal);
     }
   }
 

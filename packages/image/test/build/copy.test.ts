@@ -155,6 +155,18 @@ COPY --parents d/./**/*.md /kept`,
     }
   });
 
+  test("an abort ends a stalled upload", async () => {
+    const abort = new AbortController();
+    async function* context() {
+      yield tarOf({ path: "x", size: 9999 });
+      abort.abort(new Error("cancelled"));
+      await new Promise(() => {});
+    }
+    await expect(build("", { context: context(), signal: abort.signal })).rejects.toThrow(
+      "cancelled",
+    );
+  });
+
   test("the cache follows content, and a packed context gives the same image", async () => {
     const content = "FROM scratch\nCOPY one /\nCOPY two /";
     const files = { one: "cache 1", two: "cache 2", Dockerfile: content, ".dockerignore": "D*" };

@@ -1,3 +1,4 @@
+import { abortable } from "../../concurrency/signals.js";
 import { ImageError } from "../../errors.js";
 import { detectCompression } from "../../layer/compression.js";
 import { toText } from "../../system/bytes.js";
@@ -5,10 +6,10 @@ import { readArchive, readDecompressed } from "../files/archive.js";
 import type { Pacer } from "../files/pacer.js";
 import type { Spool } from "../files/spool.js";
 import { ROOT, type Tree } from "../files/tree.js";
+import type { BuildOptions } from "../types.js";
 import {
   type BuildContext,
   contextOf,
-  type Dockerfile,
   PACKED_DOCKERFILE,
   readText,
   withoutOwners,
@@ -16,6 +17,24 @@ import {
 
 /** Enough to detect the compression format. */
 const START_BYTES = 16;
+
+/** Lets an abort end the wait for a stalled upload. */
+async function* untilAborted(
+  stream: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array> {
+  const iterator = stream[Symbol.asyncIterator]();
+  try {
+    for (;;) {
+      const next = await abortable(iterator.next(), signal);
+      if (next.done) return;
+      yield next.value;
+    }
+  } finally {
+    // A stalled iterator would not answer this call either.
+    iterator.return?.().catch(() => {});
+  }
+}
 
 async function* plainTar(stream: AsyncIterable<Uint8Array>, spool: Spool): AsyncGenerator<Buffer> {
   const iterator = stream[Symbol.asyncIterator]();
@@ -42,11 +61,12 @@ async function* plainTar(stream: AsyncIterable<Uint8Array>, spool: Spool): Async
 
 /** Reads an uploaded context. Its paths and links stay in memory, so they cannot reach the host. */
 export async function receiveContext(
-  stream: AsyncIterable<Uint8Array>,
-  dockerfile: string | Dockerfile | undefined,
+  upload: AsyncIterable<Uint8Array>,
+  { dockerfile, signal }: Pick<BuildOptions, "dockerfile" | "signal">,
   spool: Spool,
   pacer: Pacer,
 ): Promise<BuildContext> {
+  const stream = signal ? untilAborted(upload, signal) : upload;
   let files: Tree;
   try {
     files = await readArchive(plainTar(stream, spool), spool, pacer);

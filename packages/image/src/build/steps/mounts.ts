@@ -74,7 +74,8 @@ async function listSource(
   }
   const changes = new Changes();
   // An uploaded context has no mode for its root, so a directory context must not have one either.
-  const own = origin === undefined && path === "/" ? newDirectory(ROOT, nowOf(step)) : entry;
+  const keepsTop = entry.type === "directory" && (origin !== undefined || path !== "/");
+  const own = keepsTop ? entry : newDirectory(ROOT, nowOf(step));
   const copy = { adjust: (kept: Entry) => kept, parent: { ...own, ...top }, pacer: step.pacer };
   await copyInto(changes, DATA, { tree, path, entry }, copy);
   return changes.entries();
