@@ -18,6 +18,10 @@ need zstd zstd
 need getfattr attr
 need ip iproute2
 need nft nftables
+need tini-static tini
+need redis-server redis-server
+[ -x /usr/sbin/nginx ] || missing="$missing nginx"
+ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || missing="$missing postgresql"
 need systemd-analyze systemd
 need dig dnsutils
 need ps procps
