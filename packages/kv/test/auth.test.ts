@@ -172,11 +172,11 @@ test("a member raises its own alarm, and compacts, without being a user", async 
 test.skipIf(!hasEtcdctl)(`a certificate's common name is its user${NO_ETCDCTL}`, async () => {
   await using directory = await temporaryDirectory();
   const file = (name: string): string => join(directory.path, name);
-  const authority = authorityOf("auth tests");
+  const authority = await authorityOf("auth tests");
   await writeFile(file("ca.crt"), authority.cert);
   const pairs = { server: "server", ann: "ann", stranger: "stranger" };
   for (const [name, subject] of Object.entries(pairs)) {
-    const { cert, key } = signedBy(authority, ["127.0.0.1"], subject);
+    const { cert, key } = await signedBy(authority, ["127.0.0.1"], subject);
     await writeFile(file(`${name}.crt`), cert);
     await writeFile(file(`${name}.key`), key);
   }

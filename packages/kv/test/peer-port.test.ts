@@ -9,7 +9,7 @@ import { authorityOf, signedBy } from "../src/tls/certificate.js";
 import { startCluster } from "./support/cluster.js";
 import { temporaryDirectory } from "./support/temporary.js";
 
-const authority = authorityOf("members");
+const authority = await authorityOf("members");
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 const file = (name: string): string => join(directory.path, name);
 
@@ -17,7 +17,7 @@ const file = (name: string): string => join(directory.path, name);
 const WAIT = { timeout: 30_000 };
 
 async function writePair(name: string, by = authority, hosts = ["127.0.0.1"]): Promise<void> {
-  const { cert, key } = signedBy(by, hosts, name);
+  const { cert, key } = await signedBy(by, hosts, name);
   await writeFile(file(`${name}.crt`), cert);
   await writeFile(file(`${name}.key`), key);
 }
@@ -86,7 +86,7 @@ test("a socket that is in use is refused, and left alone", async () => {
   await holder.local.put("still", "there");
 });
 
-describe("certificates of members", () => {
+describe("certificates of members", async () => {
   test.each([
     ["allowedCommonNames", { allowedCommonNames: ["good"] }],
     ["allowedHostnames", { allowedHostnames: ["good.example"] }],
@@ -105,10 +105,15 @@ describe("certificates of members", () => {
   });
 
   test.each([
-    ["another authority", signedBy(authorityOf("strangers"), ["127.0.0.1"]), true, /to verify/],
-    ["the past", signedBy(authority, ["127.0.0.1"], "b", 0), true, /has expired/],
+    [
+      "another authority",
+      await signedBy(await authorityOf("strangers"), ["127.0.0.1"]),
+      true,
+      /to verify/,
+    ],
+    ["the past", await signedBy(authority, ["127.0.0.1"], "b", 0), true, /has expired/],
     // A caller's host is nobody's business.
-    ["another host", signedBy(authority, ["10.0.0.9"]), false, /does not match .* altnames/],
+    ["another host", await signedBy(authority, ["10.0.0.9"]), false, /does not match .* altnames/],
   ])("one of %s is refused, and told is where and why", async (_, pair, isSeen, why) => {
     const urls = await freeUrls("https");
     const told: Record<"a" | "b", string[]> = { a: [], b: [] };
@@ -128,7 +133,7 @@ describe("certificates of members", () => {
 
   test.each([
     ["no certificate", {}],
-    ["one of another authority", signedBy(authorityOf("strangers"), ["127.0.0.1"])],
+    ["one of another authority", await signedBy(await authorityOf("strangers"), ["127.0.0.1"])],
   ])("who has %s is a stranger in a resumed session, too", async (_, shown) => {
     const [url] = await freeUrls("https");
     await using member = await startMember({ listenPeerUrls: [url], peerTls: tlsOf("good") });
@@ -180,7 +185,7 @@ describe("certificates of members", () => {
     const b = await startMember({ ...before, storage: { directory: file("b") } });
     await b.local.put("a", "1");
     await b.stop();
-    const next = authorityOf("the members' next authority");
+    const next = await authorityOf("the members' next authority");
     await writeFile(file("renew-ca.crt"), next.cert);
     for (const name of ["renew-a", "renew-b"]) await writePair(name, next);
     // Only with what is new can these two meet: the first one has run all the time.

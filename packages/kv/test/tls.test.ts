@@ -11,12 +11,12 @@ import { etcdctl, hasEtcdctl, NO_ETCDCTL } from "./support/etcd.js";
 import { temporaryDirectory } from "./support/temporary.js";
 
 const HOSTS = ["localhost", "127.0.0.1"];
-const authority = authorityOf("tests");
+const authority = await authorityOf("tests");
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 const file = (name: string): string => join(directory.path, name);
 
 async function writePair(name: string, by = authority): Promise<void> {
-  const { cert, key } = signedBy(by, HOSTS);
+  const { cert, key } = await signedBy(by, HOSTS);
   await writeFile(file(`${name}.crt`), cert);
   await writeFile(file(`${name}.key`), key);
 }
@@ -26,7 +26,7 @@ beforeAll(async () => {
   await writeFile(file("ca.crt"), authority.cert);
   await writePair("server");
   await writePair("client");
-  await writePair("stranger", authorityOf("strangers"));
+  await writePair("stranger", await authorityOf("strangers"));
 });
 afterAll(async () => await directory[Symbol.asyncDispose]());
 

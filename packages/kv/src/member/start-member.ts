@@ -69,7 +69,7 @@ export async function startMember(options: MemberOptions = {}): Promise<StoreMem
     const { clientTls, listenClient, listenMetrics } = settings;
     const hosts = listenClient.map(({ host }) => host);
     const identity =
-      clientTls === null ? null : clientIdentity(clientTls, hosts, settings.selfSignedYears);
+      clientTls === null ? null : await clientIdentity(clientTls, hosts, settings.selfSignedYears);
     const clientUrls: string[] = [];
     for (const listener of listenClient) {
       const port = await binding.listen(listener, listener.secure ? identity : null);
@@ -111,9 +111,9 @@ async function startGroup(
   boundClientUrls: readonly string[],
 ): Promise<StoreMember> {
   const onRefused = (error: Error): void => settings.onPeerRefused?.(error);
-  const start = await decideStart(settings, peerSecurity(settings, settings.token).tls);
+  const start = await decideStart(settings, (await peerSecurity(settings, settings.token)).tls);
   // Of one that was started before its directory knows the token.
-  const { identity, tls } = peerSecurity(settings, start.identity.token);
+  const { identity, tls } = await peerSecurity(settings, start.identity.token);
   const { memberId, clusterId } = start.identity;
   const gate = settings.authorizer === null ? undefined : new ConnectionGate(settings.authorizer);
   const peers = new PeerPort({ identity, onRefused, gate });
@@ -154,13 +154,13 @@ async function startGroup(
 }
 
 /** What a member shows others, and how it dials them; null in plain text. */
-function peerSecurity(
+async function peerSecurity(
   settings: MemberSettings,
   token: string,
-): { readonly identity: ServerIdentity | null; readonly tls: (() => TlsOptions) | null } {
+): Promise<{ readonly identity: ServerIdentity | null; readonly tls: (() => TlsOptions) | null }> {
   const { peerTls } = settings;
   if (peerTls === null) return { identity: null, tls: null };
-  const identity = peerIdentity(peerTls, { ...settings, token });
+  const identity = await peerIdentity(peerTls, { ...settings, token });
   return { identity, tls: peerDialling(identity, peerTls) };
 }
 

@@ -72,7 +72,7 @@ export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
   const identity =
     listenTls === undefined
       ? null
-      : clientIdentity(listenTls, [listener.host], options.selfSignedYears ?? 1);
+      : await clientIdentity(listenTls, [listener.host], options.selfSignedYears ?? 1);
   const caller = new Caller(endpoints, { timeoutMs: TIMEOUT_MS, tls, requireLeader: false });
   const watches = new ProxyWatches(caller, namespace, limits);
   const binding = new GrpcBinding(limits, keepAlive);

@@ -1,4 +1,4 @@
-import { Buffer } from "node:buffer";
+import type { Buffer } from "node:buffer";
 import {
   createECDH,
   createHash,
@@ -6,19 +6,12 @@ import {
   createPublicKey,
   generateKeyPairSync,
   type KeyObject,
-  randomBytes,
-  sign,
+  webcrypto,
 } from "node:crypto";
 import { isIP } from "node:net";
-import { bits, integer, octets, oid, sequence, set, text, time, tlv, yes } from "./der.js";
+import { loadX509 } from "./x509.js";
 
-const ECDSA_SHA256 = sequence(oid("1.2.840.10045.4.3.2"));
-const COMMON_NAME = oid("2.5.4.3");
-const BASIC_CONSTRAINTS = oid("2.5.29.19");
-const SUBJECT_ALT_NAME = oid("2.5.29.17");
-/** Tags of RFC 5280's GeneralName. */
-const DNS_NAME = 0x82;
-const IP_ADDRESS = 0x87;
+const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const YEAR_MS = 365 * 86_400_000;
 /** Longer than any member goes on: what it signs says how long that holds. */
 const AUTHORITY_YEARS = 100;
@@ -39,10 +32,13 @@ export interface Authority {
 }
 
 /** A self-signed P-256 certificate for these hosts (RFC 5280). */
-export function selfSigned(hosts: readonly string[], validYears = 1): CertificatePair {
+export async function selfSigned(
+  hosts: readonly string[],
+  validYears = 1,
+): Promise<CertificatePair> {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const name = "flotilla";
-  const cert = certificate(
+  const cert = await certificate(
     { subject: name, issuer: name, publicKey, hosts, validYears },
     privateKey,
   );
@@ -50,23 +46,23 @@ export function selfSigned(hosts: readonly string[], validYears = 1): Certificat
 }
 
 /** A P-256 certificate for these hosts that `authority` signs; valid from `now` on. */
-export function signedBy(
+export async function signedBy(
   authority: Authority,
   hosts: readonly string[],
   subject = "flotilla member",
   now: number = Date.now(),
   validYears = 1,
-): CertificatePair {
+): Promise<CertificatePair> {
   const { privateKey, publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
   const body = { subject, issuer: authority.name, publicKey, hosts, validYears };
-  return { cert: certificate(body, authority.key, now), key: pemOf(privateKey) };
+  return { cert: await certificate(body, authority.key, now), key: pemOf(privateKey) };
 }
 
 /**
  * The authority that a shared word stands for: whoever knows the word has the same key. It keeps
  * out those who only pass by, and nobody who knows the word.
  */
-export function authorityOf(word: string): Authority {
+export async function authorityOf(word: string): Promise<Authority> {
   const ecdh = createECDH("prime256v1");
   // A hash that is no valid key of the curve has a chance of 2⁻³²; the next one then is taken.
   for (let round = 0; ; round++) {
@@ -80,7 +76,7 @@ export function authorityOf(word: string): Authority {
     const name = `flotilla ${createHash("sha256").update(ecdh.getPublicKey()).digest("hex").slice(0, 16)}`;
     const publicKey = createPublicKey(key);
     const validYears = AUTHORITY_YEARS;
-    const cert = certificate(
+    const cert = await certificate(
       { subject: name, issuer: name, publicKey, hosts: null, validYears },
       key,
     );
@@ -105,48 +101,30 @@ interface Body {
   readonly validYears?: number;
 }
 
-function certificate(body: Body, signer: KeyObject, now: number = Date.now()): string {
-  const toBeSigned = sequence(
-    tlv(0xa0, integer(Buffer.from([2]))),
-    integer(Buffer.concat([Buffer.from([1]), randomBytes(15)])),
-    ECDSA_SHA256,
-    nameOf(body.issuer),
-    sequence(
-      time(new Date(now - EARLY_MS)),
-      time(new Date(now + (body.validYears ?? 1) * YEAR_MS)),
-    ),
-    nameOf(body.subject),
-    body.publicKey.export({ type: "spki", format: "der" }),
-    tlv(0xa3, sequence(extensionOf(body.hosts))),
-  );
-  const signature = sign("sha256", toBeSigned, signer);
-  const der = sequence(toBeSigned, ECDSA_SHA256, bits(signature));
-  const lines = der.toString("base64").replace(/.{64}(?=.)/g, "$&\n");
-  return `-----BEGIN CERTIFICATE-----\n${lines}\n-----END CERTIFICATE-----\n`;
-}
-
-function nameOf(commonName: string): Buffer {
-  return sequence(set(sequence(COMMON_NAME, text(commonName))));
-}
-
-function extensionOf(hosts: readonly string[] | null): Buffer {
-  if (hosts === null) return sequence(BASIC_CONSTRAINTS, yes, octets(sequence(yes)));
-  return sequence(SUBJECT_ALT_NAME, octets(sequence(...hosts.map(alternativeName))));
-}
-
-function alternativeName(host: string): Buffer {
-  const kind = isIP(host);
-  if (kind === 0) return tlv(DNS_NAME, Buffer.from(host, "latin1"));
-  return tlv(IP_ADDRESS, kind === 4 ? Buffer.from(host.split(".").map(Number)) : ipv6Bytes(host));
-}
-
-function ipv6Bytes(host: string): Buffer {
-  const [head = "", tail] = host.split("::");
-  const groups = (part: string): string[] => (part === "" ? [] : part.split(":"));
-  const [before, after] = [groups(head), groups(tail ?? "")];
-  const zeros = Array.from({ length: 8 - before.length - after.length }, () => "0");
-  const hex = [...before, ...(tail === undefined ? [] : zeros), ...after];
-  return Buffer.from(hex.map((group) => group.padStart(4, "0")).join(""), "hex");
+async function certificate(
+  body: Body,
+  signer: KeyObject,
+  now: number = Date.now(),
+): Promise<string> {
+  const x509 = await loadX509();
+  const nameOf = (commonName: string) => new x509.Name([{ CN: [{ utf8String: commonName }] }]);
+  const names = body.hosts?.map((value) => ({ type: isIP(value) ? "ip" : "dns", value }) as const);
+  const signingKey = signer.export({ type: "pkcs8", format: "der" });
+  const made = await x509.X509CertificateGenerator.create({
+    subject: nameOf(body.subject),
+    issuer: nameOf(body.issuer),
+    notBefore: new Date(now - EARLY_MS),
+    notAfter: new Date(now + (body.validYears ?? 1) * YEAR_MS),
+    signingAlgorithm: ALGORITHM,
+    publicKey: body.publicKey.export({ type: "spki", format: "der" }),
+    signingKey: await webcrypto.subtle.importKey("pkcs8", signingKey, ALGORITHM, false, ["sign"]),
+    extensions: [
+      names === undefined
+        ? new x509.BasicConstraintsExtension(true, undefined, true)
+        : new x509.SubjectAlternativeNameExtension(names),
+    ],
+  });
+  return `${made.toString("pem")}\n`;
 }
 
 function pemOf(key: KeyObject): string {

@@ -17,18 +17,18 @@ export interface PeerNames {
  * authority, so that members need no files: it encrypts, and whoever knows the token is let in, as
  * etcd's `--peer-auto-tls` lets in everybody.
  */
-export function peerIdentity(tls: PeerTls, member: PeerNames): ServerIdentity {
+export async function peerIdentity(tls: PeerTls, member: PeerNames): Promise<ServerIdentity> {
   if (tls !== "auto") {
     const { allowedCommonNames = [], ...files } = tls;
     const parts = { files: { ...files, clientCertAuth: true }, fixed: {} };
-    return new ServerIdentity({ ...parts, commonNames: allowedCommonNames, tellsWhy: true });
+    return await ServerIdentity.open({ ...parts, commonNames: allowedCommonNames, tellsWhy: true });
   }
   const advertised = (member.advertisePeerUrls ?? []).map((url) =>
     new URL(url).hostname.replace(/^\[|\]$/g, ""),
   );
   const hosts = new Set([...member.listenPeer.map(({ host }) => host), ...advertised]);
-  const authority = authorityOf(member.token);
-  const pair = signedBy(
+  const authority = await authorityOf(member.token);
+  const pair = await signedBy(
     authority,
     [...hosts],
     "flotilla member",
@@ -37,7 +37,7 @@ export function peerIdentity(tls: PeerTls, member: PeerNames): ServerIdentity {
   );
   const asks = { requestCert: true, minVersion: "TLSv1.2" } as const;
   const fixed = { ...pair, ca: authority.cert, ...asks };
-  return new ServerIdentity({ files: null, fixed, tellsWhy: true });
+  return await ServerIdentity.open({ files: null, fixed, tellsWhy: true });
 }
 
 /** How a member dials the others: asked for each connection, the same object until files change. */

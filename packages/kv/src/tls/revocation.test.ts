@@ -1,34 +1,38 @@
 import { Buffer } from "node:buffer";
+import { webcrypto } from "node:crypto";
 import { expect, test } from "vitest";
-import { integer, oid, sequence, time } from "./der.js";
 import { revokedSerials } from "./revocation.js";
+import { loadX509 } from "./x509.js";
 
-const algorithm = sequence(oid("1.2.840.10045.4.3.2"));
-const revoked = (...serials: number[][]): Buffer =>
-  sequence(...serials.map((serial) => sequence(integer(Buffer.from(serial)), time(new Date()))));
-const list = (entries: Buffer): Buffer =>
-  sequence(
-    sequence(
-      integer(Buffer.from([1])),
-      algorithm,
-      sequence(),
-      time(new Date(0)),
-      time(new Date(1)),
-      entries,
-    ),
-    algorithm,
-  );
+const x509 = await loadX509();
+const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" };
+const { privateKey } = await webcrypto.subtle.generateKey(algorithm, false, ["sign"]);
 
-test("every serial number that is revoked, of DER and of PEM, past its date", () => {
-  const der = list(revoked([0x0a, 0xbc], [0xff, 1]));
+async function list(...serials: string[]): Promise<Buffer> {
+  const crl = await x509.X509CrlGenerator.create({
+    issuer: "CN=test",
+    thisUpdate: new Date(0),
+    nextUpdate: new Date(1_000),
+    signingAlgorithm: algorithm,
+    signingKey: privateKey,
+    entries: serials.map((serialNumber) => ({ serialNumber })),
+  });
+  return Buffer.from(crl.rawData);
+}
+
+test("every serial number that is revoked, of DER and of PEM, past its date", async () => {
+  const der = await list("0abc", "00ff01");
   const expected = new Set(["0ABC", "FF01"]);
-  expect(revokedSerials(der)).toEqual(expected);
+  expect(revokedSerials(x509, der)).toEqual(expected);
   const pem = `-----BEGIN X509 CRL-----\n${der.toString("base64")}\n-----END X509 CRL-----\n`;
-  expect(revokedSerials(Buffer.from(pem))).toEqual(expected);
+  expect(revokedSerials(x509, Buffer.from(pem))).toEqual(expected);
+  const annotated = `\uFEFF# revoked\n${pem}`.replaceAll("\n", "\r\n");
+  expect(revokedSerials(x509, Buffer.from(annotated))).toEqual(expected);
 });
 
-test("a list that revokes nothing, and what is none", () => {
-  expect(revokedSerials(list(sequence())).size).toBe(0);
-  expect(() => revokedSerials(Buffer.from("hello there"))).toThrow(RangeError);
-  expect(() => revokedSerials(list(revoked([1])).subarray(0, 20))).toThrow(RangeError);
+test("a list that revokes nothing, and what is none", async () => {
+  expect(revokedSerials(x509, await list()).size).toBe(0);
+  expect(() => revokedSerials(x509, Buffer.from("hello there"))).toThrow(RangeError);
+  const cut = (await list("01")).subarray(0, 20);
+  expect(() => revokedSerials(x509, cut)).toThrow(RangeError);
 });

@@ -11,6 +11,7 @@ import { selfSigned } from "./certificate.js";
 import { cipherList } from "./cipher-suites.js";
 import { revokedSerials } from "./revocation.js";
 import type { ClientTls, ClientTlsFiles } from "./types.js";
+import { loadX509, type X509 } from "./x509.js";
 
 /** Between two looks at the files, milliseconds: connections within it share one. */
 const LOOK_MS = 1000;
@@ -25,13 +26,13 @@ export interface IdentityParts {
 }
 
 /** Of the port for clients; "auto" makes a certificate for `hosts`. Throws as {@link ServerIdentity}. */
-export function clientIdentity(
+export async function clientIdentity(
   tls: ClientTls,
   hosts: readonly string[],
   validYears: number,
-): ServerIdentity {
-  if (tls !== "auto") return new ServerIdentity({ files: tls, fixed: {} });
-  return new ServerIdentity({ files: null, fixed: selfSigned(hosts, validYears) });
+): Promise<ServerIdentity> {
+  if (tls !== "auto") return await ServerIdentity.open({ files: tls, fixed: {} });
+  return await ServerIdentity.open({ files: null, fixed: await selfSigned(hosts, validYears) });
 }
 
 /**
@@ -43,19 +44,29 @@ export class ServerIdentity {
   readonly #files: ClientTlsFiles | null;
   readonly #allowed: AllowedNames;
   readonly #tellsWhy: boolean;
+  /** Loaded only if there is a revocation list. */
+  readonly #x509: X509 | null;
   #options: TlsOptions;
   #revoked: ReadonlySet<string> = new Set();
   #stamp = "";
   #looked = performance.now();
 
   /** Throws KvError `invalid-options` when a file cannot be read or does not hold what it should. */
-  constructor({ files, fixed, commonNames = [], tellsWhy = false }: IdentityParts) {
+  static async open(parts: IdentityParts): Promise<ServerIdentity> {
+    return new ServerIdentity(parts, parts.files?.crlFile === undefined ? null : await loadX509());
+  }
+
+  private constructor(
+    { files, fixed, commonNames = [], tellsWhy = false }: IdentityParts,
+    x509: X509 | null,
+  ) {
+    this.#x509 = x509;
     this.#files = files;
     this.#tellsWhy = tellsWhy;
     this.#allowed = { commonNames, hostnames: files?.allowedHostnames ?? [] };
     this.#options = this.#asking(files === null ? fixed : readOptions(files));
     if (files === null) return;
-    this.#revoked = readRevoked(files);
+    this.#revoked = readRevoked(files, x509);
     this.#stamp = stampOf(files);
   }
 
@@ -95,7 +106,7 @@ export class ServerIdentity {
     try {
       const stamp = stampOf(this.#files);
       if (stamp === this.#stamp) return;
-      const revoked = readRevoked(this.#files);
+      const revoked = readRevoked(this.#files, this.#x509);
       this.#options = this.#asking(readOptions(this.#files));
       this.#revoked = revoked;
       this.#stamp = stamp;
@@ -160,10 +171,10 @@ export function readPem(file: string): Buffer {
   }
 }
 
-function readRevoked({ crlFile }: ClientTlsFiles): ReadonlySet<string> {
-  if (crlFile === undefined) return new Set();
+function readRevoked({ crlFile }: ClientTlsFiles, x509: X509 | null): ReadonlySet<string> {
+  if (crlFile === undefined || x509 === null) return new Set();
   try {
-    return revokedSerials(readPem(crlFile));
+    return revokedSerials(x509, readPem(crlFile));
   } catch (error) {
     if (KvError.is(error)) throw error;
     throw new KvError("invalid-options", `${crlFile} is no certificate revocation list`, {

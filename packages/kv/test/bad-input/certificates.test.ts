@@ -9,16 +9,16 @@ import { temporaryDirectory } from "../support/temporary.js";
 
 const HOSTS = ["localhost"];
 const YEAR_MS = 366 * 86_400_000;
-const authority = authorityOf("bad input");
+const authority = await authorityOf("bad input");
 
-describe("certificates of clients", () => {
+describe("certificates of clients", async () => {
   let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
   let member: StoreMember;
 
   beforeAll(async () => {
     directory = await temporaryDirectory();
     const file = (name: string): string => join(directory.path, name);
-    const { cert, key } = signedBy(authority, HOSTS);
+    const { cert, key } = await signedBy(authority, HOSTS);
     await writeFile(file("ca.crt"), authority.cert);
     await writeFile(file("server.crt"), cert);
     await writeFile(file("server.key"), key);
@@ -46,16 +46,16 @@ describe("certificates of clients", () => {
   };
 
   test("one that is valid is let in", async () => {
-    expect(await ask(signedBy(authority, HOSTS, "ann"))).toMatchObject({ code: 0 });
+    expect(await ask(await signedBy(authority, HOSTS, "ann"))).toMatchObject({ code: 0 });
   });
 
   test.each([
-    ["an expired one", signedBy(authority, HOSTS, "ann", Date.now() - 2 * YEAR_MS)],
-    ["one that is not valid yet", signedBy(authority, HOSTS, "ann", Date.now() + YEAR_MS)],
-    ["one of another authority", signedBy(authorityOf("strangers"), HOSTS, "ann")],
+    ["an expired one", await signedBy(authority, HOSTS, "ann", Date.now() - 2 * YEAR_MS)],
+    ["one that is not valid yet", await signedBy(authority, HOSTS, "ann", Date.now() + YEAR_MS)],
+    ["one of another authority", await signedBy(await authorityOf("strangers"), HOSTS, "ann")],
     ["none", {}],
   ])("%s is refused, and the others are served", async (_, pair) => {
     await expect(ask(pair)).rejects.toThrow();
-    expect(await ask(signedBy(authority, HOSTS))).toMatchObject({ code: 0 });
+    expect(await ask(await signedBy(authority, HOSTS))).toMatchObject({ code: 0 });
   });
 });

@@ -30,10 +30,10 @@ export class TestCertificates implements AsyncDisposable {
 
   /** All anew, by another authority. */
   async renew(): Promise<void> {
-    const authority = authorityOf(`tests ${Math.random()}`);
+    const authority = await authorityOf(`tests ${Math.random()}`);
     await writeFile(this.#file("ca.crt"), authority.cert);
     for (const name of ["server", "client"]) {
-      const { cert, key } = signedBy(authority, HOSTS, name);
+      const { cert, key } = await signedBy(authority, HOSTS, name);
       await writeFile(this.#file(`${name}.crt`), cert);
       await writeFile(this.#file(`${name}.key`), key);
     }
