@@ -1,2 +1,3 @@
+export { canCreateNetworks, type TestHost, TestNetwork } from "./namespaces.js";
 export { freePorts, isFree } from "./ports.js";
 export { PATIENCE, type WaitOptions, waitFor } from "./wait-for.js";

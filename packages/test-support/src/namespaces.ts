@@ -1,0 +1,105 @@
+import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { promisify } from "node:util";
+
+const run = promisify(execFile);
+const SUBNET = "10.77.0";
+const GATEWAY = `${SUBNET}.254`;
+
+/** A host on a {@link TestNetwork}, with its own network and host name. */
+export interface TestHost {
+  readonly name: string;
+  readonly ip: string;
+  /** Prefix this to a command to run it on the host. The command keeps the spawned process's ID. */
+  readonly enter: readonly string[];
+  /** Pulls its cable: packets to it are lost, not refused. */
+  disconnect(): Promise<void>;
+}
+
+/** Whether this process can create a {@link TestNetwork}. It needs root, iproute2 and util-linux. */
+export function canCreateNetworks(): boolean {
+  const links = "ip link add bridge type bridge && ip link add a type veth peer name b";
+  return spawnSync("unshare", ["--net", "--uts", "sh", "-c", links]).status === 0;
+}
+
+/**
+ * Hosts in network namespaces, connected by a bridge in a namespace of its own. The namespaces have no
+ * names and no route to the real network, and they vanish with their last process.
+ *
+ * @example
+ * ```ts
+ * await using network = await TestNetwork.create();
+ * const [command, ...args] = (await network.addHost("n1")).enter;
+ * spawn(command, [...args, "ip", "address"]);
+ * ```
+ */
+export class TestNetwork implements AsyncDisposable {
+  readonly #holders: ChildProcess[] = [];
+  #bridge = 0;
+  #hosts = 0;
+
+  static async create(): Promise<TestNetwork> {
+    const network = new TestNetwork();
+    network.#bridge = await network.#hold();
+    await ip(
+      network.#bridge,
+      "link add bridge type bridge",
+      `address add ${GATEWAY}/24 dev bridge`,
+      "link set bridge up",
+    );
+    return network;
+  }
+
+  /** Adds a host whose default route leads to the bridge. */
+  async addHost(name: string): Promise<TestHost> {
+    const number = ++this.#hosts;
+    const address = `${SUBNET}.${number}`;
+    const port = `port${number}`;
+    const pid = await this.#hold();
+    await ip(
+      this.#bridge,
+      `link add ${port} type veth peer name eth0 netns ${pid}`,
+      `link set ${port} master bridge up`,
+    );
+    await ip(
+      pid,
+      "link set lo up",
+      `address add ${address}/24 dev eth0`,
+      "link set eth0 up",
+      `route add default via ${GATEWAY}`,
+    );
+    const namespaces = ["--target", String(pid), "--net", "--uts"];
+    await run("nsenter", [...namespaces, "hostname", name]);
+    return {
+      name,
+      ip: address,
+      enter: ["nsenter", ...namespaces],
+      disconnect: () => ip(this.#bridge, `link set ${port} nomaster`),
+    };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const running = this.#holders.filter((each) => each.exitCode === null && !each.signalCode);
+    for (const holder of running) holder.stdin?.end();
+    await Promise.all(running.map((holder) => once(holder, "exit")));
+  }
+
+  /** Starts a process that keeps new namespaces alive until its input closes. Returns its ID. */
+  async #hold(): Promise<number> {
+    const holder = spawn("unshare", ["--net", "--uts", "sh", "-c", "echo; exec cat"], {
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    this.#holders.push(holder);
+    // Before this line arrives, the process may still be in the caller's namespaces.
+    const [first] = await Promise.race([once(holder.stdout, "data"), once(holder, "exit")]);
+    if (!Buffer.isBuffer(first)) throw new Error("cannot create a network namespace");
+    return holder.pid!;
+  }
+}
+
+/** Runs `ip` commands in the network namespace of a process. */
+async function ip(pid: number, ...commands: string[]): Promise<void> {
+  for (const command of commands) {
+    await run("nsenter", ["--target", String(pid), "--net", "ip", ...command.split(" ")]);
+  }
+}
