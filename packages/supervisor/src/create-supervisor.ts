@@ -54,6 +54,7 @@ export async function createSupervisor(options: SupervisorOptions): Promise<Loca
 /** The mounts, automounts and swaps that go on. One that was there before its unit was started has no sandbox. */
 function entriesOf(remains: RuntimeRemains): readonly string[] {
   return [...readKeptUnits(remains).units]
-    .filter(([name, { state }]) => /\.(?:mount|automount|swap)$/.test(name) && wasUp(state))
+    .filter(([name]) => /\.(?:mount|automount|swap)$/.test(name))
+    .filter(([, { state, isUnreadable }]) => isUnreadable || wasUp(state))
     .map(([name]) => name);
 }

@@ -50,7 +50,10 @@ async function open(config: ImageRunConfig, more: Prepared = {}, given?: string)
     name: "images",
     async prepare() {
       const writableDirectory = await mkdtemp(join(directory, "run-"));
-      return { ...more, image: { digest: "sha256:0", lowerDirectories, writableDirectory, config } };
+      return {
+        ...more,
+        image: { digest: "sha256:0", lowerDirectories, writableDirectory, config },
+      };
     },
     adopt: () => Promise.reject(new Error("the store is not ready")),
   };
@@ -152,6 +155,13 @@ Exec=sh -c 'echo kept > /data/file; for d in / /same /tmp /cache; do touch $d/x 
     expect(await start("")).toBe("failed");
     const text = (await journal()).map(({ message }) => message).join("\n");
     expect(text).toMatch(/running nonesuch.*the image has no command/s);
+  });
+
+  it("has no health check as a batch job", async () => {
+    const { supervisor, run } = await open({ Healthcheck: { Test: ["CMD", "false"] } });
+    await run("Exec=echo\n[Service]\nRemainAfterExit=yes");
+    expect(await supervisor.status(A)).toMatchObject({ sub: "exited", imageDigest: "sha256:0" });
+    expect(await supervisor.status(A)).not.toHaveProperty("healthCheck");
   });
 
   it("stops cleanly if its PID 1 does not handle the stop signal", async () => {

@@ -37,9 +37,11 @@ const HEALTH_MS_MAX = 86_400_000;
 export function imageSettings(
   container: ContainerSection,
   { digest, config }: { readonly digest: string; readonly config: ImageRunConfig },
+  isBatch: boolean,
 ): ImageSettings {
-  const healthCheck = healthCheckOf(container, config);
-  if (container.startsWhenHealthy && healthCheck === undefined) {
+  // A batch job is active only after it has exited, when there is nothing left to probe.
+  const healthCheck = isBatch ? undefined : healthCheckOf(container, config);
+  if (container.startsWhenHealthy && !isBatch && healthCheck === undefined) {
     throw new Error("Notify=healthy needs a health check, and the image has none; add HealthCmd=");
   }
   const stopSignal = container.stopSignal ?? stopSignalOf(config);

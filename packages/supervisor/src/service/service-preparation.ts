@@ -41,11 +41,12 @@ export class ServicePreparation {
       onProgress: (text) => post({ type: "progress", text }, isCurrent),
     });
     this.#current = preparation;
+    const isBatch = model.service?.type === "oneshot";
     void preparation.result
       .then(({ image }): PreparationNews => {
         if (model.container === undefined) return { type: "prepared", image: undefined };
         if (image === undefined) throw new Error("this machine cannot provide container images");
-        return { type: "prepared", image: imageSettings(model.container, image) };
+        return { type: "prepared", image: imageSettings(model.container, image, isBatch) };
       })
       .catch(
         (error): PreparationNews => ({ type: "prepare-failed", message: describeFailure(error) }),

@@ -8,6 +8,7 @@ import { untilHealthy } from "../container/until-healthy.js";
 import { isDown } from "../jobs/job-type.js";
 import type { ProcessExit, ResourceUsage, Sandbox } from "../runtime.js";
 import { isForeignState, runningImage } from "../survival/foreign-state.js";
+import { STATE_VERSION } from "../survival/remembrance.js";
 import type { ActiveState, ExecOptions } from "../types.js";
 import type { ManagedUnit, UnitDefinition, UnitState, UnitSurroundings } from "../unit.js";
 import { Activation, type ActivationImage } from "./activation.js";
@@ -27,6 +28,8 @@ const NOTIFY_QUEUE_MAX = 256;
 
 /** What another supervisor needs to go on with a service. */
 export interface ServiceImage {
+  /** Absent in format 1. */
+  readonly version?: number;
   /** The file that it goes by. */
   readonly content: string;
   readonly machine: MachineImage;
@@ -174,6 +177,7 @@ export class ServiceUnit implements ManagedUnit {
   }
 
   async exec(command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined> {
+    if (!this.#activation) return undefined;
     // Without its file, nothing tells as whom and in which container the command would run.
     if (this.#isForeign) throw new Error("restart the unit first: another version started it");
     if (!this.#container) await this.#preparation.before("ExecReload", options.signal);
@@ -325,6 +329,7 @@ export class ServiceUnit implements ManagedUnit {
     const { clock, willStop } = this.#options;
     const actions = this.#machine.handle(event, momentOf(clock), willStop());
     const image: ServiceImage = {
+      version: STATE_VERSION,
       content: this.#definition.content,
       machine: this.#machine.image(),
       ...(this.#activation && { activation: this.#activation.image() }),

@@ -19,11 +19,11 @@ export interface KeptUnits {
 }
 
 /**
- * The format of a unit's state. A note without a version has format 1. Raise the number only if an
- * older supervisor would misread the state; it ignores fields that it does not know. The `unit`
- * note keeps its fields in every version.
+ * The format of a service's state. A note without a version has format 1. Raise the number only if
+ * an older supervisor would misread the state; it ignores fields that it does not know. All other
+ * notes may only gain fields: unlike a service's, their state cannot be inferred from a sandbox.
  */
-const STATE_VERSION = 2;
+export const STATE_VERSION = 2;
 
 const UNIT = "unit ";
 const STATE = "state ";
@@ -46,9 +46,7 @@ export class Remembrance {
   }
 
   state(name: string, state: unknown): void {
-    // The state of a target is a plain value, which has no room for a version.
-    const versioned = typeof state === "object" ? { ...state, version: STATE_VERSION } : state;
-    this.#write(`${STATE}${name}`, versioned);
+    this.#write(`${STATE}${name}`, state);
   }
 
   jobs(jobs: readonly KeptJob[]): void {
