@@ -30,6 +30,11 @@ export interface Request {
   readonly body?: unknown;
   /** More that goes out once the answer has begun: a line of JSON each, and the body is the first. */
   readonly following?: AsyncIterable<unknown> | undefined;
+  /**
+   * Raw bytes to send once the response has begun, after the body's line if there is a body. If reading them
+   * fails, so does the response.
+   */
+  readonly upload?: AsyncIterable<Uint8Array> | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -135,12 +140,12 @@ export class Connection {
 
   async #ask(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {
     const { token, tls, timeoutMs: usual = 10_000 } = this.#options;
-    const { method, path, body, following, signal, timeoutMs = usual } = request;
+    const { method, path, body, following, upload, signal, timeoutMs = usual } = request;
     const payload = body === undefined ? "" : JSON.stringify(body);
     const content =
-      following === undefined
+      following === undefined && upload === undefined
         ? { "content-type": "application/json", "content-length": Buffer.byteLength(payload) }
-        : { "content-type": "application/x-ndjson" };
+        : { "content-type": upload ? "application/octet-stream" : "application/x-ndjson" };
     const secure = endpoint.type === "tcp" && endpoint.tls;
     const options: RequestOptions = {
       ...(endpoint.type === "unix"
@@ -163,6 +168,7 @@ export class Connection {
       const call = send(options, (response) => {
         clearTimeout(timer);
         if (following) void sendLines(call, response, following);
+        else if (upload) void sendBytes(call, response, upload);
         resolve(response);
       });
       let connected = false;
@@ -177,7 +183,8 @@ export class Connection {
         clearTimeout(timer);
         reject(connected ? error : new NotSent(reasonOf(error), { cause: error }));
       });
-      if (following) call.write(`${payload}\n`);
+      if (upload && body === undefined) call.flushHeaders();
+      else if (following || upload) call.write(`${payload}\n`);
       else call.end(payload);
     });
   }
@@ -192,6 +199,23 @@ async function sendLines(
   if (statusCode >= 300) return void call.end();
   const lines = Readable.from(values).map((value) => `${JSON.stringify(value)}\n`);
   await pipeline(lines, call).catch(() => {});
+}
+
+async function sendBytes(
+  call: ClientRequest,
+  response: IncomingMessage,
+  bytes: AsyncIterable<Uint8Array>,
+): Promise<void> {
+  if ((response.statusCode ?? 0) >= 300) return void call.end();
+  async function* reported(): AsyncGenerator<Uint8Array> {
+    try {
+      yield* bytes;
+    } catch (error) {
+      response.destroy(error as Error);
+      throw error;
+    }
+  }
+  await pipeline(reported(), call).catch(() => {});
 }
 
 /**

@@ -1,10 +1,181 @@
-import type { Connection } from "./connection.js";
+import type { IncomingMessage } from "node:http";
+import {
+  type ContainerChange,
+  type DiffQuery,
+  IMAGE_SILENCE_MS,
+  type ImageDetail,
+  type ImageFailure,
+  type ImageHistoryEntry,
+  type ImageInfo,
+  type ImageProgress,
+  type ImageRemoval,
+  type PostBuild,
+  type PostCommit,
+  type PostPrune,
+  type PostPull,
+  type PostPush,
+  type PostRun,
+  type PostTag,
+  type RegistryCredentials,
+  type RunProgress,
+  type RunResult,
+} from "./api/images.js";
+import type { Route } from "./api/routes.js";
+import { type CallOptions, call } from "./call.js";
+import type { Connection, Request } from "./connection.js";
+import { ClientError } from "./errors.js";
+import { readLines } from "./lines.js";
+import { pathOf } from "./path.js";
 
-/** Calls for container images. */
+/** Options of calls that report progress. */
+export interface ProgressOptions<E = ImageProgress> extends CallOptions {
+  /** Reading pauses until a returned promise settles. */
+  readonly onProgress?: ((event: E) => void | Promise<void>) | undefined;
+}
+
+/** Time limit for responses that wait for a registry or another machine, in milliseconds. */
+const SLOW_MS = 120_000;
+/** An export may first have to fetch its images. */
+const EXPORT_MS = 3_600_000;
+
+/**
+ * Calls for container images. Those that add an image resolve once two machines hold it.
+ *
+ * @example
+ * ```ts
+ * const [image] = await cluster.images.load(createReadStream("web.tar"));
+ * await cluster.images.tag({ source: image.digest, target: "web:stable" });
+ * ```
+ */
 export class ImageClient {
-  readonly connection: Connection;
+  readonly #connection: Connection;
 
   constructor(connection: Connection) {
-    this.connection = connection;
+    this.#connection = connection;
   }
+
+  /** Lists the cluster's images, newest first. */
+  list(options?: CallOptions): Promise<ImageInfo[]> {
+    return call(this.#connection, "GET /flotilla/v1/images", options);
+  }
+
+  /** Returns an image by tag, digest or digest prefix. Rejects with `not-found`. */
+  inspect(reference: string, options?: CallOptions): Promise<ImageDetail> {
+    const input = { ...options, parameters: { reference }, timeoutMs: SLOW_MS };
+    return call(this.#connection, "GET /flotilla/v1/images/:reference", input);
+  }
+
+  /** Lists an image's build steps, newest first. */
+  history(reference: string, options?: CallOptions): Promise<ImageHistoryEntry[]> {
+    const input = { ...options, parameters: { reference }, timeoutMs: SLOW_MS };
+    return call(this.#connection, "GET /flotilla/v1/images/:reference/history", input);
+  }
+
+  /** Creates or moves a tag. */
+  tag(body: PostTag, options?: CallOptions): Promise<ImageInfo> {
+    return call(this.#connection, "POST /flotilla/v1/images/tag", { ...options, body });
+  }
+
+  /** Copies an image from a registry to the cluster. */
+  pull(body: PostPull, options?: ProgressOptions): Promise<ImageInfo[]> {
+    return this.#follow("POST /flotilla/v1/images/pull", { body }, options);
+  }
+
+  /** Copies an image to a registry. The result has the digest that the registry knows it by. */
+  push(body: PostPush, options?: ProgressOptions): Promise<ImageInfo[]> {
+    return this.#follow("POST /flotilla/v1/images/push", { body }, options);
+  }
+
+  /** Builds an image. `context` is a tar of the build context. */
+  build(
+    body: PostBuild,
+    context: AsyncIterable<Uint8Array>,
+    options?: ProgressOptions,
+  ): Promise<ImageInfo[]> {
+    return this.#follow("POST /flotilla/v1/images/build", { body, upload: context }, options);
+  }
+
+  /** Imports an OCI layout archive or a Docker archive. */
+  load(archive: AsyncIterable<Uint8Array>, options?: ProgressOptions): Promise<ImageInfo[]> {
+    return this.#follow("POST /flotilla/v1/images/load", { upload: archive }, options);
+  }
+
+  /** Exports images as a tar. The stream fails if the archive is incomplete. */
+  save(images: readonly string[], { signal }: CallOptions = {}): Promise<IncomingMessage> {
+    const path = pathOf("GET /flotilla/v1/image-archive", {}, { images: images.join(",") });
+    return this.#connection.open({ method: "GET", path, signal, timeoutMs: EXPORT_MS });
+  }
+
+  /** Removes a tag, and the image if it has no other. Rejects with `in-use`. */
+  remove(reference: string, options?: ProgressOptions): Promise<ImageRemoval> {
+    const route = "DELETE /flotilla/v1/images/:reference";
+    return this.#follow(route, { parameters: { reference } }, options);
+  }
+
+  /** Removes unused images from all machines. */
+  prune(body: PostPrune = {}, options?: ProgressOptions): Promise<ImageRemoval> {
+    return this.#follow("POST /flotilla/v1/images/prune", { body }, options);
+  }
+
+  /** Checks a login with the registry and stores it in the cluster. */
+  async login(registry: string, body: RegistryCredentials, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { registry }, body, timeoutMs: SLOW_MS };
+    await call(this.#connection, "PUT /flotilla/v1/image-logins/:registry", input);
+  }
+
+  /** Removes a stored login. Rejects with `not-found`. */
+  async logout(registry: string, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { registry } };
+    await call(this.#connection, "DELETE /flotilla/v1/image-logins/:registry", input);
+  }
+
+  /** Lists the paths that a unit's container has changed. */
+  diff(
+    name: string,
+    { machine, ...options }: CallOptions & DiffQuery = {},
+  ): Promise<ContainerChange[]> {
+    const input = { ...options, parameters: { name }, query: { machine }, timeoutMs: SLOW_MS };
+    return call(this.#connection, "GET /flotilla/v1/units/:name/diff", input);
+  }
+
+  /** Creates an image from a unit's container. */
+  commit(name: string, body: PostCommit, options?: ProgressOptions): Promise<ImageInfo[]> {
+    const route = "POST /flotilla/v1/units/:name/commit";
+    return this.#follow(route, { parameters: { name }, body }, options);
+  }
+
+  /** Runs a container once. Its output arrives as progress, and aborting the call stops it. */
+  run(body: PostRun, options?: ProgressOptions<RunProgress>): Promise<RunResult> {
+    return this.#follow("POST /flotilla/v1/run", { body }, options);
+  }
+
+  async #follow<T, E>(
+    route: Route,
+    input: Pick<Request, "body" | "upload"> & { parameters?: Record<string, string> },
+    { signal, onProgress }: ProgressOptions<E> = {},
+  ): Promise<T> {
+    const { parameters, ...content } = input;
+    const method = route.slice(0, route.indexOf(" "));
+    const path = pathOf(route, parameters);
+    const response = await this.#connection.open({ method, path, signal, ...content });
+    return readOutcome(response, onProgress);
+  }
+}
+
+/** Reads a stream of image events and returns the result in its last line. Rejects with ClientError. */
+export async function readOutcome<T, E = ImageProgress>(
+  response: IncomingMessage,
+  onProgress?: ProgressOptions<E>["onProgress"],
+): Promise<T> {
+  for await (const line of readLines(response, { silenceMs: IMAGE_SILENCE_MS })) {
+    if (line === "") continue;
+    const event = JSON.parse(line) as ImageProgress | ImageFailure | { type: "done"; result: T };
+    if (event.type === "done") return event.result;
+    if (event.type === "error") {
+      const { code, message, hint, diagnostics = [] } = event.error;
+      throw new ClientError(code, message, { hint, details: diagnostics });
+    }
+    await onProgress?.(event as E);
+  }
+  throw new ClientError("unreachable", "the connection closed before the operation finished");
 }

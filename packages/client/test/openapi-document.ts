@@ -9,6 +9,7 @@ interface RouteShape {
     readonly role: { readonly const: string };
     readonly takes?: Shape;
     readonly following?: Shape;
+    readonly upload?: { readonly const: string };
     readonly gives: Shape;
     readonly query?: { readonly $ref: string };
     readonly stream?: { readonly const: string };
@@ -66,7 +67,7 @@ export function openApiDocument(root: string): object {
 }
 
 function operation(route: string, shape: RouteShape, schemas: Record<string, Shape>): object {
-  const { role, takes, following, gives, query, stream } = shape.properties;
+  const { role, takes, following, upload, gives, query, stream } = shape.properties;
   const parameters = [
     ...[...route.matchAll(/:(\w+)/g)].map(([, name]) => ({
       name,
@@ -86,6 +87,7 @@ function operation(route: string, shape: RouteShape, schemas: Record<string, Sha
     ...(role.const === "none" ? { security: [] } : {}),
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(takes === undefined ? {} : { requestBody: requestBody(takes, following) }),
+    ...(upload === undefined ? {} : { requestBody: uploadBody(upload.const, takes) }),
     responses: {
       [isEmpty ? 204 : 200]: answer,
       ...(CREATED.includes(route) ? { 201: { ...answer, description: "Created." } } : {}),
@@ -101,6 +103,14 @@ function operation(route: string, shape: RouteShape, schemas: Record<string, Sha
 function requestBody(takes: Shape, following: Shape | undefined): object {
   const lines = following && { "application/x-ndjson": { schema: { anyOf: [takes, following] } } };
   return { required: true, content: { "application/json": { schema: takes }, ...lines } };
+}
+
+/** A body of raw bytes. OpenAPI cannot describe its first line, so an extension does. */
+function uploadBody(type: string, firstLine: Shape | undefined): object {
+  return {
+    required: true,
+    content: { [type]: { ...(firstLine && { "x-first-line": firstLine }) } },
+  };
 }
 
 /** A query's properties, each as a parameter. */

@@ -1,2 +1,303 @@
-/** Routes for container images. */
-export type ImageRoutes = Record<never, never>;
+import type { ErrorBody } from "./errors.js";
+
+/** A transfer's response has a line every 5 s. After this many milliseconds without one, the connection is dead. */
+export const IMAGE_SILENCE_MS = 60_000;
+
+/** An image of the cluster. */
+export interface ImageInfo {
+  /** Digest of the manifest, or of the index for a multi-platform image. Units pin it. */
+  readonly digest: string;
+  /** Canonical names, such as `docker.io/library/nginx:latest`. */
+  readonly tags: readonly string[];
+  /** Such as `linux/amd64`. */
+  readonly platforms: readonly string[];
+  /** Compressed size for one platform, in bytes. */
+  readonly size: number;
+  /** Build time, in milliseconds since the epoch. */
+  readonly createdAt?: number;
+  /** IDs of the live machines that hold a copy. */
+  readonly machines: readonly string[];
+  /** Units that use it, or that would use it after a rollback. */
+  readonly units: readonly string[];
+}
+
+/** An image with the manifest and configuration of one platform. */
+export interface ImageDetail extends ImageInfo {
+  /** Digest of the configuration, which Docker calls the image ID. */
+  readonly id: string;
+  /** The platform that `id`, `layers` and `config` describe. */
+  readonly platform: string;
+  /** Base layer first. */
+  readonly layers: readonly { readonly digest: string; readonly size: number }[];
+  /** The OCI `config` object: Entrypoint, Cmd, Env, Labels and so on. */
+  readonly config: Readonly<Record<string, unknown>>;
+}
+
+/** One build step of an image. */
+export interface ImageHistoryEntry {
+  /** Milliseconds since the epoch. */
+  readonly createdAt?: number;
+  readonly createdBy: string;
+  readonly comment: string;
+  /** Compressed size of the step's layer in bytes, or 0. */
+  readonly size: number;
+}
+
+/** A login for an image registry. */
+export type RegistryCredentials =
+  | { readonly username: string; readonly password: string }
+  /** An OAuth 2 refresh token. */
+  | { readonly identityToken: string }
+  /** A bearer token. */
+  | { readonly registryToken: string };
+
+/** The caller's logins by registry host. They apply to one request and are not stored. */
+export type CredentialsByRegistry = Readonly<Record<string, RegistryCredentials>>;
+
+/** An image to copy from a registry to the cluster. */
+export interface PostPull {
+  readonly reference: string;
+  /** `OS/ARCHITECTURE[/VARIANT]`. By default, each machine gets its own platform. */
+  readonly platform?: string;
+  readonly credentials?: CredentialsByRegistry;
+}
+
+/** A cluster tag to copy to the registry that it names. */
+export interface PostPush {
+  readonly reference: string;
+  readonly credentials?: CredentialsByRegistry;
+}
+
+/** Options of a build. */
+export interface PostBuild {
+  /** Path of the Dockerfile in the context. Default: `Dockerfile` or `Containerfile`. */
+  readonly dockerfile?: string;
+  readonly tags?: readonly string[];
+  readonly buildArgs?: Readonly<Record<string, string>>;
+  readonly labels?: Readonly<Record<string, string>>;
+  /** The stage to build. Default: the last. */
+  readonly target?: string;
+  readonly noCache?: boolean;
+  /** `OS/ARCHITECTURE`. A machine of that platform builds. */
+  readonly platform?: string;
+  /** Ask the registry for newer versions of base images that came from it. */
+  readonly pull?: boolean;
+  /** The network of RUN instructions. Default: `host`. */
+  readonly network?: "host" | "none";
+  /** Base64 values by ID, for `RUN --mount=type=secret`. */
+  readonly secrets?: Readonly<Record<string, string>>;
+  readonly credentials?: CredentialsByRegistry;
+}
+
+/** A new name for an image. */
+export interface PostTag {
+  /** A tag, a digest or a unique digest prefix. */
+  readonly source: string;
+  readonly target: string;
+}
+
+/** Options of a prune. */
+export interface PostPrune {
+  /** Also remove tagged images that no unit uses, and the build cache. */
+  readonly all?: boolean;
+}
+
+/** An image to create from a container's changes. */
+export interface PostCommit {
+  readonly reference: string;
+  readonly message?: string;
+  readonly author?: string;
+  /** Machine ID, for a unit that runs on several machines. */
+  readonly machine?: string;
+}
+
+/** A container to run once. Absent fields are taken from the image. */
+export interface PostRun {
+  /** A tag, a digest or a unique digest prefix. It is pulled if the cluster does not have it. */
+  readonly image: string;
+  readonly command?: readonly string[];
+  readonly entrypoint?: string;
+  readonly environment?: Readonly<Record<string, string>>;
+  /** `NAME|UID[:GROUP]`. */
+  readonly user?: string;
+  readonly workingDirectory?: string;
+  /** Default: `none`. */
+  readonly network?: "host" | "none";
+  /** The name of its unit. Default: `run-` and random digits. */
+  readonly name?: string;
+  /** Destroy the unit afterwards. Otherwise it stays, stopped, for `diff` and `commit`. */
+  readonly remove?: boolean;
+  readonly credentials?: CredentialsByRegistry;
+}
+
+/** How a one-off container ended. */
+export interface RunResult {
+  readonly unit: string;
+  /** Its exit status, or 128 plus the number of the signal that killed it. */
+  readonly exitCode: number;
+  /** Why it could not be started, or was killed. */
+  readonly reason?: string;
+}
+
+/** Selects one machine of a global unit. */
+export interface DiffQuery {
+  /** Machine ID. */
+  readonly machine?: string;
+}
+
+/** The images to export. */
+export interface ImageArchiveQuery {
+  /** Tags or digests, separated by commas. */
+  readonly images: string;
+}
+
+/** A path that differs between a container and its image. */
+export interface ContainerChange {
+  readonly kind: "added" | "modified" | "deleted";
+  readonly path: string;
+}
+
+/** The result of removing images. */
+export interface ImageRemoval {
+  readonly untagged: readonly string[];
+  /** Digests. */
+  readonly deleted: readonly string[];
+  /** The total of all machines that answered. */
+  readonly reclaimedBytes: number;
+}
+
+/** A report from an operation in progress. */
+export type ImageProgress =
+  | { readonly type: "status" | "warning"; readonly text: string }
+  /** Output of a build's RUN instruction. It need not end with a newline. */
+  | { readonly type: "output"; readonly text: string }
+  | {
+      readonly type: "layer";
+      readonly digest: string;
+      /** `exists` and `done` are final. */
+      readonly status: "waiting" | "downloading" | "uploading" | "unpacking" | "exists" | "done";
+      /** Bytes. */
+      readonly current: number;
+      readonly total: number;
+    };
+
+/** A report from a one-off container. */
+export type RunProgress =
+  | ImageProgress
+  /** Its unit exists now. */
+  | { readonly type: "created"; readonly unit: string }
+  | { readonly type: "attached"; readonly machine: string }
+  /** `data` is base64. */
+  | { readonly type: "data"; readonly stream: "stdout" | "stderr"; readonly data: string };
+
+/** The last line of a stream whose operation failed. */
+export interface ImageFailure extends ErrorBody {
+  readonly type: "error";
+}
+
+/** A line of a transfer's response. The last is `done` or `error`. Empty lines are keepalives. */
+export type ImageEvent =
+  | ImageProgress
+  | ImageFailure
+  | { readonly type: "done"; readonly result: readonly ImageInfo[] };
+
+/** A line of the response to a removal or prune. */
+export type ImageRemovalEvent =
+  | ImageProgress
+  | ImageFailure
+  | { readonly type: "done"; readonly result: ImageRemoval };
+
+/** A line of the response to a run. */
+export type RunEvent =
+  | RunProgress
+  | ImageFailure
+  | { readonly type: "done"; readonly result: RunResult };
+
+/** Routes for container images. `:reference` is a tag, a digest or a unique digest prefix. */
+export interface ImageRoutes {
+  /** The cluster's images, newest first. */
+  "GET /flotilla/v1/images": { role: "read"; gives: ImageInfo[] };
+  /** One image with its configuration. */
+  "GET /flotilla/v1/images/:reference": { role: "read"; gives: ImageDetail };
+  /** An image's build steps, newest first. */
+  "GET /flotilla/v1/images/:reference/history": { role: "read"; gives: ImageHistoryEntry[] };
+  /** Removes a tag, and the image if it has no other. Refuses an image that is in use. */
+  "DELETE /flotilla/v1/images/:reference": {
+    role: "deploy";
+    gives: ImageRemovalEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Exports images as a tar that is both an OCI layout archive and a Docker archive. */
+  "GET /flotilla/v1/image-archive": {
+    role: "deploy";
+    query: ImageArchiveQuery;
+    gives: string;
+    stream: "application/x-tar";
+  };
+  /** Copies an image from a registry to the cluster. */
+  "POST /flotilla/v1/images/pull": {
+    role: "deploy";
+    takes: PostPull;
+    gives: ImageEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Copies an image from the cluster to a registry. */
+  "POST /flotilla/v1/images/push": {
+    role: "deploy";
+    takes: PostPush;
+    gives: ImageEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Builds an image. The body is the options as one line of JSON, then the context as a tar. */
+  "POST /flotilla/v1/images/build": {
+    role: "deploy";
+    takes: PostBuild;
+    upload: "application/octet-stream";
+    gives: ImageEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Imports the body, an OCI layout archive or a Docker archive. */
+  "POST /flotilla/v1/images/load": {
+    role: "deploy";
+    upload: "application/octet-stream";
+    gives: ImageEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Creates or moves a tag. */
+  "POST /flotilla/v1/images/tag": { role: "deploy"; takes: PostTag; gives: ImageInfo };
+  /** Removes images that have no tag and that no unit uses. */
+  "POST /flotilla/v1/images/prune": {
+    role: "deploy";
+    takes: PostPrune;
+    gives: ImageRemovalEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Checks a login with the registry, then stores it encrypted for the cluster's pulls and pushes. */
+  "PUT /flotilla/v1/image-logins/:registry": {
+    role: "admin";
+    takes: RegistryCredentials;
+    gives: null;
+  };
+  /** Removes a stored login. */
+  "DELETE /flotilla/v1/image-logins/:registry": { role: "admin"; gives: null };
+  /** Runs a container once and streams its output. Closing the connection stops it. */
+  "POST /flotilla/v1/run": {
+    role: "deploy";
+    takes: PostRun;
+    gives: RunEvent;
+    stream: "application/x-ndjson";
+  };
+  /** The paths that a unit's container has changed. */
+  "GET /flotilla/v1/units/:name/diff": {
+    role: "read";
+    query: DiffQuery;
+    gives: ContainerChange[];
+  };
+  /** Creates an image from a unit's container. */
+  "POST /flotilla/v1/units/:name/commit": {
+    role: "deploy";
+    takes: PostCommit;
+    gives: ImageEvent;
+    stream: "application/x-ndjson";
+  };
+}
