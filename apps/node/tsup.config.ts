@@ -5,6 +5,7 @@ export default defineConfig(
   esm({
     index: "src/index.ts",
     main: "src/daemon/main.ts",
+    "image-service": "src/images/service/main.ts",
     "etcd/main": "src/etcd/main.ts",
   }),
 );

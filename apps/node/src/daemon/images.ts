@@ -1,6 +1,106 @@
+import { join, resolve } from "node:path";
+import { checkContainerSupport } from "@flotilla/container";
+import { attacher } from "../api/images/attach.js";
+import { containerRoutes } from "../api/images/container-routes.js";
+import { imageReadRoutes, imageWriteRoutes } from "../api/images/image-routes.js";
+import { askLeaderToPull, imagePeerRoutes, machineRunner } from "../api/images/peer-routes.js";
+import { runRoute } from "../api/images/run-route.js";
+import { Catalog } from "../images/catalog.js";
+import { CatalogWriter } from "../images/catalog-writer.js";
+import { ClusterImages } from "../images/cluster-images.js";
+import { Containers } from "../images/containers.js";
+import { ImageService } from "../images/image-service.js";
+import type { ServiceSettings } from "../images/jobs.js";
+import { LocalImages } from "../images/local-images.js";
+import { Logins } from "../images/logins.js";
+import { machineHandlers } from "../images/machine-jobs.js";
+import { Replicator } from "../images/replicator.js";
+import { ImageResolver } from "../images/resolver.js";
+import { startUpkeep } from "../images/upkeep.js";
 import type { Feature, FeatureContext } from "./feature.js";
+import { sealerOf } from "./secrets.js";
 
 /** Adds container images to the daemon. */
-export async function openImages(_context: FeatureContext): Promise<Feature> {
-  return {};
+export async function openImages(context: FeatureContext): Promise<Feature> {
+  const { view, machineId, member } = context;
+  const { commands } = context.directory;
+  const log = context.log.child({ part: "images" });
+  const { available, missing, limitations } = await checkContainerSupport();
+  if (!available) log.info({ missing }, "this machine cannot run containers");
+  else if (limitations.length > 0) log.info({ limitations }, "containers are limited here");
+
+  const settings = serviceSettings(context, missing);
+  const service = new ImageService(settings, log);
+  const catalog = new Catalog(view, machineId);
+  const base = { ...context, log, service, catalog };
+  const writer = new CatalogWriter(base);
+  const logins = new Logins({ ...base, sealer: member.isWorker ? undefined : sealerOf(context) });
+  const local = new LocalImages({
+    ...base,
+    logins,
+    directory: settings.directory,
+    askManager: member.isWorker ? (...request) => askLeaderToPull(context, ...request) : undefined,
+  });
+  let markStarted = (): void => undefined;
+  const started = new Promise<void>((resolve) => {
+    markStarted = resolve;
+  });
+  const directory = settings.containers;
+  const containers = new Containers({ ...base, local, directory, missing, started });
+  const resolver = new ImageResolver({
+    view,
+    writer,
+    async askRegistry(reference, signal) {
+      const credentials = await logins.for(reference);
+      return service.run("resolve", { reference, credentials }, { signal });
+    },
+  });
+  const closing = new AbortController();
+  const { signal } = closing;
+
+  return {
+    capabilities: available ? ["images", "containers"] : ["images"],
+    hooks: [containers.hook],
+    resolver: (request) => resolver.resolve(request),
+    start({ router, units: { supervisor } }) {
+      const sweep = () => containers.sweep(() => supervisor.list().map(({ name }) => name));
+      const attach = attacher({ supervisor, containers, machineId, directory: commands });
+      const parts = { ...base, writer, logins, local, containers, sweep, attach, signal };
+      const peer = { ...parts, handlers: machineHandlers(parts) };
+      const runOn = machineRunner(peer);
+      const cluster = new ClusterImages({ ...parts, runOn });
+      imagePeerRoutes(router, peer);
+      imageReadRoutes(router, { ...parts, cluster });
+      imageWriteRoutes(router, { ...parts, cluster });
+      containerRoutes(router, { ...parts, cluster });
+      runRoute(router, { ...parts, cluster, runOn, resolver });
+      startUpkeep({ ...parts, replicator: new Replicator(parts) });
+      markStarted();
+    },
+    async close() {
+      closing.abort();
+      await service.close();
+    },
+  };
+}
+
+function serviceSettings(
+  { config, directory, machineId }: FeatureContext,
+  missing: readonly string[],
+): ServiceSettings {
+  const root = resolve(directory.path);
+  return {
+    directory: join(root, "images"),
+    containers: join(root, "containers"),
+    buildRuntime: {
+      directory: join(root, "build-runtime"),
+      cgroupParent: `flotilla/${machineId}-build`,
+    },
+    // No longer than api.sock, whose path is known to fit into a socket address.
+    socket: join(root, "img.sock"),
+    daemonSocket: resolve(directory.socket),
+    missing,
+    mirrors: config["registry-mirrors"],
+    insecureRegistries: config["insecure-registries"],
+  };
 }

@@ -11,6 +11,7 @@ import { putOp, sameCreation, unchanged } from "../../state/registry.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
+import { ImageGate } from "./image-gate.js";
 import { nextStep, type RolloutStep, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
 
@@ -39,11 +40,13 @@ interface Write {
 export class RolloutDuty implements LeaderDuty {
   readonly #options: RolloutDutyOptions;
   readonly #observer: Observer;
+  readonly #images: ImageGate;
   readonly #attempts: Attempts;
 
   constructor(options: RolloutDutyOptions) {
     this.#options = options;
     this.#observer = new Observer(options);
+    this.#images = new ImageGate(options);
     this.#attempts = new Attempts(options.log);
   }
 
@@ -79,7 +82,8 @@ export class RolloutDuty implements LeaderDuty {
 
   #byUnit(name: string, record: RolloutRecord): Write {
     const { keys, view } = this.#options;
-    const step = nextStep(record, (unit) => this.#observer.look(unit, record));
+    const wanted = nextStep(record, (unit) => this.#observer.look(unit, record));
+    const step = this.#images.admit(name, wanted);
     if (step.type === "replace") return this.#replace(step.units, record);
     if (step.type !== "turn") return { step, compare: [], success: [] };
     const newcomers = step.phase === "done" ? this.#newcomers(name, record) : [];
@@ -152,9 +156,10 @@ export class RolloutDuty implements LeaderDuty {
       units: [...machines.keys()],
       before: Object.fromEntries([...machines.keys()].map((part) => [part, before])),
     };
-    const step = nextStep(parts, (part) =>
+    const wanted = nextStep(parts, (part) =>
       this.#observer.lookOn(name, machines.get(part) ?? "", record),
     );
+    const step = this.#images.admit(name, wanted);
     const own = view.units.get(name);
     if (step.type === "wait" || own === undefined) {
       return { step: WAIT, compare: [], success: [] };

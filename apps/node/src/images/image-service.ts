@@ -1,0 +1,128 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { ClientError, Connection, readOutcome } from "@flotilla/client";
+import type { Logger } from "pino";
+import { JobError, toJobError } from "./errors.js";
+import type { ExportEntry, JobOptions, Jobs, ServiceSettings } from "./jobs.js";
+
+/** The process exits after this long without a job, which returns its memory. */
+const IDLE_MS = 300_000;
+const RESPONSE_MS = 120_000;
+/** Characters of the process's standard error that are kept to explain its exit. */
+const STDERR_LIMIT = 2_000;
+
+interface Running {
+  readonly child: ChildProcess;
+  readonly ready: Promise<unknown>;
+  /** Resolves to the reason. */
+  readonly exited: Promise<string>;
+}
+
+/**
+ * Runs image jobs in a child process that starts on demand and owns the image store. A process
+ * rather than a thread, because threads share libuv's pool with the Raft log's writes.
+ */
+export class ImageService {
+  readonly #settings: ServiceSettings;
+  readonly #log: Logger;
+  readonly #connection: Connection;
+  #running: Running | undefined;
+  #previous: Promise<unknown> | undefined;
+  #jobs = 0;
+  #idle: NodeJS.Timeout | undefined;
+  #isClosed = false;
+
+  constructor(settings: ServiceSettings, log: Logger) {
+    this.#settings = settings;
+    this.#log = log;
+    const endpoints = [`unix://${settings.socket}`];
+    this.#connection = new Connection({ endpoints, timeoutMs: RESPONSE_MS });
+  }
+
+  /** Runs a job. Rejects with JobError, or with the signal's reason. */
+  run<T extends keyof Jobs>(
+    type: T,
+    body: Jobs[T]["takes"],
+    { signal, onProgress, upload }: JobOptions = {},
+  ): Promise<Jobs[T]["gives"]> {
+    return this.#use(signal, async () => {
+      const request = { method: "POST", path: `/${type}`, body, upload, signal };
+      return readOutcome(await this.#connection.open(request), onProgress);
+    });
+  }
+
+  /** Passes an archive of stored images to `read`. */
+  export(
+    body: readonly ExportEntry[],
+    signal: AbortSignal,
+    read: (archive: IncomingMessage) => Promise<void>,
+  ): Promise<void> {
+    return this.#use(signal, async () =>
+      read(await this.#connection.open({ method: "POST", path: "/export", body, signal })),
+    );
+  }
+
+  /** Aborts all jobs and waits for the process to exit. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    clearTimeout(this.#idle);
+    this.#stop();
+    await this.#previous;
+  }
+
+  async #use<T>(signal: AbortSignal | undefined, work: () => Promise<T>): Promise<T> {
+    this.#jobs++;
+    clearTimeout(this.#idle);
+    try {
+      await this.#previous;
+      if (this.#isClosed) throw new JobError("unavailable", "flotillad is shutting down");
+      this.#running ??= this.#start();
+      await this.#running.ready;
+      return await work();
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!ClientError.is(error) || !["unreachable", "uncertain"].includes(error.code)) {
+        throw toJobError(error);
+      }
+      const message = `the image service did not finish the job: ${error.message}`;
+      throw new JobError("unavailable", message, "see flotillad's log, then try again");
+    } finally {
+      if (--this.#jobs === 0) this.#idle = setTimeout(() => this.#stop(), IDLE_MS).unref();
+    }
+  }
+
+  #start(): Running {
+    const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
+    const args = [join(root, "dist/image-service.js"), JSON.stringify(this.#settings)];
+    // Its own process group keeps a terminal's Ctrl-C away. It exits when its input closes.
+    const child = spawn(process.execPath, args, { detached: true });
+    child.stdin.on("error", () => undefined);
+    let stderr = "";
+    child.stderr.setEncoding("utf8").on("data", (text: string) => {
+      stderr = (stderr + text).slice(-STDERR_LIMIT);
+    });
+    const exited = once(child, "exit").then(
+      ([code, signal]) => stderr.trim() || `it ended with ${signal ?? `status ${code}`}`,
+      (error: Error) => error.message,
+    );
+    const failed = exited.then((reason) => {
+      if (this.#running?.child === child) {
+        this.#running = undefined;
+        this.#log.warn({ reason }, "the image service exited");
+      }
+      throw new JobError("failed", `cannot start the image service: ${reason}`);
+    });
+    return { child, exited, ready: Promise.race([once(child.stdout, "data"), failed]) };
+  }
+
+  #stop(): void {
+    const running = this.#running;
+    if (running === undefined) return;
+    this.#running = undefined;
+    running.child.stdin?.end();
+    this.#previous = running.exited;
+  }
+}

@@ -1,0 +1,138 @@
+import type { Pins } from "@flotilla/client";
+import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
+import type { ContainerSection } from "@flotilla/units";
+import { NodeError } from "../errors.js";
+import { limited } from "../limited.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import { instancesOf } from "../state/instances.js";
+import { parseUnit } from "../state/unit-models.js";
+import type { ResolveRequest } from "../state/unit-resolver.js";
+import type { CatalogWriter } from "./catalog-writer.js";
+import { JobError, toJobError } from "./errors.js";
+import type { ImageSummary } from "./jobs.js";
+import { architecturesPin, imagePin } from "./pins.js";
+import { displayName, isDigest } from "./references.js";
+import { architecturesOf } from "./replicas.js";
+
+/** The parts that the resolver depends on. */
+export interface ResolverOptions {
+  readonly view: ClusterView;
+  readonly writer: Pick<CatalogWriter, "add" | "use" | "catchUp">;
+  /** Asks the registry for a canonical reference. */
+  readonly askRegistry: (reference: string, signal: AbortSignal) => Promise<ImageSummary>;
+  /** How long the registry may take, in milliseconds. */
+  readonly timeoutMs?: number;
+}
+
+type Resolved = Pick<ImageSummary, "digest" | "platforms">;
+
+/** Less than the 10 s that clients wait by default, so that they get the reason. */
+const REGISTRY_MS = 8_000;
+
+/** Throws `wrong-platform` if no machine of the cluster has one of the image's architectures. */
+export function checkPlatform(view: ClusterView, name: string, platforms: readonly string[]): void {
+  const own = new Set([...view.machines.values()].flatMap(({ value }) => value.architecture ?? []));
+  if (architecturesOf(platforms).some((each) => own.size === 0 || own.has(each))) return;
+  const machines = [...own].map((architecture) => `linux/${architecture}`).join(", ");
+  const message = `${displayName(name)} is for ${platforms.join(", ")}, but the cluster has ${machines}`;
+  throw new JobError("wrong-platform", message);
+}
+
+/** Resolves the Image= of a unit to a digest, once per submission or deployment. */
+export class ImageResolver {
+  readonly #options: ResolverOptions;
+  /** Instances that are submitted together share one request to the registry. */
+  readonly #asking = new Map<string, Promise<Resolved>>();
+
+  constructor(options: ResolverOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the unit's pins. Throws `bad-unit` if its image cannot be found. */
+  async resolve({ name, model, pins, content }: ResolveRequest): Promise<Pins> {
+    if (model.container === undefined) return {};
+    if (!model.container.imageDependsOnInstance) return this.#pin(name, model.container, pins);
+    // A rollout gives this file to every instance, so it needs the pins of all of them.
+    const all = instancesOf(name, this.#options.view).map((instance) => {
+      const container = parseUnit(instance, content).model?.container;
+      return container === undefined ? {} : this.#pin(instance, container, pins);
+    });
+    return Object.assign({}, ...(await Promise.all(all)));
+  }
+
+  async #pin(unit: string, { image, pull }: ContainerSection, pins: Pins): Promise<Pins> {
+    const parsed = tryParseReference(image);
+    if (parsed === undefined) {
+      const hint = image.includes("%")
+        ? "Image= is resolved once for the whole cluster, so it cannot depend on the machine"
+        : "write Image=[REGISTRY/]NAME[:TAG][@DIGEST]";
+      throw new NodeError("bad-unit", `${unit}: ${referenceProblem(image)}`, { hint });
+    }
+    const reference = formatReference(parsed);
+    const keys = [imagePin(reference), architecturesPin(reference)] as const;
+    if (isDigest(pins[keys[0]] ?? "")) {
+      return Object.fromEntries(keys.flatMap((key) => (key in pins ? [[key, pins[key]!]] : [])));
+    }
+    try {
+      const { digest, platforms } = await this.#find(reference, parsed.digest, pull);
+      checkPlatform(this.#options.view, reference, platforms);
+      return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(",") };
+    } catch (error) {
+      if (!(error instanceof JobError)) throw error;
+      const { hint = "build, load or pull the image first; flotilla image ls lists them" } = error;
+      const message = `${unit}: cannot resolve Image=${image}: ${error.message}`;
+      throw new NodeError("bad-unit", message, { hint, cause: error });
+    }
+  }
+
+  async #find(
+    reference: string,
+    digest: string | undefined,
+    pull: ContainerSection["pull"] | undefined,
+  ): Promise<Resolved> {
+    const { view, writer } = this.#options;
+    await writer.catchUp();
+    const tag = digest === undefined ? view.records.imageTag.get(reference)?.value : { digest };
+    const record = tag && view.records.image.get(tag.digest)?.value;
+    if (tag === undefined || record === undefined) {
+      if (pull !== "never") return this.#ask(reference, digest === undefined);
+      throw new JobError("not-found", "the cluster does not have it, and Pull=never is set");
+    }
+    const asksFirst = pull === "always" || pull === "newer" || (pull === undefined && tag.cached);
+    if (asksFirst && digest === undefined) {
+      try {
+        return await this.#ask(reference, true);
+      } catch (error) {
+        if (pull === "always" || !(error instanceof JobError)) throw error;
+      }
+    }
+    await writer.use(tag.digest);
+    return { digest: tag.digest, platforms: record.platforms };
+  }
+
+  #ask(reference: string, isTag: boolean): Promise<Resolved> {
+    const asking =
+      this.#asking.get(reference) ??
+      this.#askAndRecord(reference, isTag).finally(() => this.#asking.delete(reference));
+    this.#asking.set(reference, asking);
+    return asking;
+  }
+
+  async #askAndRecord(reference: string, isTag: boolean): Promise<Resolved> {
+    const { view, writer, askRegistry, timeoutMs = REGISTRY_MS } = this.#options;
+    const signal = limited(new AbortController().signal, timeoutMs);
+    const image = await askRegistry(reference, signal).catch((error: unknown) => {
+      if (!signal.aborted) throw toJobError(error);
+      const hint = `flotilla image pull ${displayName(reference)} waits longer`;
+      throw new JobError(
+        "unavailable",
+        `no answer from the registry in ${timeoutMs / 1000} s`,
+        hint,
+      );
+    });
+    checkPlatform(view, reference, image.platforms);
+    const known = view.records.imageTag.get(reference)?.value;
+    await writer.add(image, isTag ? [reference] : [], known === undefined || known.cached === true);
+    return image;
+  }
+}

@@ -1,0 +1,32 @@
+import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
+import type { ImageSummary } from "../jobs.js";
+
+/** The cluster's tags are in its store. A machine only tags each image that it holds, by digest. */
+const PREFIX = "held@";
+
+/** Keeps a stored image until `release`. */
+export async function hold(store: ImageStore, digest: string): Promise<void> {
+  const image = await store.get(digest);
+  if (!image?.tags.includes(PREFIX + digest)) await store.tag(digest, PREFIX + digest);
+}
+
+/** Lets the store's next prune delete an image. */
+export async function release(store: ImageStore, digest: string): Promise<void> {
+  await store.untag(PREFIX + digest);
+}
+
+/** Returns the digests under which an image is held. */
+export function heldDigests(tags: readonly string[]): string[] {
+  return tags.filter((tag) => tag.startsWith(PREFIX)).map((tag) => tag.slice(PREFIX.length));
+}
+
+/** Converts an RFC 3339 time to an optional `createdAt` property. */
+export function createdAtOf(created: string | undefined): { readonly createdAt?: number } {
+  const createdAt = Date.parse(created ?? "");
+  return Number.isNaN(createdAt) ? {} : { createdAt };
+}
+
+/** Summarizes an image for one platform. */
+export function summarize({ digest, config, size }: ResolvedImage): ImageSummary {
+  return { digest, platforms: [formatPlatform(config)], size, ...createdAtOf(config.created) };
+}

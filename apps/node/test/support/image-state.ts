@@ -1,0 +1,33 @@
+import { startStore } from "@flotilla/kv";
+import { onTestFinished } from "vitest";
+import { Catalog } from "../../src/images/catalog.js";
+import { CatalogWriter } from "../../src/images/catalog-writer.js";
+import { ClusterView } from "../../src/state/cluster-view.js";
+import { registryKeys } from "../../src/state/keys.js";
+import { UnitModels } from "../../src/state/unit-models.js";
+
+/** A digest that consists of one repeated digit. */
+export const digestOf = (digit: string): string => `sha256:${digit.repeat(64)}`;
+
+/** A real store and view with amd64 machines that can run containers. The first is this machine. */
+export async function startImageState(...machines: string[]) {
+  const member = await startStore();
+  onTestFinished(() => member.stop());
+  const store = member.local;
+  const keys = registryKeys("/flotilla/");
+  const view = new ClusterView({ store, keys });
+  view.start();
+  onTestFinished(() => view[Symbol.asyncDispose]());
+  async function put(kind: Parameters<typeof keys.of>[0], name: string, record: object) {
+    await view.reaches((await store.put(keys.of(kind, name), JSON.stringify(record))).revision);
+  }
+  for (const id of machines) {
+    const identity = { id, name: id, directoryId: id, bootId: id, ip: "", api: "", version: "" };
+    const abilities = { architecture: "amd64", capabilities: ["images", "containers"] };
+    await put("machine", id, { ...identity, ...abilities, metadata: {}, schedulable: true });
+  }
+  const machineId = machines[0] ?? "";
+  const catalog = new Catalog(view, machineId);
+  const writer = new CatalogWriter({ store, keys, view, catalog });
+  return { store, keys, view, models: new UnitModels(), machineId, catalog, writer, put };
+}
