@@ -11,6 +11,7 @@ it.each([
   ["ssh --unit=web uptime -p", "ssh --unit=web -- uptime -p"],
   ["ssh -A -m n1 uptime", "ssh -A -m n1 -- uptime"],
   ["ssh n1", "ssh n1"],
+  ["run --rm -e A=b -u web alpine ls -e --rm", "run --rm -e A=b -u web alpine -- ls -e --rm"],
   ["stop exec ssh -o json", "stop exec ssh -o json"],
 ])("leaves a program its own options: %s", (line, separated) => {
   expect(separatePassedOn(createProgram({}), line.split(" "))).toEqual(separated.split(" "));

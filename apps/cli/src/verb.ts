@@ -17,7 +17,6 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   ps: "flotilla list-units",
   remove: "flotilla destroy UNIT",
   rm: "flotilla destroy UNIT",
-  run: "flotilla start FILE",
   show: "flotilla status UNIT",
 };
 

@@ -1,10 +1,164 @@
-import type { Command } from "commander";
-import type { ContextOf } from "../../context.js";
+import { type Command, Option } from "commander";
+import type { Context, ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
+import { tells } from "../../output/format-option.js";
+import { loadImages, saveImages } from "./archives.js";
+import { build } from "./build.js";
+import { commit, diff } from "./containers.js";
+import { inspectImages, listImages, showHistory } from "./list.js";
+import { login, logout } from "./login.js";
+import { pruneImages, removeImages, transfer } from "./manage.js";
+import { run } from "./run.js";
+import { collect, escapingErrors } from "./shared.js";
+
+/** Makes a command's action from a function of its context, then its arguments and options. */
+type Act = <A extends unknown[]>(
+  action: (context: Context, ...rest: A) => Promise<void>,
+) => (...rest: unknown[]) => Promise<void>;
+
+const QUIET = ["-q, --quiet", "show no progress"] as const;
+const MACHINE = ["--machine <id>", "the machine, for a unit that runs on several"] as const;
+
+const networkOption = (help: string): Option =>
+  new Option("--network <mode>", help).choices(["host", "none"]);
 
 /** Commands for container images. */
-export function addImages(
-  _program: Command,
-  _context: ContextOf,
-  _environment: Environment,
-): void {}
+export function addImages(program: Command, contextOf: ContextOf, environment: Environment): void {
+  const act: Act =
+    (action) =>
+    (...rest) =>
+      escapingErrors(action(contextOf(rest.at(-1) as Command), ...(rest as never)));
+  const image = program.command("image").description("build, transfer and manage container images");
+  addTransfers(image, act, environment);
+  addManagement(image, act);
+  addContainerVerbs(program, act, environment);
+}
+
+function addTransfers(image: Command, act: Act, environment: Environment): void {
+  tells(image.command("build <context>"))
+    .description("build an image from a directory, or from a tar on standard input (-)")
+    .option("-t, --tag <name>", "name of the image; may be repeated", collect)
+    .option("-f, --file <path>", "the Dockerfile, or - for standard input")
+    .option("--build-arg <name[=value]>", "value of an ARG; may be repeated", collect)
+    .option("--label <name=value>", "label of the image; may be repeated", collect)
+    .option(
+      "--secret <id=ID,src=FILE>",
+      "secret for RUN --mount; env=NAME reads a variable",
+      collect,
+    )
+    .option("--target <stage>", "stage to build")
+    .option("--platform <os/arch>", "build on a machine of this platform")
+    .addOption(networkOption("network of RUN instructions (default: host)"))
+    .option("--no-cache", "run every instruction again")
+    .option("--pull", "check registries for newer base images")
+    .option(...QUIET)
+    .action(
+      act((context, path: string, options: never) => build(context, environment, path, options)),
+    );
+  tells(image.command("pull <name>"))
+    .description("copy an image from a registry to the cluster")
+    .option("--platform <os/arch>", "pull only this platform")
+    .option(...QUIET)
+    .action(
+      act((context, name: string, options: object) =>
+        transfer(context, environment, "pull", name, options),
+      ),
+    );
+  tells(image.command("push <name>"))
+    .description("copy an image from the cluster to a registry")
+    .option(...QUIET)
+    .action(
+      act((context, name: string, options: object) =>
+        transfer(context, environment, "push", name, options),
+      ),
+    );
+  tells(image.command("load"))
+    .description("import an OCI or Docker archive")
+    .option("-i, --input <file>", "the archive (default: standard input)")
+    .option(...QUIET)
+    .action(act(loadImages));
+  // As in Docker, -o names a file here and not a format.
+  const file = new Option("-o, --output <file>", "the archive (default: standard output)");
+  file.attributeName = () => "file";
+  image
+    .command("save <images...>")
+    .description("export images as an archive that Docker and Podman can load")
+    .addOption(file)
+    .option(...QUIET)
+    .action(act(saveImages));
+  image
+    .command("login [registry]")
+    .description("store a registry login in the cluster, encrypted (default: docker.io)")
+    .option("-u, --username <name>", "user name")
+    .option("-p, --password <password>", "password or token")
+    .option("--password-stdin", "read the password from standard input")
+    .action(act(login));
+  image
+    .command("logout [registry]")
+    .description("remove a registry login from the cluster")
+    .action(act(logout));
+}
+
+function addManagement(image: Command, act: Act): void {
+  tells(image.command("ls [name]"))
+    .alias("list")
+    .description("list the cluster's images")
+    .option("-q, --quiet", "print only digests")
+    .option("-l, --full", "do not shorten digests and lists")
+    .option("--fields <names>", "columns", "image,digest,platform,size,created,copies,units")
+    .option("--no-legend", "no heading")
+    .action(act(listImages));
+  tells(image.command("inspect <images...>"))
+    .description("print the configuration and layers of images")
+    .action(act(inspectImages));
+  tells(image.command("history <image>"))
+    .description("list the build steps of an image")
+    .option("-l, --full", "do not shorten commands")
+    .option("--no-legend", "no heading")
+    .action(act(showHistory));
+  tells(image.command("tag <source> <target>"))
+    .description("give an image another name")
+    .action(
+      act(async ({ api, output }, source: string, target: string) =>
+        output.show(await api.images.tag({ source, target }), () => ""),
+      ),
+    );
+  tells(image.command("rm <images...>"))
+    .alias("remove")
+    .description("remove tags, and images that have no other; images in use are refused")
+    .action(act(removeImages));
+  tells(image.command("prune"))
+    .description("remove images that have no tag and that no unit uses")
+    .option("-a, --all", "also remove unused images that have tags, and the build cache")
+    .option("-f, --force", "accepted for Docker compatibility; prune never asks")
+    .action(act((context, { all = false }: { all?: boolean }) => pruneImages(context, all)));
+}
+
+function addContainerVerbs(program: Command, act: Act, environment: Environment): void {
+  program
+    .command("run <image> [command...]")
+    .description("run a container once on the cluster, with its output and exit code")
+    .option("--rm", "destroy its unit afterwards")
+    .option("--name <unit>", "name of its unit (default: run- and random digits)")
+    .addOption(networkOption("its network (default: none)"))
+    .option("-e, --env <name[=value]>", "environment variable; may be repeated", collect)
+    .option("--entrypoint <program>", "replace the image's entrypoint")
+    .option("-u, --user <user[:group]>", "user in the container")
+    .option("-w, --workdir <path>", "working directory in the container")
+    .option(...QUIET)
+    .action(
+      act((context, image: string, command: string[], options: object) =>
+        run(context, environment, [image, ...command], options),
+      ),
+    );
+  tells(program.command("diff <unit>"))
+    .description("list the paths that a container has added (A), changed (C) or deleted (D)")
+    .option(...MACHINE)
+    .action(act(diff));
+  tells(program.command("commit <unit> <name>"))
+    .description("create an image from a container's changes")
+    .option("-m, --message <text>", "comment in the image's history")
+    .option("-a, --author <name>", "author of the image")
+    .option(...MACHINE)
+    .action(act(commit));
+}

@@ -1,0 +1,69 @@
+import { createWriteStream } from "node:fs";
+import { type FileHandle, lstat, open, rename, rm } from "node:fs/promises";
+import { pipeline } from "node:stream/promises";
+import type { Context } from "../../context.js";
+import { CliError, messageOf } from "../../errors.js";
+import { TransferProgress } from "./progress.js";
+import { showImages } from "./shared.js";
+
+const CHUNK_BYTES = 256 * 1024;
+
+/** `flotilla image load`. */
+export async function loadImages(
+  context: Context,
+  { input = "-", quiet = false }: { readonly input?: string; readonly quiet?: boolean },
+): Promise<void> {
+  if (input === "-" && process.stdin.isTTY) {
+    const hint = "give -i FILE, or pipe the archive in";
+    throw new CliError("no archive to load", { hint, exitCode: 2 });
+  }
+  const file = input === "-" ? undefined : await openArchive(input);
+  const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? process.stdin;
+  try {
+    using progress = new TransferProgress(process.stderr, { quiet });
+    const archive = progress.count("sending", source, file?.size);
+    const images = await context.api.images.load(archive, progress);
+    await showImages(context, "Loaded", images);
+  } finally {
+    source.destroy();
+  }
+}
+
+async function openArchive(path: string): Promise<{ handle: FileHandle; size?: number }> {
+  const handle = await open(path).catch((error: unknown) => {
+    throw new CliError(`cannot read the archive: ${messageOf(error)}`, { cause: error });
+  });
+  const stats = await handle.stat();
+  if (!stats.isDirectory()) return { handle, ...(stats.isFile() && { size: stats.size }) };
+  await handle.close();
+  throw new CliError(`${path} is a directory`, {
+    hint: "for an OCI layout, run: tar -C DIRECTORY -c . | flotilla image load",
+  });
+}
+
+/** `flotilla image save`. A file appears only once it is complete. */
+export async function saveImages(
+  { api }: Context,
+  names: readonly string[],
+  { file = "-", quiet = false }: { readonly file?: string; readonly quiet?: boolean },
+): Promise<void> {
+  if (file === "-" && process.stdout.isTTY) {
+    const hint = "give -o FILE, or redirect standard output";
+    throw new CliError("cannot write an archive to a terminal", { hint, exitCode: 2 });
+  }
+  using progress = new TransferProgress(process.stderr, { quiet });
+  const response = await api.images.save(names);
+  const archive = progress.count("saving", response);
+  // Renaming over a device, FIFO or symbolic link would replace it.
+  const isSpecial = file === "-" || (await lstat(file).catch(() => undefined))?.isFile() === false;
+  const path = isSpecial ? file : `${file}.${process.pid}.partial`;
+  try {
+    if (file === "-") await pipeline(archive, process.stdout, { end: false });
+    else await pipeline(archive, createWriteStream(path, { flush: !isSpecial }));
+    if (!isSpecial) await rename(path, file);
+  } catch (error) {
+    response.destroy();
+    if (!isSpecial) await rm(path, { force: true });
+    throw new CliError(`cannot save the archive: ${messageOf(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,102 @@
+import { readFile } from "node:fs/promises";
+import { text } from "node:stream/consumers";
+import type { Context } from "../../context.js";
+import { CliError, messageOf } from "../../errors.js";
+import type { Environment } from "../../global-options.js";
+import { TransferProgress } from "./progress.js";
+import { assignments, credentialsFor, showImages } from "./shared.js";
+
+/** Options of `image build`. */
+export interface BuildOptions {
+  readonly tag?: readonly string[];
+  readonly file?: string;
+  readonly buildArg?: readonly string[];
+  readonly label?: readonly string[];
+  readonly secret?: readonly string[];
+  readonly target?: string;
+  readonly platform?: string;
+  readonly network?: "host" | "none";
+  readonly cache: boolean;
+  readonly pull?: boolean;
+  readonly quiet?: boolean;
+}
+
+/** BuildKit's limit. */
+const SECRET_BYTES_MAX = 500 * 1024;
+
+/** `flotilla image build`. */
+export async function build(
+  context: Context,
+  environment: Environment,
+  directory: string,
+  options: BuildOptions,
+): Promise<void> {
+  const { tag: tags = [], file, target, platform, network, pull, quiet = false } = options;
+  const { SOURCE_DATE_EPOCH } = environment;
+  const buildArgs = {
+    ...(SOURCE_DATE_EPOCH && { SOURCE_DATE_EPOCH }),
+    ...assignments(options.buildArg, environment),
+  };
+  const secrets = await Promise.all((options.secret ?? []).map((s) => readSecret(s, environment)));
+  const source = await openContext(directory, { file, target, buildArgs });
+  const body = {
+    tags,
+    buildArgs,
+    labels: assignments(options.label?.map((label) => (label.includes("=") ? label : `${label}=`))),
+    secrets: Object.fromEntries(secrets),
+    noCache: !options.cache,
+    credentials: await credentialsFor(source.images, environment, context),
+    ...(directory === "-" && file !== undefined && { dockerfile: file }),
+    ...(target !== undefined && { target }),
+    ...(platform !== undefined && { platform }),
+    ...(network !== undefined && { network }),
+    ...(pull !== undefined && { pull }),
+  };
+  using progress = new TransferProgress(process.stderr, { quiet });
+  const upload = progress.count("sending the context", source.tar);
+  await showImages(context, "Built", await context.api.images.build(body, upload, progress), quiet);
+}
+
+/** Returns the context as a tar, and the images that its Dockerfile names. `-` is a tar on stdin. */
+async function openContext(
+  directory: string,
+  options: {
+    readonly file: string | undefined;
+    readonly target: string | undefined;
+    readonly buildArgs: Record<string, string>;
+  },
+): Promise<{ readonly tar: AsyncIterable<Uint8Array>; readonly images: readonly string[] }> {
+  const { file, target, buildArgs } = options;
+  if (directory === "-") {
+    if (file !== "-") return { tar: process.stdin, images: [] };
+    throw new CliError("cannot read both the context and the Dockerfile from stdin", {
+      exitCode: 2,
+    });
+  }
+  const { contextImages, packContext } = await import("@flotilla/image/build/context");
+  const dockerfile = file === "-" ? { content: await text(process.stdin) } : file;
+  const images = await contextImages({ directory, dockerfile, target, buildArgs });
+  return { images, tar: await packContext({ directory, dockerfile }) };
+}
+
+/** Reads `id=ID[,src=FILE|,env=NAME]`, and returns the ID and the value in base64. */
+async function readSecret(option: string, environment: Environment): Promise<[string, string]> {
+  const fail = (reason: string): never => {
+    const hint = "write --secret id=ID,src=FILE or --secret id=ID,env=VARIABLE";
+    throw new CliError(`--secret ${option}: ${reason}`, { hint, exitCode: 2 });
+  };
+  const parts = option.split(",");
+  if (parts.some((part) => !part.includes("="))) fail("expected KEY=VALUE pairs");
+  const { id, type, env, src, source = src, ...unknown } = assignments(parts);
+  if (!id) return fail("it has no id");
+  if (Object.keys(unknown).length > 0) fail(`unknown key ${Object.keys(unknown).join(", ")}`);
+  // As in Docker, a bare ID names a variable if there is one, and a file otherwise.
+  const isBare = type === undefined && source === undefined && environment[id] !== undefined;
+  const variable = env ?? (type === "env" || isBare ? (source ?? id) : undefined);
+  const value =
+    variable === undefined
+      ? await readFile(source ?? id).catch((error: unknown) => fail(messageOf(error)))
+      : Buffer.from(environment[variable] ?? fail(`the variable ${variable} is not set`));
+  if (value.length > SECRET_BYTES_MAX) fail("it is larger than 500 KiB");
+  return [id, value.toString("base64")];
+}

@@ -1,0 +1,50 @@
+import type { Context } from "../../context.js";
+import { getMachine } from "../../ssh/find-machine.js";
+import { unitArgument } from "../../units/unit-source.js";
+import { printable } from "./printable.js";
+import { TransferProgress } from "./progress.js";
+import { showImages } from "./shared.js";
+
+/** Options of `diff` and `commit`. */
+export interface ContainerOptions {
+  readonly machine?: string;
+  readonly message?: string;
+  readonly author?: string;
+}
+
+const LETTERS = { added: "A", modified: "C", deleted: "D" } as const;
+
+async function machineOption({ api }: Context, machine?: string): Promise<{ machine?: string }> {
+  return machine === undefined ? {} : { machine: (await getMachine(api, machine)).id };
+}
+
+/** `flotilla diff`, in Docker's format. */
+export async function diff(
+  context: Context,
+  unit: string,
+  { machine }: ContainerOptions,
+): Promise<void> {
+  const { name } = unitArgument(unit).name;
+  const changes = await context.api.images.diff(name, await machineOption(context, machine));
+  await context.output.show(changes, () =>
+    changes.map(({ kind, path }) => `${LETTERS[kind]} ${printable(path)}\n`).join(""),
+  );
+}
+
+/** `flotilla commit`. */
+export async function commit(
+  context: Context,
+  unit: string,
+  reference: string,
+  { machine, message, author }: ContainerOptions,
+): Promise<void> {
+  const body = {
+    reference,
+    ...(await machineOption(context, machine)),
+    ...(message !== undefined && { message }),
+    ...(author !== undefined && { author }),
+  };
+  using progress = new TransferProgress(process.stderr);
+  const images = await context.api.images.commit(unitArgument(unit).name.name, body, progress);
+  await showImages(context, "Committed", images);
+}

@@ -1,0 +1,62 @@
+import { ClientError, type ImageRemoval } from "@flotilla/client";
+import type { Context } from "../../context.js";
+import { Exit, errorText } from "../../errors.js";
+import type { Environment } from "../../global-options.js";
+import { bytes } from "../../output/times.js";
+import { TransferProgress } from "./progress.js";
+import { credentialsFor, familiar, showImages, toCliError } from "./shared.js";
+
+/** `flotilla image pull` and `flotilla image push`. */
+export async function transfer(
+  context: Context,
+  environment: Environment,
+  direction: "pull" | "push",
+  reference: string,
+  { platform, quiet = false }: { readonly platform?: string; readonly quiet?: boolean },
+): Promise<void> {
+  const credentials = await credentialsFor([reference], environment, context);
+  using progress = new TransferProgress(process.stderr, { quiet });
+  const body = { reference, credentials, ...(platform !== undefined && { platform }) };
+  const images = await context.api.images[direction](body, progress);
+  await showImages(context, direction === "pull" ? "Pulled" : "Pushed", images, quiet);
+}
+
+/** `flotilla image rm`. An image that cannot be removed does not stop the others. */
+export async function removeImages(
+  { api, output, warn }: Context,
+  names: readonly string[],
+): Promise<void> {
+  await using outcomes = output.outcomes<ImageRemoval>();
+  using progress = new TransferProgress(process.stderr);
+  let hasFailed = false;
+  for (const name of names) {
+    try {
+      const removal = await api.images.remove(name, progress);
+      await outcomes.add(removal, removalText(removal));
+    } catch (error) {
+      const isAboutImage =
+        ClientError.is(error) && ["in-use", "not-found", "bad-request"].includes(error.code);
+      if (!isAboutImage) throw error;
+      warn(errorText(toCliError(error)));
+      hasFailed = true;
+    }
+  }
+  if (hasFailed) throw new Exit(1);
+}
+
+/** `flotilla image prune`. */
+export async function pruneImages({ api, output }: Context, all: boolean): Promise<void> {
+  using progress = new TransferProgress(process.stderr);
+  await output.show(
+    await api.images.prune({ all }, progress),
+    (removal) => `${removalText(removal)}Freed ${bytes(removal.reclaimedBytes)}\n`,
+  );
+}
+
+function removalText({ untagged, deleted }: ImageRemoval): string {
+  const lines = [
+    ...untagged.map((tag) => `Untagged ${familiar(tag)}\n`),
+    ...deleted.map((digest) => `Deleted ${digest}\n`),
+  ];
+  return lines.join("");
+}

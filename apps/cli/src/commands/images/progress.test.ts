@@ -1,0 +1,42 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { TransferProgress } from "./progress.js";
+
+async function show(isTTY, events) {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => vi.useRealTimers());
+  let text = "";
+  const progress = new TransferProgress({ isTTY, columns: 80, write: (more) => (text += more) });
+  for (const event of events) {
+    vi.advanceTimersByTime(3_000);
+    await progress.onProgress(event);
+  }
+  progress[Symbol.dispose]();
+  return text;
+}
+
+const layer = (status, current) => ({
+  type: "layer",
+  digest: `sha256:${"a".repeat(64)}`,
+  status,
+  current,
+  total: 4096,
+});
+const PULL = [layer("downloading", 1024), layer("downloading", 2048), layer("done", 4096)];
+
+it("prints plain lines in a pipe", async () => {
+  expect(await show(false, PULL)).toBe("  downloading 2.0K of 4.0K\n  aaaaaaaaaaaa: done, 4.0K\n");
+});
+
+it("draws a bar on a terminal", async () => {
+  const text = await show(true, PULL);
+  expect(text).toContain("[##########----------] downloading 2.0K of 4.0K");
+  expect(text.endsWith("\r\x1b[K  aaaaaaaaaaaa: done, 4.0K\n")).toBe(true);
+});
+
+it("keeps a build's output from controlling a terminal", async () => {
+  const events = [
+    { type: "output", text: "\x1b[31mred\x1b[0m\t\x1b]0;title\x07\x9b2J" },
+    { type: "status", text: "Step\r\x1b[2J" },
+  ];
+  expect(await show(true, events)).toBe("red\t\\x1b]0;title\\x07\\x9b2J\nStep\\x0d\\x1b[2J\n");
+});
