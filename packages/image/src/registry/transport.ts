@@ -69,12 +69,24 @@ function proxyFor(url: URL, options: ProxyOptions = {}): string | undefined {
   return proxy;
 }
 
+/** If a proxy closes the connection during CONNECT, undici reconnects forever. Another code stops it. */
+function failingOnClose(pool: Dispatcher): Dispatcher {
+  const connect = pool.connect.bind(pool);
+  return Object.assign(pool, {
+    connect: (request: Dispatcher.ConnectOptions) =>
+      connect(request).catch((cause: NodeJS.ErrnoException) => {
+        const code = cause.code === "UND_ERR_SOCKET" ? "ECONNRESET" : cause.code;
+        throw Object.assign(new Error(`the proxy failed: ${cause.message}`, { cause }), { code });
+      }),
+  });
+}
+
 async function createDispatcher(
   options: TransportOptions,
   proxy: string | undefined,
   verify: boolean,
 ): Promise<Dispatcher> {
-  const { Agent, ProxyAgent } = await import("undici");
+  const { Agent, Pool, ProxyAgent } = await import("undici");
   const idleTimeoutMs = options.idleTimeoutMs ?? 60_000;
   const trust = options.ca?.length
     ? { ca: [...(await import("node:tls")).rootCertificates, ...options.ca] }
@@ -89,6 +101,8 @@ async function createDispatcher(
         requestTls: connect,
         proxyTls: trust,
         proxyTunnel: false,
+        clientFactory: (origin, settings) =>
+          failingOnClose(new Pool(origin, { ...settings, ...timeouts })),
       });
 }
 

@@ -108,3 +108,20 @@ test("a silent server times out, and an abort ends a download", async () => {
   abort.abort(new Error("cancelled"));
   await expect(text(body)).rejects.toThrow("cancelled");
 });
+
+test.each(["", "HTTP/1.1 403 Forbidden\r\n\r\n"])(
+  "a proxy that answers %j to CONNECT fails a pull, but serves an insecure registry",
+  async (answer) => {
+    const proxy = createServer(serve).on("connect", (_, socket: Socket) => {
+      socket.on("error", () => {}).end(answer);
+    });
+    const address = `127.0.0.1:${await listen(proxy)}`;
+    const options = { proxy: { httpProxy: address, httpsProxy: address } };
+    await expect(open("registry.invalid", options).getManifest("1", {})).rejects.toMatchObject({
+      code: "unavailable",
+      message: expect.stringMatching(/proxy/i),
+    });
+    const insecure = open("registry.invalid", { ...options, insecure: ["registry.invalid"] });
+    expect(await insecure.getManifest("1", {})).toEqual(manifest);
+  },
+);
