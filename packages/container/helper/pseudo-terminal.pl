@@ -77,7 +77,7 @@ sub tell_withheld {
     next if $key == 0 || index($keys, chr $key) < 0;
     my $group = pack 'i', 0;
     my $first = ioctl($master, TIOCGPGRP, $group) ? unpack 'i', $group : 0;
-    syswrite $control, "$name\n" if $first > 1 && Members::withheld($first, $number);
+    syswrite $control, "$name\n" if $first > 1 && Members::unhandled($first, $number);
   }
 }
 

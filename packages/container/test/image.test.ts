@@ -159,6 +159,7 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
     await expect(enter("true")).rejects.toMatchObject({ code: "no-process" });
     const process = { user: "web", workingDirectory: "/data", environment: { A: "1", B: "2" } };
     const main = await start({ process });
+    await until(async () => (await readFile(`/proc/${main.pid}/comm`, "utf8")) === "sleep\n");
     await expect(start()).rejects.toMatchObject({ code: "exists" });
     expect(
       await enter("echo $A $B $(id -u) $PWD; cat /proc/1/comm", { environment: { B: "3" } }),

@@ -32,6 +32,7 @@ export class Bundle {
   readonly stage: string;
   readonly errorFile: string;
   readonly pidFile: string;
+  #removal: Promise<void> | undefined;
 
   constructor(path: string) {
     this.path = path;
@@ -77,7 +78,11 @@ export class Bundle {
       .catch(() => undefined);
   }
 
-  async remove(): Promise<void> {
-    await rm(this.path, { recursive: true, force: true });
+  /** Concurrent calls share one removal. */
+  remove(): Promise<void> {
+    this.#removal ??= rm(this.path, { recursive: true, force: true }).finally(() => {
+      this.#removal = undefined;
+    });
+    return this.#removal;
   }
 }
