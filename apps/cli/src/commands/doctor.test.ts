@@ -149,3 +149,39 @@ it("tells what units took between two looks, also after a restart", () => {
     { unit: "b.service", cpuPercent: 25 },
   ]);
 });
+
+const findingsOf = (change: Partial<MachineReport>, members = cluster.store.members) => {
+  const reports = [report("n1", change), report("n2"), report("n3")];
+  const all = diagnose(
+    { ...cluster, store: { ...cluster.store, members } },
+    { reports, silent: [] },
+  );
+  return all.map(({ severity, what }) => `${severity}: ${what}`);
+};
+
+it("reports two voters, but not a voter and a learner", () => {
+  const two = ["n1", "n2"].map((name) => ({ name, clientUrls: [] }));
+  expect(findingsOf({}, two)).toEqual([expect.stringContaining("2 members that vote")]);
+  expect(
+    findingsOf(
+      {},
+      two.map((each, i) => ({ ...each, learner: i === 1 })),
+    ),
+  ).toEqual([]);
+});
+
+it("fails for the plain store URL of a machine that reports no listeners", () => {
+  const at = (url: string) => findingsOf({}, [{ name: "n1", clientUrls: [url] }]);
+  expect(at("http://10.0.0.1:2379")).toEqual([
+    expect.stringMatching(/^error: .*open to the network/),
+  ]);
+  expect([...at("https://10.0.0.1:2379"), ...at("http://127.0.0.1:2379")]).toEqual([]);
+});
+
+it("reports a certificate that renews itself only once the renewal is overdue", () => {
+  const expiresAt = Date.now() + 86_400_000;
+  const by = (renewBy: number) =>
+    findingsOf({ certificates: [{ file: "/m.crt", expiresAt, renewBy }] });
+  expect(by(expiresAt - 3_600_000)).toEqual([]);
+  expect(by(0)).toEqual([expect.stringContaining("/m.crt expires in")]);
+});

@@ -245,14 +245,17 @@ function ofMachine(report: MachineReport, goneUrls: readonly string[]): Finding[
       mend: "make room there, or move --data-dir to a larger disk",
     });
   }
-  for (const { file, expiresAt } of report.certificates) {
+  for (const { file, expiresAt, renewBy } of report.certificates) {
     const days = Math.floor((expiresAt - Date.now()) / DAY_MS);
-    if (days >= CERTIFICATE_WARNING_DAYS) continue;
+    if (renewBy === undefined ? days >= CERTIFICATE_WARNING_DAYS : Date.now() < renewBy) continue;
     findings.push({
       severity: days < CERTIFICATE_ERROR_DAYS ? "error" : "warning",
       where,
       what: `${file} ${days < 0 ? "has expired" : `expires in ${counted(days, "day")}`}`,
-      mend: "put a new one in its place, and send flotillad SIGHUP",
+      mend:
+        renewBy === undefined
+          ? "put a new one in its place, and send flotillad SIGHUP"
+          : "it should have renewed itself: check its log, and that it reaches a manager's API",
     });
   }
   const missing = ["cpu", "memory", "pids"].filter((name) => !cgroups.includes(name));

@@ -2,6 +2,8 @@ import { X509Certificate } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import type { MachineReport } from "@flotilla/client";
 import type { Config } from "../config/options.js";
+import { BACKDATE_MS } from "../pki/renewal-time.js";
+import { claimOf } from "../state/identity.js";
 
 const OPTIONS = ["api-cert-file", "peer-cert-file", "cert-file", "store-cert-file"] as const;
 
@@ -11,8 +13,12 @@ export async function certificateDates(config: Config): Promise<MachineReport["c
   const dates = await Promise.all(
     [...files].map(async (file) => {
       try {
-        const { validTo } = new X509Certificate(await readFile(file));
-        return [{ file, expiresAt: Date.parse(validTo) }];
+        const certificate = new X509Certificate(await readFile(file));
+        const expiresAt = Date.parse(certificate.validTo);
+        if (claimOf(certificate).kind !== "machine") return [{ file, expiresAt }];
+        // Renewal begins when half of the lifetime is left.
+        const lifetimeMs = expiresAt - Date.parse(certificate.validFrom) - BACKDATE_MS;
+        return [{ file, expiresAt, renewBy: Math.round(expiresAt - lifetimeMs / 3) }];
       } catch {
         return [];
       }

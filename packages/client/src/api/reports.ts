@@ -32,7 +32,12 @@ export interface MachineReport {
   /** Addresses of store members that it cannot connect to. */
   readonly unreachable: readonly string[];
   /** Its own certificates, and until when they hold, milliseconds since 1970. */
-  readonly certificates: readonly { readonly file: string; readonly expiresAt: number }[];
+  readonly certificates: readonly {
+    readonly file: string;
+    readonly expiresAt: number;
+    /** Present if it renews itself: the time by which that should have happened. */
+    readonly renewBy?: number;
+  }[];
   readonly units: readonly UnitUsage[];
   /** Listeners on the network that lack authentication or encryption. Absent on older machines. */
   readonly exposedListeners?: readonly {
