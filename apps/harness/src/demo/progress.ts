@@ -1,3 +1,5 @@
+import { REPOSITORY } from "../cluster/executables.js";
+
 const colour = process.stdout.isTTY && process.env["NO_COLOR"] === undefined;
 const paint = (code: number, text: string): string =>
   colour ? `\u001b[${code}m${text}\u001b[0m` : text;
@@ -20,4 +22,9 @@ export async function step<T>(what: string, work: () => Promise<T>): Promise<T> 
     `${colour ? "\r\u001b[2K" : ""}${green("✓")} ${what} ${dim(`(${seconds} s)`)}\n`,
   );
   return result;
+}
+
+/** A path as seen from the root of the repository. */
+export function relative(path: string): string {
+  return path.startsWith(REPOSITORY) ? path.slice(REPOSITORY.length + 1) : path;
 }

@@ -1,0 +1,47 @@
+import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { checkContainerSupport } from "@flotilla/container";
+import { REPOSITORY } from "../cluster/executables.js";
+import { bold, say } from "./progress.js";
+
+/**
+ * Installs the Debian packages that the container demo needs, if this is root on Debian. Returns the
+ * path of a static busybox, or undefined after printing why containers cannot run.
+ */
+export async function prepareContainers(): Promise<string | undefined> {
+  const packages = [
+    ...((onPath("crun") ?? onPath("runc")) === undefined ? ["crun"] : []),
+    ...(staticBusybox() === undefined ? ["busybox-static"] : []),
+  ];
+  if (packages.length > 0 && process.geteuid?.() === 0 && onPath("apt-get") !== undefined) {
+    say(`Installing with apt-get what containers need: ${packages.join(", ")}`);
+    const script = join(REPOSITORY, "scripts/apt-install.sh");
+    spawnSync("sh", [script, ...packages], { stdio: "inherit" });
+  }
+  const busybox = staticBusybox();
+  const missing = [
+    ...(await checkContainerSupport()).missing,
+    ...(busybox === undefined ? ["a static busybox (apt-get install busybox-static)"] : []),
+  ];
+  if (missing.length === 0) return busybox;
+  say(bold("Containers cannot run here, so the demo runs plain processes. Missing:"));
+  for (const item of missing) say(`  - ${item}`);
+  say();
+  return undefined;
+}
+
+/** The image has no libraries, so its busybox must not need any. */
+function staticBusybox(): string | undefined {
+  const path = onPath("busybox");
+  if (path === undefined) return undefined;
+  // With this variable the dynamic loader lists a program's libraries instead of running it.
+  const env = { LD_TRACE_LOADED_OBJECTS: "1" };
+  const { stdout } = spawnSync(path, ["echo", "static"], { env, encoding: "utf8" });
+  return stdout === "static\n" ? path : undefined;
+}
+
+function onPath(program: string): string | undefined {
+  const directories = (process.env["PATH"] ?? "").split(delimiter);
+  return directories.map((directory) => join(directory, program)).find((path) => existsSync(path));
+}
