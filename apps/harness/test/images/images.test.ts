@@ -266,7 +266,9 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     ];
     expect((await flotilla(login, { input: "wrong" })).code).toBe(1);
     await succeeds(login, { input: `${registry.login.password}\n` });
-    await expect(start("app.service", unitFile(`${name}0`))).rejects.toThrow(/no such repository or tag/);
+    await expect(start("app.service", unitFile(`${name}0`))).rejects.toThrow(
+      /no such repository or tag/,
+    );
     await start("app.service", unitFile(name));
     expect(await exec("app.service", "cat", "/version")).toBe("private");
     await succeeds(["image", "logout", registry.host]);
