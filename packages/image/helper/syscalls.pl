@@ -7,7 +7,7 @@ use strict;
 use warnings;
 no warnings 'recursion';
 use Errno ();
-use Fcntl qw(O_RDONLY O_DIRECTORY O_NOFOLLOW LOCK_EX);
+use Fcntl qw(O_RDONLY O_DIRECTORY O_NOFOLLOW LOCK_EX LOCK_NB);
 
 use constant { AT_FDCWD => -100, AT_SYMLINK_NOFOLLOW => 0x100, XATTR_MAX => 65536, PATH_MAX => 4096 };
 
@@ -109,10 +109,10 @@ my %commands = (
   # The lock belongs to the caller's open file, so it outlives this process.
   flock => sub {
     open my $file, '+<&=', 3 or fail('flock', $_[0]);
-    local $SIG{ALRM} = sub { };
-    alarm $_[1];
-    flock $file, LOCK_EX or do { $! = Errno::EAGAIN if $!{EINTR}; fail('flock', $_[0]) };
-    alarm 0;
+    for (my $tries = 20 * $_[1]; !flock $file, LOCK_EX | LOCK_NB; $tries--) {
+      fail('flock', $_[0]) if $tries <= 0 || !$!{EAGAIN};
+      select undef, undef, undef, 0.05;
+    }
   },
 );
 

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { statSync, writeFileSync } from "node:fs";
-import { beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   hostPlatform,
   ImageError,
@@ -8,6 +8,7 @@ import {
   MediaType,
   type ProgressEvent,
 } from "../src/index.js";
+import { readBlob } from "../src/transfer/read-blob.js";
 import { isRoot } from "./support/host.js";
 import { file, MemorySource, stream, tar } from "./support/images.js";
 import {
@@ -108,7 +109,7 @@ describe("pull", () => {
     expect(image.config.variant).toBe("v6");
   });
 
-  it("downloads each layer once for concurrent pulls, three at a time", async () => {
+  it("downloads each layer once for concurrent pulls, several at a time", async () => {
     const shared = layer();
     source.image("v1", [shared, shared, layer(), layer(), layer()]);
     const resume = pauseAfter(10);
@@ -151,6 +152,21 @@ describe("pull", () => {
     await second;
     expect(source.opened[1]!.offset).toBeGreaterThanOrEqual(2 ** 20);
     await expectConsistent(store);
+  });
+
+  it("reopens a stream that is silent for a minute", async () => {
+    const { layers } = source.image("v1", [layer(3_000)]);
+    source.serve = async function* (rest) {
+      yield rest.subarray(0, 2_000);
+      await new Promise(() => {});
+    };
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const chunks = readBlob(source, layers[0]!, 0, new AbortController().signal);
+    await chunks.next();
+    const second = chunks.next();
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect((await second).value).toHaveLength(layers[0]!.size - 2_000);
   });
 
   it("starts again if the partial download is damaged", async () => {

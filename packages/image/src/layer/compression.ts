@@ -1,4 +1,5 @@
 import { pipeline, Readable } from "node:stream";
+import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { createGunzip, createGzip } from "node:zlib";
 import { ImageError } from "../errors.js";
 import { errorCode, messageOf } from "../system/failures.js";
@@ -37,23 +38,50 @@ function* rechunk(chunks: Iterable<Buffer>): Generator<Buffer> {
   if (filled > 0) yield block.subarray(0, filled);
 }
 
-function blocksOf(chunks: Iterable<Buffer>): Readable {
-  return Readable.from(rechunk(chunks), { highWaterMark: 1 });
-}
-
 /** Compresses with gzip. The output does not depend on how the input is split into chunks. */
 export function gzip(chunks: Iterable<Buffer>): AsyncIterable<Buffer> {
   const compressor = createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_BYTES });
-  return pipeline(blocksOf(chunks), compressor, () => {});
+  return pipeline(Readable.from(rechunk(chunks), { highWaterMark: 1 }), compressor, () => {});
 }
 
 function damaged(format: string, detail: string): ImageError {
   return new ImageError("invalid-layer", `the ${format} data is damaged or truncated (${detail})`);
 }
 
+let closedPort: MessagePort | undefined;
+
+/**
+ * Frees a buffer now, by transferring it to a closed port. The garbage collector would let tens of
+ * megabytes of zlib's output pile up first.
+ */
+function free(buffer: ArrayBuffer): void {
+  if (closedPort === undefined) {
+    closedPort = new MessageChannel().port1;
+    closedPort.close();
+  }
+  closedPort.postMessage(undefined, [buffer]);
+}
+
 async function* gunzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
+  const inflater = createGunzip({ chunkSize: 2 * CHUNK_BYTES });
+  // Each write is awaited, because the source reuses its buffer.
+  async function feed(): Promise<void> {
+    for (const chunk of chunks) {
+      await new Promise((resolve) => inflater.write(chunk, resolve));
+      if (inflater.destroyed) return;
+    }
+    inflater.end();
+  }
+  feed().catch((error: Error) => inflater.destroy(error));
   try {
-    yield* pipeline(blocksOf(chunks), createGunzip({ chunkSize: 2 * CHUNK_BYTES }), () => {});
+    for await (const output of inflater as AsyncIterable<Buffer<ArrayBuffer>>) {
+      yield output;
+      // zlib fills one buffer after another. Only its last slice reaches the end of the buffer.
+      const { buffer, byteOffset, length } = output;
+      if (buffer.byteLength === 2 * CHUNK_BYTES && byteOffset + length === buffer.byteLength) {
+        free(buffer);
+      }
+    }
   } catch (error) {
     throw errorCode(error)?.startsWith("Z_") ? damaged("gzip", messageOf(error)) : error;
   }

@@ -42,8 +42,10 @@ async function createContext(directory: string, options: ImageStoreOptions): Pro
   const catalog = await Catalog.open(layout, content, platform);
   const workers = new WorkerPool();
   const paths = (await readdir(layout.temporary)).map((name) => join(layout.temporary, name));
-  // These are left from a crash. Failing to remove them wastes space but does no other harm.
-  if (paths.length > 0) await workers.run("removePaths", { paths }).catch(() => {});
+  // These are left from a crash. The dead process's Perl helper may still be adding a file, hence
+  // the second attempt. If that fails too, space is wasted but no other harm is done.
+  const clean = (): Promise<number> => workers.run("removePaths", { paths });
+  if (paths.length > 0) await clean().catch(() => clean().catch(() => {}));
   const mutex = new Semaphore(1);
   return {
     layout,
