@@ -71,10 +71,20 @@ async function runUnit(directory, path) {
       await waitFor("the unit", async () => (await readFile(out, "utf8")) || null),
       "ran\n",
     );
+    // Images use a child process, a worker thread and a Perl helper, which the package must contain.
+    if (process.getuid() === 0) await buildImage(directory, options);
   } finally {
     daemon.kill();
     await exited;
   }
+}
+
+async function buildImage(directory, options) {
+  const context = join(directory, "context");
+  await mkdir(context);
+  await writeFile(join(context, "Dockerfile"), "FROM scratch\nCOPY Dockerfile /\n");
+  await run("flotilla", ["image", "build", "-t", "localhost/check", context], options);
+  assert.match((await run("flotilla", ["image", "ls"], options)).stdout, /localhost\/check/);
 }
 
 const chosen = process.argv.slice(2);

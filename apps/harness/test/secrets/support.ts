@@ -43,7 +43,9 @@ export function service(script, flotillaSection, more = "") {
 
 export async function journalOf(member, unit) {
   const lines = [];
-  for await (const line of member.api.journal(unit)) lines.push(line.message);
+  for await (const line of member.api.journal(unit)) {
+    if (line.source !== "supervisor") lines.push(line.message);
+  }
   return lines.join("\n");
 }
 
