@@ -9,6 +9,7 @@ export default tests({
   // `npm run fleet` runs these, too.
   exclude: [
     ...(process.env["FLEET"] ? [] : ["test/fleet/{actions,machines,scheduling}.test.ts"]),
+    ...(process.env["MEMBERSHIP"] ? [] : ["test/membership/recovery.test.ts"]),
     ...(process.env["RECORD_RELEASE"] ? [] : ["test/compatibility/record.test.ts"]),
   ],
 });

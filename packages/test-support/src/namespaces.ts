@@ -18,7 +18,7 @@ export interface TestHost {
 
 /** Whether this process can create a {@link TestNetwork}. It needs root, iproute2 and util-linux. */
 export function canCreateNetworks(): boolean {
-  const links = "ip link add bridge type bridge && ip link add a type veth peer name b";
+  const links = "ip link add name br0 type bridge && ip link add name v0 type veth peer name v1";
   return spawnSync("unshare", ["--net", "--uts", "sh", "-c", links]).status === 0;
 }
 
@@ -43,9 +43,9 @@ export class TestNetwork implements AsyncDisposable {
     network.#bridge = await network.#hold();
     await ip(
       network.#bridge,
-      "link add bridge type bridge",
-      `address add ${GATEWAY}/24 dev bridge`,
-      "link set bridge up",
+      "link add name br0 type bridge",
+      `address add ${GATEWAY}/24 dev br0`,
+      "link set br0 up",
     );
     return network;
   }
@@ -59,7 +59,7 @@ export class TestNetwork implements AsyncDisposable {
     await ip(
       this.#bridge,
       `link add ${port} type veth peer name eth0 netns ${pid}`,
-      `link set ${port} master bridge up`,
+      `link set ${port} master br0 up`,
     );
     await ip(
       pid,

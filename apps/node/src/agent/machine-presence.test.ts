@@ -76,3 +76,29 @@ it("counts as dead while it hears of nothing, though it could be heard", async (
   isDeaf = false;
   await expect.poll(metadata, { timeout: 10_000 }).toEqual({ zone: "a" });
 });
+
+it("lets a restart or a handover take a record over, but not a copy of a running machine", async () => {
+  await using member = await startStore();
+  const signal = new AbortController().signal;
+  const daemon = (bootId: string, locationId: string, ttlSeconds = 600) => {
+    const of = { id: "m", name: "m", ip: "", api: "", version: "", directoryId: "m", metadata: {} };
+    const record = { ...of, bootId, locationId, schedulable: true };
+    const log = pino({ level: "silent" });
+    return new MachinePresence({ store: member.local, keys, record, ttlSeconds, log });
+  };
+  const owner = async () =>
+    decodeRecord("machine", (await member.local.get(keys.machine("m")))!.value)?.bootId;
+  const [original, restarted, rebooted] = [
+    daemon("1", "here"),
+    daemon("2", "here"),
+    daemon("3", "new boot"),
+  ];
+  await original.start(signal);
+  await expect(daemon("copy", "there", 0.1).start(signal)).rejects.toThrow("is in use by m");
+  expect(await owner()).toBe("1");
+  await restarted.start(signal);
+  await restarted.handOver(60, async () => {});
+  await rebooted.start(signal);
+  expect(await owner()).toBe("3");
+  for (const each of [original, rebooted]) await each.leave();
+});

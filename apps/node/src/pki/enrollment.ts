@@ -23,6 +23,8 @@ export interface EnrollmentState {
   readonly managers: readonly ManagerAddresses[];
   /** The machine creates the cluster's store. Cleared after its first start. */
   readonly bootstrap?: boolean;
+  /** The machine was added to the store, and its member has not come up yet. */
+  readonly joiningStore?: boolean;
 }
 
 const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
@@ -30,6 +32,7 @@ const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
   addresses: AddressesSchema,
   managers: v.array(v.object({ api: v.string(), clientUrl: v.string() })),
   bootstrap: v.exactOptional(v.boolean()),
+  joiningStore: v.exactOptional(v.boolean()),
 });
 
 /**

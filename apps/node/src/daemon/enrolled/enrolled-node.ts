@@ -112,8 +112,8 @@ export class EnrolledNode implements FlotillaNode {
       this.#node = node;
       this.#first ??= { machineId, apiUrl: node.apiUrl, socket: node.socket, dns: node.dns };
       monitor.node = node;
-      const { bootstrap, ...state } = enrollment.state;
-      if (bootstrap) enrollment.saveState(state);
+      const { bootstrap, joiningStore, ...state } = enrollment.state;
+      if (bootstrap || joiningStore) enrollment.saveState(state);
       this.#onUp();
       return await Promise.race([monitoring, node.failed]);
     } catch (error) {

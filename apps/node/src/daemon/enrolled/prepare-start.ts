@@ -1,5 +1,5 @@
 import { rmSync } from "node:fs";
-import { KvError } from "@flotilla/kv";
+import { KvError, type StoreMemberInfo } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import type { Logger } from "pino";
 import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
@@ -86,23 +86,38 @@ async function prepare(options: EnrolledOptions, directory: DataDirectory): Prom
       log.info({ expires: enrollment.certificate.validTo }, "renewed the expired certificate");
     if (answer.store === undefined) discardStore(directory.store);
   }
-  if (enrollment.state.role === "worker") deleteStore(directory.store);
-  if (enrollment.state.role === "worker" || hasSeat()) return read();
-  rmSync(directory.store, { recursive: true, force: true });
-  return { ...read(), join: await addLearner(enrollment, signal) };
+  if (enrollment.state.role === "worker") {
+    deleteStore(directory.store);
+    return read();
+  }
+  if (state.bootstrap || (hasSeat() && !state.joiningStore)) return read();
+  await joinStore(enrollment, directory.store, signal);
+  return { ...read(), join: enrollment.otherManagers.map(({ clientUrl }) => clientUrl) };
 }
 
-/** Adds this machine to the store as a learner. Returns the other managers' client URLs. */
-async function addLearner(enrollment: Enrollment, signal: AbortSignal): Promise<string[]> {
+/** Adds this machine to the store as a learner, or resumes an attempt that was interrupted. */
+async function joinStore(
+  enrollment: Enrollment,
+  store: string,
+  signal: AbortSignal,
+): Promise<void> {
   const { caFile, certFile, keyFile, otherManagers, state } = enrollment;
   const { peerUrl } = state.addresses;
   const endpoints = otherManagers.map(({ clientUrl }) => clientUrl);
   await using client = connect({ endpoints, tls: { caFile, certFile, keyFile } });
-  const { members } = await client.cluster.list({ signal });
-  const old = members.find(({ peerUrls }) => peerUrls.includes(peerUrl));
-  if (old?.name === "") return endpoints;
+  const find = async (serializable: boolean): Promise<StoreMemberInfo | undefined> => {
+    const { members } = await client.cluster.list({ serializable, signal });
+    return members.find(({ peerUrls }) => peerUrls.includes(peerUrl));
+  };
+  // A member has a name once it has started. It may have a vote by now, so this must need no quorum.
+  if (hasStoreData(store) && (await find(true))?.name) return;
+  const old = await find(false);
+  if (hasStoreData(store) && old?.name) return;
+  // A log that ends before the member's own addition does not tell it who its peers are.
+  rmSync(store, { recursive: true, force: true });
+  enrollment.saveState({ ...state, joiningStore: true });
+  if (old?.name === "") return;
   // A member that has lost its log must not come back under its ID: it would forget its votes.
   if (old !== undefined) await client.cluster.remove(old.id, { signal });
   await client.cluster.add([peerUrl], { learner: true, signal });
-  return endpoints;
 }

@@ -59,7 +59,7 @@ export async function restoreManager(
   addPendingRecords(enrollment, {
     [keys.of("member", directory.machineId)]: ownRecord(config, enrollment),
   });
-  enrollment.saveState({ ...enrollment.state, bootstrap: true });
+  enrollment.saveState({ ...enrollment.state, bootstrap: true, joiningStore: false });
   return directory.store;
 }
 

@@ -1,0 +1,127 @@
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, it } from "vitest";
+import { waitFor } from "../../src/index.js";
+import { untilFinished } from "../support.js";
+import { GLOBAL_UNIT, type Machine, Site } from "./machines.js";
+
+// These take minutes: npm run membership -w @flotilla/harness
+
+const HEALTHY = ["voter up", "voter up", "voter up", "worker up"];
+
+/** Three managers and a worker, which run one global unit. */
+async function startCluster() {
+  const site = untilFinished(new Site());
+  const all: Machine[] = [];
+  for (const name of ["n1", "n2", "n3", "n4"]) all.push(await site.local(name, "--machine-ttl=10"));
+  const token = await all[0].init();
+  await Promise.all([all[1].join(token), all[2].join(token)]);
+  await all[3].join(token);
+  await all[0].sees(...HEALTHY);
+  await all[0].api.put("all.service", { content: GLOBAL_UNIT, desired: "launched" });
+  return { site, all, token };
+}
+
+async function backUp(machine: Machine) {
+  const [backup, key] = [join(machine.home, "backup.db"), join(machine.home, "cluster.key")];
+  await waitFor("the encrypted CA", async () => {
+    await machine.ok("kv", "save", backup);
+    return readFileSync(backup).includes("pki/authority");
+  });
+  writeFileSync(key, await machine.ok("secret", "key", "export"));
+  return { backup, key };
+}
+
+it("restores a backup in place, and readmits a machine that is newer than it", async () => {
+  const { site, all, token } = await startCluster();
+  const [n1, n2, n3] = all;
+  const { backup } = await backUp(n1);
+  await n1.api.put("later.service", { content: GLOBAL_UNIT, desired: "inactive" });
+  const n5 = await site.local("n5");
+  await n5.join(token);
+  await site.stopAll();
+
+  for (const { data } of [n1, n2, n3]) renameSync(join(data, "store"), join(data, "store.old"));
+  expect(await n2.flotillad(`--data-dir=${n2.data}`, "--restore", backup)).toMatchObject({
+    code: 0,
+  });
+  for (const machine of [...all, n5]) machine.start();
+  await n1.sees(...HEALTHY);
+  expect((await n3.api.units()).map(({ name }) => name)).toEqual(["all.service"]);
+
+  expect(await n5.daemon!.exited).toMatchObject({ code: 1 });
+  expect(n5.daemon!.output()).toContain("flotillad join TOKEN");
+  await n5.join(token);
+  await n1.pidsOf("all.service", 5);
+});
+
+it("restores a backup on a new machine after all managers are lost", async () => {
+  const { site, all } = await startCluster();
+  const [n1, , , n4] = all;
+  const { backup, key } = await backUp(n1);
+  await site.stopAll();
+
+  const fresh = await site.local("n1");
+  const token = await fresh.init("--restore", backup, "--cluster-key", key);
+  expect(readFileSync(fresh.tls.caFile)).toEqual(readFileSync(n4.tls.caFile));
+  await fresh.ok("machine", "remove", "n2", "n3");
+  await n4.join(token);
+  await fresh.sees("voter up", "worker up");
+  await fresh.pidsOf("all.service", 2);
+});
+
+it("continues with one manager after the quorum is lost", async () => {
+  const { all } = await startCluster();
+  const [n1, n2, n3, n4] = all;
+  await n3.pidsOf("all.service", 4);
+  await Promise.all([n1.stop(), n2.stop(), n3.stop()]);
+  n3.start("--force-new-cluster");
+  await n3.sees("voter up", "worker up", "manager down", "manager down");
+  // A lost manager that returns alone drops its old store and catches up.
+  n1.start();
+  await n3.sees("voter up", "learner up", "worker up", "manager down");
+  await n4.pidsOf("all.service", 3);
+});
+
+it("follows what was decided while a machine was down", async () => {
+  const { all } = await startCluster();
+  const [n1, n2, n3, n4] = all;
+  await n4.stop();
+  await n1.ok("machine", "promote", "n4");
+  n4.start();
+  await n1.sees("voter up", "voter up", "voter up", "voter up");
+  await n2.stop();
+  await n1.ok("machine", "demote", "n2");
+  n2.start();
+  await n1.sees(...HEALTHY);
+
+  await n3.stop();
+  rmSync(join(n3.data, "store"), { recursive: true });
+  n3.start();
+  await n3.sees(...HEALTHY);
+
+  await Promise.all([n2.stop(), n3.stop()]);
+  await n1.ok("machine", "remove", "n2", "n3");
+  const exits = await Promise.all([n2.start().exited, n3.start().exited]);
+  expect(exits).toMatchObject([{ code: 78 }, { code: 78 }]);
+  await n1.sees("voter up", "learner up");
+});
+
+it("completes init and join after they were killed at any point", async () => {
+  const site = untilFinished(new Site());
+  const [n1, n2, n3] = [await site.local("n1"), await site.local("n2"), await site.local("n3")];
+  const interrupt = async (machine: Machine, ...args: string[]) => {
+    for (let ms = 200; ; ms *= 1.15) {
+      const attempt = machine.launch(...args);
+      await sleep(ms);
+      expect(attempt.running, attempt.output()).toBe(true);
+      if (attempt.output().includes(" of cluster ")) return;
+      await attempt.kill();
+    }
+  };
+  await interrupt(n1, "init");
+  const [, token] = await n1.printed(/^flotillad join (\S+)$/m);
+  await Promise.all([interrupt(n2, "join", token), interrupt(n3, "join", token)]);
+  await n1.sees("voter up", "voter up", "voter up");
+});
