@@ -95,10 +95,11 @@ it("refuses copies of running machines", async () => {
     for (const name of ["machine-id", "directory-id", "cluster-id", "setup.json", "pki"]) {
       cpSync(join(original.data, name), join(clone.data, name), { recursive: true });
     }
-    return await clone.flotillad(...clone.flags);
+    // The manager's copy keeps the original's addresses, and the worker's has its own.
+    return await clone.flotillad(...(original === n2 ? [`--data-dir=${clone.data}`] : clone.flags));
   });
   expect(await Promise.all(refusals)).toMatchObject([
-    { code: 2, stderr: expect.stringContaining("belongs to machine n2") },
+    { code: 1, stderr: expect.stringContaining("is in use by n2") },
     { code: 1, stderr: expect.stringContaining("is in use by n3") },
   ]);
   expect(await n1.pidsOf("all.service", 3)).toEqual(before);

@@ -108,6 +108,34 @@ it("follows what was decided while a machine was down", async () => {
   await n1.sees("voter up", "learner up");
 });
 
+it("moves a worker to another address, but not a manager", async () => {
+  const { all, token } = await startCluster();
+  const [n1, , n3, n4] = all;
+  await Promise.all([n3.stop(), n4.stop()]);
+  const move = (machine) =>
+    machine.flotillad(
+      "join",
+      token,
+      `--data-dir=${machine.data}`,
+      `--system-root=${machine.home}/root`,
+      "--public-ip=127.0.0.2",
+    );
+  expect(await move(n3)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("demote the machine"),
+  });
+  await waitFor(
+    "n4 to be gone",
+    async () => !(await n1.api.machines()).some(({ id }) => id === n4.id),
+  );
+  expect(await move(n4)).toMatchObject({ code: 0 });
+  n3.start();
+  n4.start();
+  await n1.sees(...HEALTHY);
+  expect(n4.certificate.checkIP("127.0.0.2")).toBeDefined();
+  expect((await n1.api.reports()).silent).toEqual([]);
+});
+
 it("completes init and join after they were killed at any point", async () => {
   const site = untilFinished(new Site());
   const [n1, n2, n3] = [await site.local("n1"), await site.local("n2"), await site.local("n3")];

@@ -81,6 +81,6 @@ it.each([
 ])("does not send the secret to %s", async (_, authority, role) => {
   const { token, paths } = await serve(await issue(authority, role), ours.certificate);
   const manager = await fetchAuthority(token, signal);
-  await expect(requestJoin(manager, {} as any, signal)).rejects.toThrow("cannot reach a manager");
+  await expect(requestJoin(manager, {} as never, signal)).rejects.toThrow("cannot reach a manager");
   expect(paths).toEqual(["/flotilla/v1/local/ca"]);
 });

@@ -5,7 +5,7 @@ import { isWanted, type Seat } from "./seats.js";
 
 function record(name, role = "manager", ip = "10.0.0.1") {
   const urls = { api: `https://${ip}:1`, peerUrl: `https://${ip}:2`, clientUrl: `https://${ip}:3` };
-  return { name, role, keyFingerprint: "", ip, ...urls, joinedAt: 0 } as any;
+  return { name, role, keyFingerprint: "", ip, ...urls, joinedAt: 0 };
 }
 
 function seat(id: number, voter: boolean, role = "manager"): Seat {

@@ -10,6 +10,8 @@ import { isUnreachable } from "../../pki/manager-client.js";
 import { isSameAddresses } from "../../pki/protocol.js";
 import { isRenewalDue, isValidAt } from "../../pki/renewal-time.js";
 import { sleep } from "../../sleep.js";
+import { registryKeys } from "../../state/keys.js";
+import { decodeRecord, type MachineRecord } from "../../state/records.js";
 import { checkIn } from "./check-in.js";
 import { addressesOf } from "./enrolled-config.js";
 import { deleteStore, discardStore, hasStoreData } from "./store-directory.js";
@@ -91,16 +93,16 @@ async function prepare(options: EnrolledOptions, directory: DataDirectory): Prom
     return read();
   }
   if (state.bootstrap || (hasSeat() && !state.joiningStore)) return read();
-  await joinStore(enrollment, directory.store, signal);
+  await joinStore(options, directory);
   return { ...read(), join: enrollment.otherManagers.map(({ clientUrl }) => clientUrl) };
 }
 
 /** Adds this machine to the store as a learner, or resumes an attempt that was interrupted. */
 async function joinStore(
-  enrollment: Enrollment,
-  store: string,
-  signal: AbortSignal,
+  { enrollment, read, signal }: EnrolledOptions,
+  directory: DataDirectory,
 ): Promise<void> {
+  const { store } = directory;
   const { caFile, certFile, keyFile, otherManagers, state } = enrollment;
   const { peerUrl } = state.addresses;
   const endpoints = otherManagers.map(({ clientUrl }) => clientUrl);
@@ -113,6 +115,9 @@ async function joinStore(
   if (hasStoreData(store) && (await find(true))?.name) return;
   const old = await find(false);
   if (hasStoreData(store) && old?.name) return;
+  const key = registryKeys(read()["key-prefix"]).machine(directory.machineId);
+  const live = await client.get(key, { signal });
+  if (old?.name && live !== null) refuseCopy(decodeRecord("machine", live.value), directory);
   // A log that ends before the member's own addition does not tell it who its peers are.
   rmSync(store, { recursive: true, force: true });
   enrollment.saveState({ ...state, joiningStore: true });
@@ -120,4 +125,19 @@ async function joinStore(
   // A member that has lost its log must not come back under its ID: it would forget its votes.
   if (old !== undefined) await client.cluster.remove(old.id, { signal });
   await client.cluster.add([peerUrl], { learner: true, signal });
+}
+
+/** A copy that lacks the store would otherwise remove the original's member. */
+function refuseCopy(
+  live: MachineRecord | undefined,
+  { machineId, locationId }: DataDirectory,
+): void {
+  if (live === undefined || live.handedOver || live.locationId === locationId) return;
+  throw new NodeError(
+    "duplicate-machine",
+    `machine ID ${machineId} is in use by ${live.name} (${live.api})`,
+    {
+      hint: "if this data directory is a copy, empty it and run `flotillad join TOKEN`",
+    },
+  );
 }

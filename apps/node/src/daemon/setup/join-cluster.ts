@@ -2,7 +2,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isLoopback } from "../../address.js";
 import type { DataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
-import { NodeError } from "../../errors.js";
+import { messageOf, NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { authorityFingerprint } from "../../pki/fingerprint.js";
 import type { JoinToken } from "../../pki/join-token.js";
@@ -17,12 +17,13 @@ import { addressesOf } from "../enrolled/enrolled-config.js";
 import { discardStore } from "../enrolled/store-directory.js";
 import { sourceAddress } from "./network.js";
 import { chooseOptions, type GivenOptions, isNameGiven } from "./options.js";
+import { warn } from "./report.js";
 import type { SavedSetup } from "./saved-setup.js";
 
 /** A manager that is starting or changing its role answers again within seconds. */
 const PATIENCE_MS = 5_000;
 const RETRY_MS = 500;
-/** A repeated join waits this long for a manager before it starts the daemon anyway. */
+/** A repeated join waits this long for the managers that it knows before it starts the daemon anyway. */
 const REJOIN_MS = 3_000;
 const NEVER = new AbortController().signal;
 
@@ -69,7 +70,8 @@ export async function rejoinCluster(
   const addresses = addressesOf(config);
   const known = enrollment.otherManagers.map(({ api }) => api);
   const apis = [...new Set([...token.apis, ...known])].filter((api) => api !== addresses.api);
-  const signal = AbortSignal.timeout(REJOIN_MS);
+  const hasNews = apis.some((api) => !known.includes(api));
+  const signal = hasNews ? NEVER : AbortSignal.timeout(REJOIN_MS);
   try {
     const answer = await requestCheckIn(
       apis,
@@ -79,6 +81,7 @@ export async function rejoinCluster(
     );
     enrollment.accept(answer, addresses);
   } catch (error) {
+    if (hasNews && isUnreachable(error)) warn(messageOf(error));
     if (isUnreachable(error) || error === signal.reason) return;
     if (!NodeError.is(error) || error.code !== "unauthenticated") throw error;
     await enroll(token, await fetchAuthority(token, NEVER), config, directory, enrollment, false);

@@ -103,3 +103,20 @@ export async function chooseOptions(
   }
   return { options, config };
 }
+
+/** Returns the options that a repeated command saves. Listeners on the public IP move with it. */
+export function changedOptions(
+  saved: Readonly<Record<string, string>>,
+  given: Readonly<Record<string, string>>,
+): Record<string, string> {
+  const options = { ...given };
+  for (const option of LISTENERS) {
+    // Port 0 was replaced by a free port the first time.
+    if (options[option]?.endsWith(":0")) delete options[option];
+    const { host, port } = parseAddress(saved[option] ?? "");
+    const ip = given["public-ip"];
+    if (ip !== undefined && host === saved["public-ip"])
+      options[option] ??= formatAddress({ host: ip, port });
+  }
+  return options;
+}

@@ -14,7 +14,7 @@ import { createCluster } from "./create-cluster.js";
 import { type Issuer, offlineIssuer, onlineIssuer } from "./issuer.js";
 import { checkSameCluster, joinCluster, rejoinCluster } from "./join-cluster.js";
 import { LocalContext } from "./local-context.js";
-import { type GivenOptions, givenOptions } from "./options.js";
+import { changedOptions, type GivenOptions, givenOptions } from "./options.js";
 import { checkPrerequisites } from "./prerequisites.js";
 import { say, shellWord, warn } from "./report.js";
 import { readSavedSetup, type SavedSetup, writeSavedSetup } from "./saved-setup.js";
@@ -159,11 +159,7 @@ function merge(
   if (command.type === "init" && command.restore !== undefined) {
     warn(`${dataDirectory} is already set up, so --restore is ignored`);
   }
-  // Port 0 was replaced by a free port the first time.
-  const changes = Object.entries(given.options).filter(
-    ([name, value]) => !(/^listen-(api|peer|client)$/.test(name) && value.endsWith(":0")),
-  );
-  const options = Object.fromEntries(changes);
+  const options = changedOptions(saved.options, given.options);
   const config = enrolledConfig(saved, enrollment, {
     flags: { ...options, "data-dir": dataDirectory },
     environment: {},
