@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import type { KeyValueClient } from "@flotilla/kv/client";
 import type { Context } from "../context.js";
 
@@ -14,5 +15,8 @@ export async function openStore(
   const all = store.members.flatMap(({ clientUrls }) => clientUrls);
   const endpoints = new Set([...store.endpoints, ...all]);
   for (const url of without) endpoints.delete(url);
-  return connect({ endpoints: [...endpoints], tls: files });
+  // On the unix socket, a caller without a certificate uses the machine's, unless it is on another host.
+  const own = store.tlsFiles && existsSync(store.tlsFiles.keyFile) ? store.tlsFiles : undefined;
+  const tls = files.certFile === undefined ? { ...own, ...files } : files;
+  return connect({ endpoints: [...endpoints], tls });
 }

@@ -7,6 +7,7 @@ import { connect, type KeyValueClient } from "@flotilla/kv/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type CertificateFiles, makeCertificates } from "../../src/cluster/certificates.js";
 import { freePorts, Member, waitFor } from "../../src/index.js";
+import { cli } from "../run.js";
 import { LONG_LEASES } from "../support.js";
 import { fingerprint, issue, presetMachineId } from "./identities.js";
 import { expectRights, type Rights } from "./matrix.js";
@@ -200,6 +201,13 @@ describe("a worker", () => {
     await expect((await as("read")).put("a.service", unit)).rejects.toThrow("has the role read");
     expect(await (await as("deploy")).put("a.service", unit)).toMatchObject({ created: true });
   });
+});
+
+it("the CLI on a machine uses the store with that machine's rights", async () => {
+  const put = ({ socket }: Member) => cli([socket])("kv", "put", "/app/from-cli", "1");
+  const [onManager, onWorker] = await Promise.all([put(manager), put(worker)]);
+  expect(onManager).toMatchObject({ code: 0 });
+  expect(onWorker).toMatchObject({ code: 1, stderr: expect.stringContaining("is a worker") });
 });
 
 it.each(Object.keys(RIGHTS))("%s has its rights and no others on every listener", (identity) =>

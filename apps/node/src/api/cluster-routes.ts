@@ -17,6 +17,8 @@ export interface ClusterRoutesOptions {
   readonly registry: Registry;
   readonly domain: string;
   readonly cluster: () => ClusterInfo;
+  /** Lets the CLI on this machine reach the store with the machine's own rights. */
+  readonly storeFiles?: ClusterInfo["store"]["tlsFiles"];
   readonly metrics: () => Promise<string>;
   /** Names of the services that units declare. */
   readonly serviceNames: () => readonly string[];
@@ -42,8 +44,10 @@ export function clusterRoutes(router: Router, options: ClusterRoutesOptions): vo
     .on("GET /flotilla/v1/openapi.json", ({ response }) => {
       sendJson(response, 200, createRequire(import.meta.url)("@flotilla/client/openapi.json"));
     })
-    .on("GET /flotilla/v1/cluster", ({ response }) => {
-      sendJson(response, 200, options.cluster());
+    .on("GET /flotilla/v1/cluster", ({ response, caller }) => {
+      const cluster = options.cluster();
+      const tlsFiles = caller.kind === "local" ? options.storeFiles : undefined;
+      sendJson(response, 200, { ...cluster, store: { ...cluster.store, tlsFiles } });
     })
     .on("GET /flotilla/v1/machines", ({ response }) => {
       const machines: MachineInfo[] = [...view.machines.values()]

@@ -12,6 +12,7 @@ import type { RegistryKeys } from "../state/keys.js";
 import type { Registry } from "../state/registry.js";
 import type { UnitModels } from "../state/unit-models.js";
 import type { UnitResolver } from "../state/unit-resolver.js";
+import { storeClientFiles } from "../store/store-tls.js";
 import { clusterRoutes } from "./cluster-routes.js";
 import { eventRoutes } from "./events/event-routes.js";
 import { execRoutes } from "./exec/exec-routes.js";
@@ -129,6 +130,7 @@ export class NodeRoutes {
       domain: config.domain,
       cluster,
       registry,
+      storeFiles: storeClientFiles(config),
       metrics: () => metrics.metrics(),
       serviceNames: () => declaredServices(view, models),
     });

@@ -1,3 +1,5 @@
+import { resolve } from "node:path";
+import type { ClusterInfo } from "@flotilla/client";
 import type { MemberOptions } from "@flotilla/kv";
 import { UsageError } from "../config/flag-values.js";
 import type { Config } from "../config/options.js";
@@ -31,6 +33,16 @@ export function storeTls(config: Config): Pick<MemberOptions, "clientTls" | "pee
     `--initial-cluster: ${other} must begin with ${scheme}, as --peer-cert-file ${scheme === "http" ? "is not given" : "is"}`,
     { hint: "give all members of a cluster --peer-cert-file and https URLs, or none" },
   );
+}
+
+/** Returns the files with which this machine is a client of its store; undefined without mutual TLS. */
+export function storeClientFiles(config: Config): ClusterInfo["store"]["tlsFiles"] {
+  const [ca, cert, key] =
+    config.store === "embedded"
+      ? [config["trusted-ca-file"], config["cert-file"], config["key-file"]]
+      : [config["store-ca-file"], config["store-cert-file"], config["store-key-file"]];
+  if (!ca || !cert || !key) return undefined;
+  return { caFile: resolve(ca), certFile: resolve(cert), keyFile: resolve(key) };
 }
 
 function options(flags: Flags): Pick<MemberOptions, "clientTls" | "peerTls"> {

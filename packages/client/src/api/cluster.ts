@@ -18,6 +18,12 @@ export interface ClusterInfo {
     readonly kind: "embedded" | "external";
     /** `http://host:port` of the store's clients. */
     readonly endpoints: readonly string[];
+    /** The machine's own certificate files for the store. Present only on the unix socket, with TLS. */
+    readonly tlsFiles?: {
+      readonly caFile: string;
+      readonly certFile: string;
+      readonly keyFile: string;
+    };
     /** Name of the store's leader as this member knows it; absent where unknown or external. */
     readonly leader?: string;
     readonly members: readonly {
