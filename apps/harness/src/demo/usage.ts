@@ -28,7 +28,7 @@ ${bold("The cluster is running.")} In another terminal, in this folder:
   export FLOTILLA_ENDPOINT=${endpoints}
 ${[...suggested, ...commands].map((command) => `  npm run -s flotilla -- ${command}`).join("\n")}
   curl http://127.0.0.1:${port}/
-  dig @127.0.0.1 -p ${first.ports.dns} ${name}.flotilla.local SRV      ${dim("(Debian package dnsutils)")}
+  dig @127.0.0.1 -p ${first.ports.dns} ${name}.flotilla.internal SRV      ${dim("(Debian package dnsutils)")}
   ETCDCTL_API=3 etcdctl --endpoints ${first.clientUrl} endpoint status      ${dim("(Debian package etcd-client)")}
 
 ${bold("Kill a machine yourself")}: ${victim.name} runs ${unit}
