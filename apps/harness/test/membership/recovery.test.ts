@@ -36,7 +36,7 @@ async function backUp(machine: Machine) {
 it("restores a backup in place, and readmits a machine that is newer than it", async () => {
   const { site, all, token } = await startCluster();
   const [n1, n2, n3] = all;
-  const { backup } = await backUp(n1);
+  const { backup } = await backUp(n3);
   await n1.api.put("later.service", { content: GLOBAL_UNIT, desired: "inactive" });
   const n5 = await site.local("n5");
   await n5.join(token);
@@ -106,6 +106,25 @@ it("follows what was decided while a machine was down", async () => {
   const exits = await Promise.all([n2.start().exited, n3.start().exited]);
   expect(exits).toMatchObject([{ code: 78 }, { code: 78 }]);
   await n1.sees("voter up", "learner up");
+});
+
+it("reconnects a worker whose only known store member fails", async () => {
+  const site = untilFinished(new Site());
+  const all: Machine[] = [];
+  for (const name of ["n1", "n2", "n3", "n4"]) all.push(await site.local(name, "--machine-ttl=5"));
+  const [n1, n2, n3, n4] = all;
+  const token = await n1.init();
+  await Promise.all([n2.setUp("join", token), n3.setUp("join", token)]);
+  await n4.join((await n1.api.membership.createJoinToken({ role: "worker" })).token);
+  await waitFor("one endpoint", async () => (await n4.api.cluster()).store.endpoints.length === 1);
+  n4.daemon!.pause();
+  n2.start();
+  n3.start();
+  await n2.sees("voter up", "voter up", "voter up", "worker down");
+  await n1.daemon!.kill();
+  n4.daemon!.resume();
+  await n4.printed(/managers changed/);
+  await n2.sees("voter down", "voter up", "voter up", "worker up");
 });
 
 it("moves a worker to another address, but not a manager", async () => {

@@ -60,6 +60,8 @@ export interface CheckInResponse {
   /** For managers only. */
   readonly caKey?: string;
   readonly managers: readonly ManagerAddresses[];
+  /** The client URL of the manager that answered. */
+  readonly answeredAt: string;
   /** The machine's part in the store, if it has one. */
   readonly store?: "voter" | "learner";
 }

@@ -10,6 +10,7 @@ import type { Members, MemberTable } from "../../state/member-table.js";
 /** What the membership routes work with. */
 export interface MembershipContext {
   readonly config: Config;
+  readonly machineId: string;
   readonly store: KeyValue;
   readonly storeMembers: MemberAdmin;
   readonly keys: RegistryKeys;

@@ -178,6 +178,7 @@ async function checkIn(
       : { certificate: await issue(context, authority, claim.name, record, presented.publicKey) }),
     ...(record.role === "manager" ? { caKey: authority.key } : {}),
     managers: managerAddresses(members),
+    answeredAt: members.get(context.machineId)?.clientUrl ?? "",
     ...part,
   };
 }

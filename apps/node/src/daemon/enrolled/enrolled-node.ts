@@ -4,6 +4,7 @@ import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { clusterKeyPath } from "../../secrets/cluster-key.js";
+import { sleep } from "../../sleep.js";
 import { createNode } from "../node.js";
 import type { FlotillaNode, RunningNode } from "../running-node.js";
 import { isExpulsion, MembershipMonitor, type RestartReason } from "./membership-monitor.js";
@@ -11,6 +12,9 @@ import { type EnrolledOptions, prepareStart } from "./prepare-start.js";
 
 /** How long a failed node waits for the managers to explain the failure. */
 const EXPLANATION_MS = 5_000;
+/** A new manager's first request to the store can meet an election or a manager that restarts. */
+const JOIN_ATTEMPTS_MAX = 10;
+const JOIN_RETRY_MS = 1_000;
 
 /**
  * The node of a machine that ran `flotillad init` or `join`. When the machine's role changes, it hands
@@ -23,6 +27,7 @@ export class EnrolledNode implements FlotillaNode {
   /** The node that is up. There is none during a change of role. */
   #node: RunningNode | undefined;
   #first: Pick<FlotillaNode, "machineId" | "apiUrl" | "socket" | "dns"> | undefined;
+  #joinFailures = 0;
   #onUp: () => void = () => undefined;
 
   private constructor(options: EnrolledOptions) {
@@ -112,6 +117,7 @@ export class EnrolledNode implements FlotillaNode {
       this.#node = node;
       this.#first ??= { machineId, apiUrl: node.apiUrl, socket: node.socket, dns: node.dns };
       monitor.node = node;
+      this.#joinFailures = 0;
       const { bootstrap, joiningStore, ...state } = enrollment.state;
       if (bootstrap || joiningStore) enrollment.saveState(state);
       this.#onUp();
@@ -127,6 +133,17 @@ export class EnrolledNode implements FlotillaNode {
   /** A node that the store refuses may have lost its role while it was not listening. */
   async #explain(error: unknown, monitor: MembershipMonitor): Promise<RestartReason> {
     const code = NodeError.is(error) || KvError.is(error) ? error.code : "";
+    const isJoining = this.#node === undefined && this.#options.enrollment.state.joiningStore;
+    if (
+      isJoining &&
+      KvError.is(error) &&
+      code !== "stopped" &&
+      ++this.#joinFailures < JOIN_ATTEMPTS_MAX
+    ) {
+      this.#options.log.warn({ reason: error.message }, "cannot join the store; retrying");
+      await sleep(JOIN_RETRY_MS, this.#options.signal);
+      return "joining the store failed";
+    }
     if (!/^(wrong-cluster|member-|not-allowed|permission-denied)/.test(code)) throw error;
     const attempt = limited(this.#options.signal, EXPLANATION_MS);
     const reason = await monitor.checkIn(attempt).catch((answer: unknown) => {

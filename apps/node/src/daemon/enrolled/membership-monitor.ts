@@ -17,7 +17,11 @@ const SILENCE_MS = 2_000;
 const BACKOFF_MS_MAX = 5_000;
 
 /** Why a node has to restart. */
-export type RestartReason = "role changed" | "removed from the store" | "managers changed";
+export type RestartReason =
+  | "role changed"
+  | "removed from the store"
+  | "managers changed"
+  | "joining the store failed";
 
 /** Whether an error means that the cluster no longer has this machine. */
 export function isExpulsion(error: unknown): boolean {
@@ -83,8 +87,13 @@ export class MembershipMonitor {
       return "role changed";
     }
     if (this.#role === "manager") return answer.store ? undefined : "removed from the store";
-    const haveChanged = JSON.stringify(managers) !== JSON.stringify(answer.managers);
-    return haveChanged && this.node === undefined ? "managers changed" : undefined;
+    if (this.node === undefined) {
+      const haveChanged = JSON.stringify(managers) !== JSON.stringify(answer.managers);
+      return haveChanged ? "managers changed" : undefined;
+    }
+    // The store members that a worker knows can all fail before it has heard of new ones.
+    const isKnown = this.node.cluster().store.endpoints.includes(answer.answeredAt);
+    return isKnown || this.node.isHealthy ? undefined : "managers changed";
   }
 
   /** Does what needs no other machine, and returns whether the managers have to be asked. */

@@ -1,4 +1,5 @@
 import { rmSync } from "node:fs";
+import { join } from "node:path";
 import { KvError, type StoreMemberInfo } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import type { Logger } from "pino";
@@ -90,6 +91,8 @@ async function prepare(options: EnrolledOptions, directory: DataDirectory): Prom
   }
   if (enrollment.state.role === "worker") {
     deleteStore(directory.store);
+    // The saved managers include those that had not started yet, so they take precedence.
+    rmSync(join(directory.path, "store-endpoints.json"), { force: true });
     return read();
   }
   if (state.bootstrap || (hasSeat() && !state.joiningStore)) return read();
