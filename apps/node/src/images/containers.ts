@@ -15,7 +15,7 @@ import type { ImageService } from "./image-service.js";
 import type { ImageSummary, JobOptions } from "./jobs.js";
 import type { LocalImages } from "./local-images.js";
 import { pinnedImages } from "./pins.js";
-import { displayName, parseReference } from "./references.js";
+import { displayName, mayBeInRegistry, parseReference } from "./references.js";
 
 /** The parts that a machine's containers depend on. */
 export interface ContainersOptions {
@@ -139,8 +139,9 @@ export class Containers {
   async #fetch(digest: string, reference: string, request: PreparationRequest): Promise<void> {
     const { signal, progress, model } = request;
     const name = displayName(reference);
+    const mayPull = model.container?.pull !== "never" && mayBeInRegistry(reference);
     const options = {
-      reference: model.container?.pull === "never" ? undefined : reference,
+      reference: mayPull ? reference : undefined,
       signal,
       onProgress: percentage((percent) => progress(`pulling ${name}: ${percent}%`)),
     };

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { RunProgress } from "@flotilla/client";
+import { NodeError } from "../errors.js";
 import { JobError, toJobError } from "./errors.js";
 
 /** The longest first line of an upload, in bytes. */
@@ -72,7 +73,8 @@ export async function streamJob(
     (result) => ({ type: "done", result }),
     (error: unknown) => {
       const { code, message, hint } = toJobError(error);
-      return { type: "error", error: { code, message, hint } };
+      const diagnostics = NodeError.is(error) ? error.diagnostics : undefined;
+      return { type: "error", error: { code, message, hint, diagnostics } };
     },
   );
   isOver = true;

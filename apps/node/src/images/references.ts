@@ -33,6 +33,15 @@ export function canonicalTag(text: string): string {
   });
 }
 
+/**
+ * Returns false for names that only the cluster can have: `localhost/NAME`, where no registry
+ * listens, and digests. They are never pulled implicitly.
+ */
+export function mayBeInRegistry(text: string): boolean {
+  const isId = /^(?:sha\d+:[0-9a-f]+|[0-9a-f]{12,})$/.test(text);
+  return !isId && tryParseReference(text)?.registry !== "localhost";
+}
+
 /** Returns a reference in the form that users write, or the first 12 digits of a digest. */
 export function displayName(text: string): string {
   if (isDigest(text)) return text.slice(7, 19);

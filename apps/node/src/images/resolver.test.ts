@@ -6,7 +6,7 @@ import { JobError } from "./errors.js";
 import { pinnedImages } from "./pins.js";
 import { ImageResolver } from "./resolver.js";
 
-const WEB = "localhost/web:latest";
+const WEB = "r.test/web:latest";
 const [OLD, NEW] = [digestOf("1"), digestOf("2")];
 const image = (digest, platforms = ["linux/amd64"]) => ({ digest, platforms, size: 1 });
 const down = () => Promise.reject(new JobError("unavailable", "the registry is down"));
@@ -30,7 +30,7 @@ it.each([
   ["", "cached", "up", NEW],
   ["", "cached", "down", OLD],
   ["", "no", "up", NEW],
-  ["", "no", "down", /cannot resolve Image=localhost\/web:latest: the registry is down/],
+  ["", "no", "down", /cannot resolve Image=r.test\/web:latest: the registry is down/],
   ["Pull=missing", "cached", "up", OLD],
   ["Pull=newer", "explicit", "up", NEW],
   ["Pull=newer", "explicit", "down", OLD],
@@ -52,20 +52,20 @@ it("keeps the pins of a stored file, and drops those of another image", async ()
   digest = NEW;
   expect(await resolve(stored)).toBe(stored);
   expect(asked).toEqual([WEB]);
-  const edited = await resolve(stored.replace(`Image=${WEB}`, "Image=localhost/db"));
+  const edited = await resolve(stored.replace(`Image=${WEB}`, "Image=r.test/db"));
   expect(splitPins(edited).pins).toEqual({
-    "image:localhost/db:latest": NEW,
-    "architectures:localhost/db:latest": "amd64,arm64",
+    "image:r.test/db:latest": NEW,
+    "architectures:r.test/db:latest": "amd64,arm64",
   });
 });
 
 it("pins the image of each instance if Image= depends on it", async () => {
   const { resolve, put } = await setUp((name) => image(digestOf(name.at(-1))));
   for (const n of [1, 2]) await put("unit", `web@${n}.service`, { content: "", hash: "" });
-  const template = await resolve(file("", "localhost/web:%i"), "web@.service");
+  const template = await resolve(file("", "r.test/web:%i"), "web@.service");
   expect([...pinnedImages(template).values()]).toEqual([OLD, NEW]);
   const third = await resolve(template, "web@3.service");
-  expect([...pinnedImages(third)]).toEqual([["localhost/web:3", digestOf("3")]]);
+  expect([...pinnedImages(third)]).toEqual([["r.test/web:3", digestOf("3")]]);
 });
 
 it("refuses a foreign platform, a silent registry and a name that depends on the machine", async () => {
@@ -77,9 +77,10 @@ it("refuses a foreign platform, a silent registry and a name that depends on the
   await expect(resolve(file())).rejects.toThrow(
     "is for linux/s390x, but the cluster has linux/amd64",
   );
-  await expect(resolve(file("", "localhost/slow"))).rejects.toThrow("no answer from the registry");
-  await expect(resolve(file("", "localhost/web:%H"))).rejects.toMatchObject({
+  await expect(resolve(file("", "r.test/slow"))).rejects.toThrow("no answer from the registry");
+  await expect(resolve(file("", "r.test/web:%H"))).rejects.toMatchObject({
     hint: expect.stringContaining("cannot depend on the machine"),
   });
+  await expect(resolve(file("", "localhost/web"))).rejects.toThrow(/does not have it$/);
   expect(catalog.list()).toEqual([]);
 });

@@ -11,7 +11,7 @@ import type { CatalogWriter } from "./catalog-writer.js";
 import { JobError, toJobError } from "./errors.js";
 import type { ImageSummary } from "./jobs.js";
 import { architecturesPin, imagePin } from "./pins.js";
-import { displayName, isDigest } from "./references.js";
+import { displayName, isDigest, mayBeInRegistry } from "./references.js";
 import { architecturesOf } from "./replicas.js";
 
 /** The parts that the resolver depends on. */
@@ -35,7 +35,7 @@ export function checkPlatform(view: ClusterView, name: string, platforms: readon
   if (architecturesOf(platforms).some((each) => own.size === 0 || own.has(each))) return;
   const machines = [...own].map((architecture) => `linux/${architecture}`).join(", ");
   const message = `${displayName(name)} is for ${platforms.join(", ")}, but the cluster has ${machines}`;
-  throw new JobError("wrong-platform", message);
+  throw new JobError("wrong-platform", message, "use an image for one of the cluster's platforms");
 }
 
 /** Resolves the Image= of a unit to a digest, once per submission or deployment. */
@@ -95,8 +95,11 @@ export class ImageResolver {
     const tag = digest === undefined ? view.records.imageTag.get(reference)?.value : { digest };
     const record = tag && view.records.image.get(tag.digest)?.value;
     if (tag === undefined || record === undefined) {
-      if (pull !== "never") return this.#ask(reference, digest === undefined);
-      throw new JobError("not-found", "the cluster does not have it, and Pull=never is set");
+      if (pull === "always" || (pull !== "never" && mayBeInRegistry(reference))) {
+        return this.#ask(reference, digest === undefined);
+      }
+      const policy = pull === "never" ? ", and Pull=never is set" : "";
+      throw new JobError("not-found", `the cluster does not have it${policy}`);
     }
     const asksFirst = pull === "always" || pull === "newer" || (pull === undefined && tag.cached);
     if (asksFirst && digest === undefined) {

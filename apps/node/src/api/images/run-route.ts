@@ -8,6 +8,7 @@ import type { CatalogWriter } from "../../images/catalog-writer.js";
 import type { ClusterImages } from "../../images/cluster-images.js";
 import type { JobOptions } from "../../images/jobs.js";
 import type { RunOnMachine } from "../../images/machine-jobs.js";
+import { mayBeInRegistry } from "../../images/references.js";
 import type { ImageResolver } from "../../images/resolver.js";
 import { runUnitFile } from "../../images/run-unit.js";
 import { sleep } from "../../sleep.js";
@@ -94,7 +95,8 @@ async function findOrPull(
   try {
     catalog.find(reference);
   } catch (error) {
-    if (!NodeError.is(error) || error.code !== "not-found") throw error;
+    const isMissing = NodeError.is(error) && error.code === "not-found";
+    if (!isMissing || !mayBeInRegistry(reference)) throw error;
     await cluster.pull({ reference, credentials }, job, true);
   }
   const { tag, digest } = catalog.find(reference);

@@ -3,10 +3,12 @@ import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
 import { type BuildEvent, buildImage, createRuntimeExecutor } from "@flotilla/image/build";
 import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
-import { parseReference } from "../references.js";
+import { mayBeInRegistry, parseReference } from "../references.js";
 import type { JobContext } from "./handler.js";
 import { hold, summarize } from "./held.js";
 import type { Transfers } from "./transfers.js";
+
+const BUILDS_MAX = 16;
 
 /** Builds images. RUN steps get a runtime of their own, which starts with the first of them. */
 export class Builds {
@@ -14,6 +16,7 @@ export class Builds {
   readonly #transfers: Transfers;
   readonly #settings: ServiceSettings;
   #runtime: Promise<LocalRuntime> | undefined;
+  #running = 0;
 
   constructor(store: ImageStore, transfers: Transfers, settings: ServiceSettings) {
     this.#store = store;
@@ -22,6 +25,19 @@ export class Builds {
   }
 
   async run(body: Jobs["build"]["takes"], context: JobContext): Promise<BuildResult> {
+    if (this.#running >= BUILDS_MAX) {
+      const message = `this machine is running ${BUILDS_MAX} builds already`;
+      throw new ImageError("unavailable", message, { hint: "wait, or use another machine" });
+    }
+    this.#running++;
+    try {
+      return await this.#build(body, context);
+    } finally {
+      this.#running--;
+    }
+  }
+
+  async #build(body: Jobs["build"]["takes"], context: JobContext): Promise<BuildResult> {
     const { dockerfile, target, buildArgs, labels, noCache, network, platform } = body;
     const { upload, lease, signal, report } = context;
     const secrets = Object.entries(body.secrets ?? {});
@@ -58,6 +74,11 @@ export class Builds {
   ): Promise<string> {
     const { digest } = parseReference(reference);
     let image = known[digest ?? reference];
+    if (image === undefined && !mayBeInRegistry(reference)) {
+      throw new ImageError("not-found", `the cluster has no image ${reference}`, {
+        hint: "flotilla image ls lists its images",
+      });
+    }
     let pulled: NamedImage | undefined;
     if (image === undefined || (pull && image.origin === reference)) {
       const summary = await this.#transfers.resolve({ reference, credentials }, context.signal);

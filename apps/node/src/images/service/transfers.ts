@@ -93,7 +93,8 @@ export class Transfers {
       await this.#fromAnySource(image, credentials, context.signal, (source) =>
         this.#store.pull(source, digest, { ...options, platform: "any", unpack: this.unpacks }),
       );
-    } else if (this.unpacks) await this.#store.unpack(digest, options);
+    } else if (this.unpacks)
+      await this.#store.unpack(digest, { ...options, onProgress: undefined });
     await hold(this.#store, digest);
   }
 
