@@ -3,8 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { createClient } from "@flotilla/client";
+import { connect } from "@flotilla/kv/client";
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
-import { FlotillaCluster, PATIENCE, waitFor } from "../../src/index.js";
+import { FlotillaCluster, waitFor } from "../../src/index.js";
+import { LONG_LEASES } from "../support.js";
 import {
   busyboxContext,
   type CommandOptions,
@@ -69,6 +71,8 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
       const rollout = await api().rollout(name);
       return !["running", "reverting"].includes(rollout.phase) && rollout;
     });
+  /** A one-off's unit may disappear while it is being destroyed. */
+  const clean = () => waitFor("no units", () => cluster.clean().then(() => true));
   const membersWith = (digest: string) =>
     cluster.members.filter((member) =>
       existsSync(join(member.directory, "images/blobs", digest.replace(":", "/"))),
@@ -78,12 +82,12 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     directory = mkdtempSync(join(tmpdir(), "flotilla-images-"));
     vi.stubEnv("DOCKER_CONFIG", writeFiles(directory, {}));
     registry = await startRegistry(directory);
-    cluster = await FlotillaCluster.start({ directory, flags: [`--machine-ttl=${8 * PATIENCE}`] });
+    cluster = await FlotillaCluster.start({ directory, flags: [LONG_LEASES] });
     ({ token } = await api().createToken({ name: "test", role: "admin" }));
     await waitFor("the token", async () => (await cluster.members[2]!.api.tokens()).length > 0);
     await succeeds(["image", "build", "-t", BASE, busyboxContext(directory)]);
   });
-  afterEach(() => cluster.clean());
+  afterEach(clean);
   afterAll(async () => {
     await Promise.all([cluster?.stopAll(), registry?.stop()]);
     vi.unstubAllEnvs();
@@ -178,7 +182,7 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     await succeeds(["commit", "-m", "edited", "edit", "localhost/edited"]);
     const seen = await succeeds(["run", "--rm", "localhost/edited", "cat", "/added", "/etc/motd"]);
     expect(seen.stdout).toBe("new\nkept\nmore\n");
-    await cluster.clean();
+    await clean();
     const layers = cluster.members.map((member) => join(member.directory, "containers"));
     await waitFor("no layers", () => layers.filter(existsSync).every((it) => !readdirSync(it)[0]));
   });
@@ -293,7 +297,6 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     expect(await running("keep.service")).toMatchObject({ mainPid: before.mainPid });
   });
 
-  // It leaves two machines, so it comes last.
   it("runs the pinned digest after a rollback and a failover, though the tag has moved", async () => {
     const [builder] = cluster.members;
     const first = await buildVersion(WEB, "one", builder);
@@ -315,6 +318,13 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     expect(await exec("web.service", "cat", "/version")).toBe("one");
 
     await builder!.kill();
+    // Revoking its lease has the same effect as waiting for it to expire.
+    await using store = connect({ endpoints: [cluster.other().clientUrl] });
+    await waitFor("the machine to be gone", async () => {
+      const record = await store.get(`/flotilla/machines/${builderId}`);
+      if (record !== null) await store.leaseRevoke(record.lease);
+      return record === null;
+    });
     await running("web.service", builderId);
     expect(await exec("web.service", "cat", "/version")).toBe("one");
     for (const digest of [first, second]) {
@@ -323,5 +333,11 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
         () => membersWith(digest).filter((it) => it.running).length === 2,
       );
     }
+
+    builder!.start();
+    await builder!.ready();
+    await waitFor("its copy to count again", async () => {
+      return (await api().images.inspect(first)).machines.length === 3;
+    });
   });
 });

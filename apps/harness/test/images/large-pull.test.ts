@@ -65,11 +65,13 @@ async function serveImage(architecture: string): Promise<string> {
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** The peak resident memory of a daemon and its image service, in MiB. */
+/** The peak resident memory of a daemon and its image service, in MiB, without Node's shared code. */
 function peakMemory(pid: number): { daemon: number; service: number } {
   const read = (path: string) => readFileSync(`/proc/${path}`, "utf8");
-  const peak = (id: string | number) =>
-    Math.round(+/VmHWM:\s*(\d+)/.exec(read(`${id}/status`))![1]! / 1024);
+  const peak = (id: string | number) => {
+    const kib = (field: string) => Number(read(`${id}/status`).match(`${field}:\\s*(\\d+)`)?.[1]);
+    return Math.round((kib("VmHWM") - kib("RssFile")) / 1_024);
+  };
   const children = read(`${pid}/task/${pid}/children`).match(/\d+/g) ?? [];
   const service = children.find((id) => read(`${id}/cmdline`).includes("image-service"));
   return { daemon: peak(pid), service: service === undefined ? 0 : peak(service) };

@@ -1,7 +1,7 @@
 import type { ImageProgress } from "@flotilla/client";
 import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
-import { type BuildEvent, buildImage, createRuntimeExecutor } from "@flotilla/image/build";
+import type { BuildEvent } from "@flotilla/image/build";
 import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
 import { mayBeInRegistry, parseReference } from "../references.js";
 import type { JobContext } from "./handler.js";
@@ -41,6 +41,7 @@ export class Builds {
     const { dockerfile, target, buildArgs, labels, noCache, network, platform } = body;
     const { upload, lease, signal, report } = context;
     const secrets = Object.entries(body.secrets ?? {});
+    const { buildImage, createRuntimeExecutor } = await import("@flotilla/image/build");
     const bases: NamedImage[] = [];
     const { image } = await buildImage({
       ...{ dockerfile, target, buildArgs, labels, noCache, network, platform, lease, signal },

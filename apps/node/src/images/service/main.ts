@@ -2,7 +2,6 @@
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
-import { constants, setPriority } from "node:os";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
@@ -34,12 +33,6 @@ async function openStore(directory: string): Promise<ImageStore> {
 
 async function serve(settings: ServiceSettings): Promise<void> {
   const inputClosed = once(process.stdin.resume(), "end");
-  // The daemon's heartbeats come first on a busy machine.
-  try {
-    setPriority(constants.priority.PRIORITY_BELOW_NORMAL);
-  } catch {
-    // The daemon's own priority is lower already.
-  }
   const store = await openStore(settings.directory);
   const transfers = new Transfers(store, settings);
   const builds = new Builds(store, transfers, settings);

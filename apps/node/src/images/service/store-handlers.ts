@@ -1,6 +1,5 @@
 import type { ImageHistoryEntry } from "@flotilla/client";
 import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
-import { pruneBuildCache } from "@flotilla/image/build";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { NamedImage } from "../jobs.js";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
@@ -44,6 +43,7 @@ export function storeHandlers(store: ImageStore, transfers: Transfers): Pick<Han
         const strays = heldDigests(image.tags).filter((digest) => !keep?.includes(digest));
         for (const digest of strays) await release(store, digest);
       }
+      const { pruneBuildCache } = await import("@flotilla/image/build");
       const cacheBytes = keep === undefined ? 0 : await pruneBuildCache(store, { all: buildCache });
       return cacheBytes + (await store.prune({ buildCache })).reclaimedBytes;
     },
