@@ -149,7 +149,12 @@ describe.runIf(canMount)("unpacking", () => {
   it("reads files through links that stay inside the root", async () => {
     const root = await unpack(
       [file("real/passwd", "ours"), file("gone"), { type: "fifo", path: "pipe" }],
-      [symlink("etc", "/../../real"), symlink("host", "/proc/version"), file(".wh.gone")],
+      [
+        symlink("etc", "../../d/e"),
+        symlink("d/e", "/real"),
+        symlink("host", "/proc/version"),
+        file(".wh.gone"),
+      ],
     );
     expect(Buffer.from((await store.readFile(root, "/etc/passwd"))!).toString()).toBe("ours");
     for (const path of ["/host", "/gone", "/pipe", "/etc"]) {

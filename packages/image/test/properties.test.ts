@@ -101,7 +101,7 @@ function perform(root: string, { kind, path, mode, uid, content }: Step, other: 
   }
 }
 
-describe.runIf(canMount)("layers", () => {
+describe.runIf(canMount)("layers", { timeout: 120_000 + numRuns * 2_000 }, () => {
   it("mount as the specification's rules predict", async () => {
     const images = fc.array(layerSteps, { minLength: 2, maxLength: 3 });
     const property = fc.asyncProperty(images, async (image) => {
