@@ -8,6 +8,7 @@ export { DiscoveryError, type DiscoveryErrorCode } from "./errors.js";
 export type * from "./key-value.js";
 export {
   DEFAULT_DOMAIN,
+  DEFAULT_DOMAIN_ALIAS,
   instanceKey,
   instanceLabel,
   servicePrefix,

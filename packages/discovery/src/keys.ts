@@ -11,6 +11,12 @@ const ROOT = "/skydns";
 /** The domain of services that name no other. */
 export const DEFAULT_DOMAIN = "flotilla.local";
 
+/**
+ * The second name under which DNS serves the keys of {@link DEFAULT_DOMAIN}. `.local` is reserved
+ * for multicast DNS (RFC 6762), so systemd-resolved does not send it to a DNS server.
+ */
+export const DEFAULT_DOMAIN_ALIAS = "flotilla.internal";
+
 const LABEL = /^[a-z0-9_]([a-z0-9_-]{0,61}[a-z0-9_])?$/;
 /** RFC 1035, section 2.3.4. */
 const LABEL_LENGTH_MAX = 63;

@@ -437,6 +437,6 @@ describe.skipIf(!existsSync(DIG))("dig (Debian's bind9-dnsutils)", () => {
     const { port } = dns;
     await dns.close();
     dns = await startDnsServer(store, { port, forward: [`127.0.0.1:${port}`] });
-    expect(await dig("example.org")).toMatch(/status: REFUSED/);
+    expect(await dig("example.org")).toMatch(/status: SERVFAIL/);
   });
 });

@@ -274,7 +274,11 @@ export const OPTIONS = {
     default: "",
     help: "resolvers that listen-dns asks for other names, IP[:PORT],…; refused when empty",
   },
-  domain: { schema: v.string(), default: "flotilla.local", help: "DNS domain of the services" },
+  domain: {
+    schema: v.string(),
+    default: "flotilla.local",
+    help: "DNS domain of the services; the default is also served as flotilla.internal",
+  },
   "public-ip": {
     schema: v.pipe(v.string(), v.ip("must be an IP address")),
     default: "127.0.0.1",

@@ -15,8 +15,10 @@ const TXT_CHUNK_BYTES = 255;
 /** What a question is answered from. */
 export interface AnswerSource {
   readonly zone: Zone;
-  /** "flotilla.local" */
+  /** The domain that the answer uses: the one of `domains` that the question is in. */
   readonly domain: string;
+  /** Every domain under which the zone is served. */
+  readonly domains: readonly string[];
   readonly stale: boolean;
 }
 
@@ -56,13 +58,23 @@ function follow(
   source: AnswerSource,
   depth: number,
 ): Answer[] {
-  const target = host.toLowerCase().replace(/\.$/, "");
+  const target = inAskedDomain(host, source).toLowerCase();
   if (target === name.toLowerCase() || depth >= CHAIN_MAX) return [];
   const alias: Answer = { type: "CNAME", name, ttl, data: target };
   const labels = labelsWithin(target, source.domain);
   if (labels === undefined) return [alias];
   const records = source.zone.lookup(labels) ?? [];
   return [alias, ...addresses(target, records, type, source, depth + 1)];
+}
+
+/** Moves a host name of the zone to the question's domain: the client may resolve no other. */
+function inAskedDomain(host: string, { domain, domains }: AnswerSource): string {
+  const name = host.replace(/\.$/, "");
+  for (const each of domains) {
+    const labels = labelsWithin(name.toLowerCase(), each);
+    if (labels !== undefined) return [...labels, domain].join(".");
+  }
+  return name;
 }
 
 /**
@@ -86,7 +98,8 @@ export function services(
     const { priority, port, host } = record;
     const ttl = ttlOf(record, source);
     const weight = Math.max(1, Math.floor((100 * record.weight) / totals.get(priority)!));
-    const target = isIP(host) === 0 ? host.replace(/\.$/, "") : targetOf(labels, record, source);
+    const target =
+      isIP(host) === 0 ? inAskedDomain(host, source) : targetOf(labels, record, source);
     const data = { priority, weight, port, target };
     answers.set(`${target}:${port}`, { type: "SRV", name, ttl, data });
     for (const extra of targetAddresses(target, record, ttl, source)) {

@@ -3,13 +3,14 @@ import { once } from "node:events";
 import { isIP, type Socket } from "node:net";
 import { DiscoveryError } from "../errors.js";
 import type { KeyValue } from "../key-value.js";
-import { DEFAULT_DOMAIN, domainPrefix, labels } from "../keys.js";
+import { DEFAULT_DOMAIN, DEFAULT_DOMAIN_ALIAS, domainPrefix, labels } from "../keys.js";
 import { sleep } from "../store/backoff.js";
 import { checkStore } from "../store/check-store.js";
 import { RecordCache } from "../store/record-cache.js";
 import { Forwarder } from "./forwarder.js";
 import { type Listeners, listen } from "./listen.js";
-import { isRefusal, type ResponderState, respond } from "./respond.js";
+import { answerRecursively } from "./recursion.js";
+import { answer, decodeQuery, encodeReply, type ResponderState } from "./respond.js";
 import { serveConnection } from "./tcp-connection.js";
 import { Zone } from "./zone.js";
 
@@ -25,7 +26,7 @@ export interface DnsServerOptions {
   readonly host?: string;
   /** 0 (the default) is a free one, the same for UDP and TCP. */
   readonly port?: number;
-  /** "flotilla.local" by default. */
+  /** "flotilla.local" by default, whose records are also served as "flotilla.internal". */
   readonly domain?: string;
   /**
    * Resolvers that are asked for all other names, `IP` or `IP:PORT`, on behalf of clients with private addresses:
@@ -52,14 +53,14 @@ export interface DnsServer extends AsyncDisposable {
 
 /**
  * Serves the registered services as DNS over UDP and TCP: A, AAAA, SRV and TXT of
- * `web.flotilla.local` or of one instance, with SkyDNS's layout and wildcards. Answers come from
+ * `web.flotilla.internal` or of one instance, with SkyDNS's layout and wildcards. Answers come from
  * memory, kept current by a watch; a query never asks the store.
  *
  * @throws DiscoveryError "address-in-use", "listen-failed", "invalid-argument"
  * @example
  * ```ts
  * await using dns = await startDnsServer(store, { host: "127.0.0.1", port: 5353 });
- * // dig @127.0.0.1 -p 5353 web.flotilla.local SRV
+ * // dig @127.0.0.1 -p 5353 web.flotilla.internal SRV
  * ```
  */
 export async function startDnsServer(
@@ -83,6 +84,7 @@ class CachedDnsServer implements DnsServer {
   readonly host: string;
   readonly port: number;
   readonly domain: string;
+  readonly #domains: readonly string[];
   readonly #negativeTtl: number;
   readonly #listeners: Listeners;
   readonly #forwarder: Forwarder;
@@ -103,6 +105,10 @@ class CachedDnsServer implements DnsServer {
     this.host = options.host;
     this.port = listeners.port;
     this.domain = options.domain;
+    this.#domains = [
+      this.domain,
+      ...(this.domain === DEFAULT_DOMAIN ? [DEFAULT_DOMAIN_ALIAS] : []),
+    ];
     this.#negativeTtl = options.negativeTtlSeconds ?? NEGATIVE_TTL_SECONDS;
     this.#listeners = listeners;
     this.#forwarder = forwarder;
@@ -176,9 +182,15 @@ class CachedDnsServer implements DnsServer {
     client: string,
   ): Promise<Buffer | undefined> {
     this.#rotation = (this.#rotation + 1) % 2 ** 31;
-    const answer = respond(message, transport, this.#state(), this.#rotation);
-    if (answer === undefined || !isRefusal(answer)) return answer;
-    return (await this.#forwarder.ask(message, transport, client)) ?? answer;
+    const query = decodeQuery(message);
+    if (query === undefined) return undefined;
+    const request = { query, transport, recursionAvailable: this.#forwarder.serves(client) };
+    const state = this.#state();
+    const rotation = this.#rotation;
+    const reply = request.recursionAvailable
+      ? await answerRecursively(message, request, state, this.#forwarder)
+      : answer(query, state);
+    return Buffer.isBuffer(reply) ? reply : encodeReply(request, reply, rotation);
   }
 
   #state(): ResponderState {
@@ -188,6 +200,7 @@ class CachedDnsServer implements DnsServer {
     return {
       zone: this.#zone,
       domain: this.domain,
+      domains: this.#domains,
       stale: !this.#cache.current,
       revision: this.#cache.revision,
       negativeTtl: this.#negativeTtl,

@@ -4,11 +4,16 @@ import { once } from "node:events";
 import { BlockList, connect, isIP, isIPv6 } from "node:net";
 import { DiscoveryError } from "../errors.js";
 import { inTime } from "../store/deadline.js";
-import { isRefusal } from "./respond.js";
+import { NOTIMP, REFUSED, rcodeOf, SERVFAIL } from "./rcode.js";
 import { readMessages, writeMessage } from "./tcp-connection.js";
 
 const DNS_PORT = 53;
 const TIMEOUT_MS = 2_000;
+/** How long a resolver that did not answer is asked after the others. */
+const DEMOTION_MS = 30_000;
+/** With these a resolver says nothing about the name, so the next one is asked. */
+const FAILURES: ReadonlySet<number> = new Set([SERVFAIL, NOTIMP, REFUSED]);
+const HEADER_BYTES = 12;
 /** A message begins with the ID by which its sender knows the answer. */
 const ID_BYTES = 2;
 /** Questions that wait for an answer; more get none from elsewhere. */
@@ -33,11 +38,14 @@ for (const [network, prefix, family] of [
 interface Server {
   readonly host: string;
   readonly port: number;
+  /** Until when the resolver is asked last. A firewall may block one transport only. */
+  readonly demotedUntilMs: Record<"udp" | "tcp", number>;
 }
 
 /** Asks other resolvers what is not in the domain, one after the other until one answers. */
 export class Forwarder {
   readonly #servers: readonly Server[];
+  readonly #nowMs: () => number;
   /**
    * By question. Who asks the same waits for the same answer; so does a question that comes round in a circle of
    * servers that ask each other, until it is given up.
@@ -45,18 +53,23 @@ export class Forwarder {
   readonly #asked = new Map<string, Promise<Buffer | undefined>>();
 
   /** `1.1.1.1`, `10.0.0.9:5353`, `[fd00::1]:53`; throws "invalid-argument". */
-  constructor(servers: readonly string[]) {
+  constructor(servers: readonly string[], nowMs: () => number = () => performance.now()) {
     this.#servers = servers.map(parseServer);
+    this.#nowMs = nowMs;
   }
 
-  /** Undefined where nobody answers, or `client` is none to ask for. */
-  async ask(
-    message: Buffer,
-    transport: "udp" | "tcp",
-    client: string,
-  ): Promise<Buffer | undefined> {
+  /** Tells whether questions from this address are forwarded. */
+  serves(client: string): boolean {
+    if (this.#servers.length === 0) return false;
     const address = client.replace(/^::ffff:/, "");
-    if (!PRIVATE.check(address, isIPv6(address) ? "ipv6" : "ipv4")) return undefined;
+    return PRIVATE.check(address, isIPv6(address) ? "ipv6" : "ipv4");
+  }
+
+  /**
+   * Returns the first useful response, in a buffer that the caller owns. If every resolver fails,
+   * returns one of their failures, or undefined if none responded.
+   */
+  async ask(message: Buffer, transport: "udp" | "tcp"): Promise<Buffer | undefined> {
     const question = `${transport} ${message.toString("latin1", ID_BYTES)}`;
     let asking = this.#asked.get(question);
     if (asking === undefined) {
@@ -72,12 +85,19 @@ export class Forwarder {
 
   async #askAll(message: Buffer, transport: "udp" | "tcp"): Promise<Buffer | undefined> {
     const ask = transport === "udp" ? askUdp : askTcp;
-    for (const server of this.#servers) {
+    const nowMs = this.#nowMs();
+    const rank = (server: Server): number => Number(server.demotedUntilMs[transport] > nowMs);
+    let failure: Buffer | undefined;
+    for (const server of this.#servers.toSorted((a, b) => rank(a) - rank(b))) {
       const asking = inTime(TIMEOUT_MS, undefined, (signal) => ask(message, server, signal));
       const answer = await asking.catch(() => undefined);
-      if (answer !== undefined && !isRefusal(answer)) return answer;
+      server.demotedUntilMs[transport] = answer === undefined ? this.#nowMs() + DEMOTION_MS : 0;
+      if (answer === undefined) continue;
+      if (!FAILURES.has(rcodeOf(answer))) return answer;
+      // SERVFAIL says more than another resolver's refusal: the client should retry later.
+      if (failure === undefined || rcodeOf(answer) === SERVFAIL) failure = answer;
     }
-    return undefined;
+    return failure;
   }
 }
 
@@ -85,10 +105,16 @@ function parseServer(text: string): Server {
   const [, host = text, port = String(DNS_PORT)] =
     /^\[?([^\]]*?)\]?:(\d+)$/.exec(isIP(text) === 0 ? text : "") ?? [];
   if (isIP(host) !== 0 && Number(port) > 0 && Number(port) < 65_536) {
-    return { host, port: Number(port) };
+    return { host, port: Number(port), demotedUntilMs: { udp: 0, tcp: 0 } };
   }
   const what = `"${text}" is no resolver to forward to: give IP or IP:PORT.`;
   throw new DiscoveryError("invalid-argument", what);
+}
+
+function isResponseTo(query: Buffer, message: Buffer): boolean {
+  if (message.length < HEADER_BYTES) return false;
+  const isResponse = message.readUInt8(ID_BYTES) >= 0x80;
+  return isResponse && message.readUInt16BE() === query.readUInt16BE();
 }
 
 /** From a port and with an ID that nobody can guess, so that nobody else's answer is taken. */
@@ -106,7 +132,7 @@ async function askUdp(
     socket.send(asked);
     for (;;) {
       const [answer] = (await once(socket, "message", { signal })) as [Buffer];
-      if (answer.length > ID_BYTES && answer.readUInt16BE() === asked.readUInt16BE()) return answer;
+      if (isResponseTo(asked, answer)) return answer;
     }
   } finally {
     socket.close();
@@ -122,7 +148,9 @@ async function askTcp(
   try {
     await once(socket, "connect", { signal });
     writeMessage(socket, message);
-    for await (const answer of readMessages(socket)) return answer;
+    for await (const answer of readMessages(socket)) {
+      if (isResponseTo(message, answer)) return answer;
+    }
     throw new Error("the resolver ended the connection");
   } finally {
     socket.destroy();

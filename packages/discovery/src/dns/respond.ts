@@ -8,6 +8,7 @@ import {
   type OptAnswer,
   type Packet,
   type Question,
+  RECURSION_AVAILABLE,
   RECURSION_DESIRED,
   TRUNCATED_RESPONSE,
 } from "dns-packet";
@@ -20,16 +21,8 @@ import {
   services,
   texts,
 } from "./answers.js";
+import { BADVERS, FORMERR, NOERROR, NOTIMP, NXDOMAIN, REFUSED, SERVFAIL } from "./rcode.js";
 import type { Zone, ZoneRecord } from "./zone.js";
-
-/** Response codes (RFC 1035, section 4.1.1; RFC 6891 for BADVERS). */
-const NOERROR = 0;
-const FORMERR = 1;
-const SERVFAIL = 2;
-const NXDOMAIN = 3;
-const NOTIMP = 4;
-const REFUSED = 5;
-const BADVERS = 16;
 
 /** Without EDNS, and the most that is sent in one datagram: above it paths may lose fragments. */
 const UDP_BYTES_MIN = 512;
@@ -40,7 +33,10 @@ const TCP_BYTES_MAX = 65_535;
 export interface ResponderState {
   /** Undefined until the store told the records once. */
   readonly zone: Zone | undefined;
+  /** The domain that the keys spell. */
   readonly domain: string;
+  /** That domain and its aliases. */
+  readonly domains: readonly string[];
   readonly stale: boolean;
   /** The store's revision: the serial of the zone. */
   readonly revision: number;
@@ -50,40 +46,51 @@ export interface ResponderState {
   readonly address: string;
 }
 
-/**
- * The answer to one message, or undefined when it deserves none: it is no query, or cannot be read.
- * `rotation` turns the order of the answers, so that clients that take the first spread out.
- */
-export function respond(
-  message: Buffer,
-  transport: "udp" | "tcp",
-  state: ResponderState,
-  rotation: number,
-): Buffer | undefined {
-  let query: DecodedPacket;
+/** A decoded query and the circumstances that shape its reply. */
+export interface Request {
+  readonly query: DecodedPacket;
+  readonly transport: "udp" | "tcp";
+  /** The server forwards this client's questions, so replies carry the RA flag. */
+  readonly recursionAvailable: boolean;
+}
+
+/** Decodes a query. Returns undefined for a response or a malformed message: neither is answered. */
+export function decodeQuery(message: Buffer): DecodedPacket | undefined {
   try {
-    query = decode(message);
+    const query = decode(message);
+    return query.flag_qr ? undefined : query;
   } catch {
     return undefined;
   }
-  if (query.flag_qr) return undefined;
-  const opt = query.additionals?.find((each): each is OptAnswer => each.type === "OPT");
-  const reply = answer(query, opt, state);
+}
+
+/** `rotation` turns the order of the answers, so that clients that take the first spread out. */
+export function encodeReply(request: Request, reply: Reply, rotation = 0): Buffer {
   rotate(reply.answers, rotation);
   try {
-    return fit(query, reply, opt, transport);
+    return fit(request, reply);
   } catch {
     // A name that can be read but not written again, or a record that fits no packet.
-    return encode(packetOf(query, { ...EMPTY(), rcode: SERVFAIL }, opt));
+    return encode(packetOf(request, failure()));
   }
 }
 
-/** The question was for somebody else. */
-export function isRefusal(answer: Buffer): boolean {
-  return ((answer[3] ?? 0) & 0xf) === REFUSED;
+/** A SERVFAIL reply. */
+export function failure(): Reply {
+  return { ...EMPTY(), rcode: SERVFAIL };
 }
 
-interface Reply {
+/** The served domain that a lower-case name is in. */
+export function domainOf(name: string, { domains }: ResponderState): string | undefined {
+  return domains.find((domain) => labelsWithin(name, domain) !== undefined);
+}
+
+function optOf(query: DecodedPacket): OptAnswer | undefined {
+  return query.additionals?.find((each): each is OptAnswer => each.type === "OPT");
+}
+
+/** A reply before it is encoded. */
+export interface Reply {
   rcode: number;
   authoritative: boolean;
   answers: Answer[];
@@ -99,14 +106,17 @@ const EMPTY = (): Reply => ({
   additionals: [],
 });
 
-function answer(query: DecodedPacket, opt: OptAnswer | undefined, state: ResponderState): Reply {
+/** Answers from the zone alone. Names outside it are REFUSED. */
+export function answer(query: DecodedPacket, state: ResponderState): Reply {
+  const opt = optOf(query);
   const question = query.questions?.[0];
   if (((query.flags ?? 0) >> 11) % 16 !== 0) return { ...EMPTY(), rcode: NOTIMP };
   if (question === undefined || query.questions?.length !== 1)
     return { ...EMPTY(), rcode: FORMERR };
   if (opt !== undefined && opt.ednsVersion !== 0) return { ...EMPTY(), rcode: BADVERS };
   const asked = question.name.toLowerCase();
-  const labels = labelsWithin(asked, state.domain);
+  const domain = domainOf(asked, state) ?? state.domain;
+  const labels = labelsWithin(asked, domain);
   const known = question.class === "IN" || question.class === "ANY";
   if (known && question.type === "PTR" && state.zone !== undefined) {
     // The reverse zones are others': what is not ours is refused, so that a resolver asks further.
@@ -119,7 +129,7 @@ function answer(query: DecodedPacket, opt: OptAnswer | undefined, state: Respond
   }
   if (labels === undefined || !known) return { ...EMPTY(), rcode: REFUSED };
   if (state.zone === undefined) return { ...EMPTY(), rcode: SERVFAIL };
-  return inZone(question, labels, { ...state, zone: state.zone });
+  return inZone(question, labels, { ...state, domain, zone: state.zone });
 }
 
 function inZone(
@@ -144,7 +154,17 @@ function recordsOf(
   { zone }: AnswerSource,
 ): readonly ZoneRecord[] | undefined {
   if (labels.length === 0) return zone.lookup(["apex", "dns"]) ?? [];
-  return zone.lookup(labels) ?? byProtocol(labels, zone);
+  const records = zone.lookup(labels) ?? byProtocol(labels, zone);
+  return records ?? (hasGeneratedChildren(labels, zone) ? [] : undefined);
+}
+
+/**
+ * `dns` (above `ns.dns`) and `_tcp` (above `_web._tcp`) have no keys, but names exist below them.
+ * NXDOMAIN would tell a resolver that those do not exist either (RFC 8020).
+ */
+function hasGeneratedChildren([first = "", ...rest]: readonly string[], zone: Zone): boolean {
+  if (first === "dns") return rest.length === 0;
+  return /^_(tcp|udp)$/.test(first) && zone.lookup(rest) !== undefined;
 }
 
 /** `_web._tcp` is what speaks TCP of `web` (RFC 2782), unless there is such a key. */
@@ -225,21 +245,17 @@ function rotate(answers: Answer[], by: number): void {
 }
 
 /** The reply in as many bytes as there may be: additional records go first, then TC is set. */
-function fit(
-  query: DecodedPacket,
-  reply: Reply,
-  opt: OptAnswer | undefined,
-  transport: "udp" | "tcp",
-): Buffer {
+function fit(request: Request, reply: Reply): Buffer {
+  const { query, transport } = request;
+  const opt = optOf(query);
   const asked = Math.max(UDP_BYTES_MIN, opt?.udpPayloadSize ?? UDP_BYTES_MIN);
   const limit = transport === "tcp" ? TCP_BYTES_MAX : Math.min(asked, UDP_BYTES_MAX);
-  let packet = packetOf(query, reply, opt);
+  let packet = packetOf(request, reply);
   if (encodingLength(packet) <= limit) return encode(packet);
-  packet = packetOf(query, { ...reply, additionals: [] }, opt);
+  packet = packetOf(request, { ...reply, additionals: [] });
   if (encodingLength(packet) <= limit) return encode(packet);
   const { answers } = reply;
-  let room =
-    limit - encodingLength(packetOf(query, { ...reply, answers: [], additionals: [] }, opt));
+  let room = limit - encodingLength(packetOf(request, { ...reply, answers: [], additionals: [] }));
   let count = 0;
   for (const each of answers) {
     room -= encodingLength({ answers: [each] }) - HEADER_BYTES;
@@ -247,15 +263,17 @@ function fit(
     count += 1;
   }
   const some = { ...reply, answers: answers.slice(0, count), additionals: [] };
-  const cut = packetOf(query, some, opt);
+  const cut = packetOf(request, some);
   return encode({ ...cut, flags: (cut.flags ?? 0) | TRUNCATED_RESPONSE });
 }
 
 const HEADER_BYTES = 12;
 
-function packetOf(query: DecodedPacket, reply: Reply, opt: OptAnswer | undefined): Packet {
+function packetOf({ query, recursionAvailable }: Request, reply: Reply): Packet {
+  const opt = optOf(query);
   const { rcode, authoritative, answers, authorities, additionals } = reply;
-  const recursion = (query.flags ?? 0) & RECURSION_DESIRED;
+  const recursion =
+    ((query.flags ?? 0) & RECURSION_DESIRED) | (recursionAvailable ? RECURSION_AVAILABLE : 0);
   const flags = (rcode & 0xf) | recursion | (authoritative ? AUTHORITATIVE_ANSWER : 0);
   const edns: Answer[] = opt === undefined ? [] : [ednsOf(rcode)];
   return {

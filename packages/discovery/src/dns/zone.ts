@@ -23,6 +23,7 @@ const RECORDS_MAX = 1_000;
 export class Zone {
   readonly #root: Node = { children: new Map() };
   readonly #byAddress = new Map<string, ZoneRecord[]>();
+  #reverseNames: ReadonlySet<string> | undefined;
 
   /** `prefix` is the domain's own, with the slash at its end. */
   constructor(prefix: string, records: Iterable<readonly [key: string, record: CachedRecord]>) {
@@ -45,6 +46,13 @@ export class Zone {
   /** The records with an address, for reverse questions. */
   at(address: string): readonly ZoneRecord[] {
     return this.#byAddress.get(canonical(address)) ?? [];
+  }
+
+  /** Tells whether a name is the reverse name of a record's address, or an ancestor of one. */
+  hasReverseName(name: string): boolean {
+    if (!/(^|\.)arpa$/.test(name)) return false;
+    this.#reverseNames ??= new Set([...this.#byAddress.keys()].flatMap(reverseNames));
+    return this.#reverseNames.has(name);
   }
 
   /** The records of a name, or undefined when there is no such name. */
@@ -72,6 +80,21 @@ export class Zone {
 /** An IPv6 address can be written in many ways, and URLs know one. */
 function canonical(address: string): string {
   return isIPv6(address) ? new URL(`http://[${address}]`).hostname : address;
+}
+
+/** The reverse name of an address in {@link canonical} form, and all its ancestors. */
+function reverseNames(address: string): string[] {
+  const labels = address.startsWith("[")
+    ? [...nibbles(address.slice(1, -1)).reverse(), "ip6", "arpa"]
+    : [...address.split(".").reverse(), "in-addr", "arpa"];
+  return labels.map((_, i) => labels.slice(i).join("."));
+}
+
+function nibbles(address: string): string[] {
+  const [head = "", tail = ""] = address
+    .split("::")
+    .map((part) => part.replace(/([^:]+):?/g, (_, group: string) => group.padStart(4, "0")));
+  return [...(head + tail.padStart(32 - head.length, "0"))];
 }
 
 function matching(children: ReadonlyMap<string, Node>, label: string): Node[] {
