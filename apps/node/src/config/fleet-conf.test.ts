@@ -91,3 +91,28 @@ it("names file and line of what is wrong, and the setting of a wrong value", () 
   expect(() => load("metadata=a=1\npublicip=1\n")).toThrow(/fleet\.conf:2: .*publicip/);
   expect(() => load("agent_ttl=soon\n")).toThrow(/fleet\.conf: machine-ttl: "soon" must be/);
 });
+
+it.each([
+  ['metadata="zone=b"  # rack "7"', "b"],
+  ["metadata='zone=b';rack 7", "b"],
+  ["metadata = zone=b\t; rack 7", "b"],
+  ["metadata=zone=b # see C:\\\npublic_ip=10.0.0.1", "b"],
+  ['metadata="zone=b #1"', "b #1"],
+  ["metadata=a=1,\\\n  zone=b", "b"],
+  ["metadata= # zone=b", undefined],
+])("reads the value of %j", (text, zone) => {
+  expect(load(text).metadata["zone"]).toBe(zone);
+});
+
+it("keeps # and ; inside a password", () => {
+  expect(load("etcd_password=a#b;c # rotated")["store-password"]).toBe("a#b;c");
+});
+
+it.each([
+  ["metadata=zone=b#rack", /:1: .*ambiguous/],
+  ['\nmetadata="zone=b', /:2: .*closing quote/],
+  ["metadata=\u201czone=b\u201d", /:1: .*typographic/],
+  ["disable_engine=ture", /"ture"/],
+])("refuses %j instead of guessing", (text, message) => {
+  expect(() => load(text)).toThrow(message);
+});

@@ -28,7 +28,7 @@ const KEYS: Readonly<Record<string, ((value: string) => Setting) | undefined>> =
   metadata: (value) => ["metadata", value],
   agent_ttl: (value) => ["machine-ttl", seconds(value)],
   token_limit: (value) => ["token-limit", value],
-  disable_engine: (value) => ["engine", String(!isTrue(value))],
+  disable_engine: (value) => ["engine", negated(value)],
   // Units lie in the data directory.
   units_directory: undefined,
   systemd_user: undefined,
@@ -47,26 +47,61 @@ export function usualFleetConf(root = "/"): string | undefined {
   return existsSync(file) && !existsSync(join(root, "etc/flotilla")) ? file : undefined;
 }
 
-/** Reads a `fleet.conf`: `key=value` lines, values in quotes or not. Throws NodeError `bad-option`. */
+/**
+ * Reads a `fleet.conf`: `key=value` lines, values in quotes or not, comments after `#` or `;`.
+ * Throws NodeError `bad-option`.
+ */
 export function readFleetConf(
   text: string,
   path: string,
   onIgnored?: OnIgnored,
 ): Partial<Record<OptionName, string>> {
   const settings: Partial<Record<OptionName, string>> = {};
-  for (const [i, raw] of text.split("\n").entries()) {
-    const line = raw.trim();
-    if (line === "" || /^[#;[]/.test(line)) continue;
-    const [, key = "", value = ""] = /^([\w-]+)\s*=\s*(.*)$/.exec(line) ?? [];
+  for (const [number, line] of settingLines(text)) {
+    const place = `${path}:${number}`;
+    const [, key = "", value = ""] = /^([\w-]+)\s*=(.*)$/s.exec(line) ?? [];
     if (!Object.hasOwn(KEYS, key)) {
-      throw new NodeError("bad-option", `${path}:${i + 1}: no setting of fleet: ${line}`, {
+      const what = key === "" ? "expected key=value" : `no setting of fleet: ${key}`;
+      throw new NodeError("bad-option", `${place}: ${what}`, {
         hint: `known are ${Object.keys(KEYS).join(", ")}`,
       });
     }
-    const plain = value.replace(/^"(.*)"$/, "$1").replace(/^'(.*)'$/, "$1");
-    if (!add(settings, key, plain)) onIgnored?.(key);
+    if (!add(settings, key, plainValue(key, value, place))) onIgnored?.(key);
   }
   return settings;
+}
+
+/** The lines that are no comment or section, with their numbers. A final `\` continues a line. */
+function* settingLines(text: string): Generator<readonly [number, string]> {
+  const lines = text.split("\n").map((line) => line.trim());
+  for (let i = 0; i < lines.length; i++) {
+    const number = i + 1;
+    const parts = [lines[i] ?? ""];
+    if (/^($|[#;[])/.test(lines[i] ?? "")) continue;
+    // A backslash at the end of a comment must not swallow the next setting.
+    while (lines[i]?.endsWith("\\") && !/\s[#;]/.test(lines[i] ?? "")) parts.push(lines[++i] ?? "");
+    yield [number, parts.map((part) => part.replace(/\\$/, "")).join("")];
+  }
+}
+
+/** A value without its quotes and its comment. */
+function plainValue(key: string, raw: string, place: string): string {
+  const refuse = (what: string, hint: string): NodeError =>
+    new NodeError("bad-option", `${place}: the value of ${key} ${what}`, { hint });
+  const isQuoted = /^\s*["']/.test(raw);
+  const value = isQuoted
+    ? /^\s*(["'])(.*?)\1\s*(?:[#;].*)?$/s.exec(raw)?.[2]
+    : raw.replace(/\s[#;].*/s, "").trim();
+  if (value === undefined) {
+    throw refuse("does not end with its closing quote", `write ${key}="VALUE" # comment`);
+  }
+  // fleetd cut the value there. In a password the character is far more likely to be meant.
+  if (!isQuoted && key !== "etcd_password" && /[#;]/.test(value)) {
+    throw refuse("has an ambiguous # or ;", "put a space before a comment, or quote the value");
+  }
+  if (/^[“”„‘’]/.test(value) && !isQuoted) throw refuse("has typographic quotes", 'use plain "');
+  if (value.includes("\ufffd")) throw refuse("is not UTF-8", "save the file as UTF-8");
+  return value;
 }
 
 /** `FLEET_…` variables: they count before the file, and after `FLOTILLA_…`. */
@@ -111,6 +146,8 @@ function seconds(value: string): string {
   }
 }
 
-function isTrue(value: string): boolean {
-  return ["true", "1", "yes", "on", "t"].includes(value.toLowerCase());
+/** A value that is no boolean stays, and is refused by the option. */
+function negated(value: string): string {
+  if (/^(true|1|yes|on|t)$/i.test(value)) return "false";
+  return /^(false|0|no|off|f)$/i.test(value) ? "true" : value;
 }

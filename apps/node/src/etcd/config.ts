@@ -189,6 +189,7 @@ function checkUrl(url: string, where: string): string {
 export function parseInitialCluster(value: string): Readonly<Record<string, readonly string[]>> {
   const cluster: Record<string, string[]> = {};
   for (const part of value.split(",")) {
+    if (part.trim() === "") continue;
     const at = part.indexOf("=");
     if (at <= 0) throw new UsageError(`-initial-cluster: "${part}" is not of the form name=url`);
     const name = part.slice(0, at).trim();

@@ -116,9 +116,9 @@ async function runProxy(argv: readonly string[], command: string): Promise<numbe
 }
 
 /** As etcd: a configuration file is all there is, whatever else was given. */
-function fromFile(given: Flags): ConfigFile {
+async function fromFile(given: Flags): Promise<ConfigFile> {
   const file = given["config-file"];
-  return file === undefined ? { flags: given, passedOver: [] } : readConfigFile(file);
+  return file === undefined ? { flags: given, passedOver: [], repeated: [] } : readConfigFile(file);
 }
 
 /** Says which flags and variables do nothing, and why. */
@@ -135,11 +135,14 @@ function warnOfIgnored(ignored: Readonly<Record<string, string>>, log: Logger): 
 }
 
 async function run(given: Flags, unknown: readonly string[]): Promise<number> {
-  const { flags, passedOver } = fromFile(given);
+  const { flags, passedOver, repeated } = await fromFile(given);
   const log = loggerOf(flags);
   warnOf(given, flags, log);
   if (passedOver.length > 0) {
-    log.warn({ keys: passedOver }, "unknown keys without a value in the configuration file");
+    log.warn({ keys: passedOver }, "unknown keys in the configuration file are ignored");
+  }
+  if (repeated.length > 0) {
+    log.warn({ keys: repeated }, "repeated keys in the configuration file: the last value counts");
   }
   if (unknown.length > 0) log.warn({ variables: unknown }, "unrecognized environment variables");
   try {

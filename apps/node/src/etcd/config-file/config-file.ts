@@ -1,8 +1,9 @@
-import { readFileSync } from "node:fs";
+import { readConfigText } from "../../config/config-text.js";
 import { checkFlag } from "../flags/parse.js";
 import { UsageError } from "../flags/spec.js";
 import { type Flags, setFlag, specOf } from "../flags/specs.js";
-import { type FileMap, type FileValue, parseFlatYaml } from "./flat-yaml.js";
+import { flagValue } from "./flag-value.js";
+import type { FileMap, FileValue } from "./parse-yaml.js";
 
 /** The maps within a file, and the flag that each of their keys stands for. */
 const SECTIONS: Readonly<Record<string, (key: string) => string>> = {
@@ -19,67 +20,67 @@ const PEER_NAMES: Readonly<Record<string, string>> = {
   "allowed-cn": "peer-cert-allowed-cn",
   "allowed-hostname": "peer-cert-allowed-hostname",
 };
-const NS_A_MS = 1e6;
+/** Flags that mean something on a command line only. */
+const COMMAND_FLAGS: ReadonlySet<string> = new Set(["config-file", "version", "help", "h"]);
 
 export interface ConfigFile {
   readonly flags: Flags;
-  /** Keys that are no flags', and say nothing: most likely an older etcd's. */
+  /** Unknown keys, which etcd ignores too: misspelt, or of another version. */
   readonly passedOver: readonly string[];
+  /** Keys that a map has more than once. The last value counts. */
+  readonly repeated: readonly string[];
 }
 
 /**
  * The flags that a configuration file of etcd's stands for: YAML or JSON, its keys the flags' names, TLS
  * in maps of its own. Throws {@link UsageError} with the file, and its line or key.
  */
-export function readConfigFile(file: string): ConfigFile {
+export async function readConfigFile(file: string): Promise<ConfigFile> {
+  // A member that is started with flags does not pay for the YAML library.
+  const { parseYaml } = await import("./parse-yaml.js");
   try {
+    const { settings, repeated } = parseYaml(readConfigText(file));
     const flags: Flags = {};
     const passedOver: string[] = [];
-    const take = (name: string, value: FileValue, key: string, section?: string): void => {
-      if (value === "" && !isKnown(name)) {
-        passedOver.push(section === undefined ? key : `${section}.${key}`);
-      } else setFrom(flags, name, value, section);
-    };
-    for (const [key, value] of Object.entries(parse(readFileSync(file, "utf8")))) {
-      const section = SECTIONS[key];
-      if (section === undefined) take(key, value, key);
-      else if (isMap(value)) {
-        for (const [inner, one] of Object.entries(value)) take(section(inner), one, inner, key);
-      } else if (value !== "") throw new UsageError(`"${key}" is a map of settings`);
+    for (const { key, name, value } of flatten(settings)) {
+      const spec = COMMAND_FLAGS.has(name) ? undefined : specOf(name);
+      if (spec === undefined) {
+        passedOver.push(key);
+        continue;
+      }
+      const given = flagValue(key, value, spec);
+      if (given === "") continue;
+      if (spec.taken !== "ignored") checkFlag(name, given);
+      setFlag(flags, name, given);
     }
-    return { flags, passedOver };
+    return { flags, passedOver, repeated };
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new UsageError(`-config-file ${file}: ${why}`, { cause: error });
   }
 }
 
-function parse(source: string): FileMap {
-  if (!source.trimStart().startsWith("{")) return parseFlatYaml(source);
-  return JSON.parse(source, (_, value: unknown) =>
-    value === null ? "" : typeof value === "object" ? value : String(value),
-  ) as FileMap;
+interface Setting {
+  /** The key as messages show it: `peer-transport-security.cert-file`. */
+  readonly key: string;
+  /** The flag that the key would stand for. */
+  readonly name: string;
+  readonly value: FileValue;
 }
 
-function isMap(value: FileValue): value is FileMap {
-  return typeof value === "object" && !Array.isArray(value);
-}
-
-function isKnown(name: string): boolean {
-  return specOf(name) !== undefined && name !== "config-file";
-}
-
-function setFrom(flags: Flags, name: string, value: FileValue, section?: string): void {
-  const spec = specOf(name);
-  if (spec === undefined || !isKnown(name)) {
-    throw new UsageError(`"${name}"${section === undefined ? "" : ` in ${section}`} is unknown`);
+function* flatten(settings: FileMap): Generator<Setting> {
+  for (const [key, value] of entries(settings)) {
+    const flagOf = Object.hasOwn(SECTIONS, key) ? SECTIONS[key] : undefined;
+    if (flagOf === undefined) yield { key, name: key, value };
+    else if (value instanceof Map) {
+      for (const [inner, one] of entries(value)) {
+        yield { key: `${key}.${inner}`, name: flagOf(inner), value: one };
+      }
+    } else if (value !== "") throw new UsageError(`"${key}" must be a map of settings`);
   }
-  if (isMap(value)) throw new UsageError(`"${name}" is no map`);
-  const text = typeof value === "string" ? value : value.join(",");
-  if (text === "") return;
-  // Durations in files are nanoseconds.
-  const isCount = spec.kind === "duration" && /^\d+$/.test(text);
-  const given = isCount ? `${Number(text) / NS_A_MS}ms` : text;
-  checkFlag(name, given);
-  setFlag(flags, name, given);
+}
+
+/** etcd matches keys without regard to case. */
+function entries(map: FileMap): (readonly [string, FileValue])[] {
+  return [...map].map(([key, value]) => [String(key).toLowerCase(), value ?? ""]);
 }

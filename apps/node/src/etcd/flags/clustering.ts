@@ -58,7 +58,7 @@ export const CLUSTERING_FLAGS = {
     "true",
     "Refuse changes of membership that too few running members would be left by.",
   ),
-  "pre-vote": refused("bool", "elections always begin with a pre-vote", ["true"]),
+  "pre-vote": ignored("bool", "elections always begin with a pre-vote", ["true"]),
   "auto-compaction-retention": yes(
     "string",
     "0",

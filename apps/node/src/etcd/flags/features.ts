@@ -59,7 +59,7 @@ export const FEATURE_FLAGS = {
   "experimental-enable-lease-checkpoint-persist": ignored("bool", CHECKPOINTS),
   "experimental-backend-bbolt-freelist-type": ignored("string", "this store has no bbolt"),
   "experimental-peer-skip-client-san-verification": ignored("bool", NEW_NAME),
-  "experimental-memory-mlock": refused("bool", "Node cannot lock memory", ["false"]),
+  "experimental-memory-mlock": ignored("bool", "Node cannot lock memory", ["false"]),
   "experimental-txn-mode-write-with-shared-buffer": ignored("bool", "this store has no bbolt"),
   "experimental-stop-grpc-service-on-defrag": ignored("bool", "defragmenting stops nothing"),
   "experimental-set-member-localaddr": ignored(
@@ -68,7 +68,7 @@ export const FEATURE_FLAGS = {
   ),
   "experimental-wait-cluster-ready-timeout": ignored("duration", "clients are served at once"),
   "experimental-enable-v2v3": refused("string", NO_V2),
-  "experimental-enable-distributed-tracing": refused("bool", "calls are not traced", ["false"]),
+  "experimental-enable-distributed-tracing": ignored("bool", "calls are not traced", ["false"]),
   "experimental-distributed-tracing-address": ignored("string", NEW_NAME),
   "experimental-distributed-tracing-service-name": ignored("string", NEW_NAME),
   "experimental-distributed-tracing-instance-id": ignored("string", NEW_NAME),

@@ -1,4 +1,4 @@
-import { ignored, refused, yes } from "./spec.js";
+import { ignored, yes } from "./spec.js";
 
 const NO_BBOLT = "this store has no bbolt";
 const OWN_LOG = "the log drops by itself what a snapshot holds";
@@ -44,12 +44,12 @@ export const MEMBER_FLAGS = {
     "20s",
     "A client whose answer to a ping takes longer is cut off.",
   ),
-  "socket-reuse-port": refused("bool", "Node 20 cannot set SO_REUSEPORT", ["false"]),
+  "socket-reuse-port": ignored("bool", "Node 20 cannot set SO_REUSEPORT", ["false"]),
   "socket-reuse-address": ignored("bool", "always so"),
-  "enable-grpc-gateway": refused("bool", "the JSON gateway is always there", ["true"]),
+  "enable-grpc-gateway": ignored("bool", "the JSON gateway is always there", ["true"]),
   "raft-read-timeout": ignored("duration", "members ping each other"),
   "raft-write-timeout": ignored("duration", "members ping each other"),
-  "memory-mlock": refused("bool", "Node cannot lock memory; use a cgroup's memory.swap.max=0", [
+  "memory-mlock": ignored("bool", "Node cannot lock memory; use a cgroup's memory.swap.max=0", [
     "false",
   ]),
   "api-version": yes(

@@ -1,4 +1,4 @@
-import { ignored, refused, yes } from "./spec.js";
+import { ignored, yes } from "./spec.js";
 
 const NO_TRACING = "calls are not traced: /metrics has their counts and times";
 
@@ -36,7 +36,7 @@ export const MONITORING_FLAGS = {
     "From how many MB on, and how many days and files are kept (0: all).",
   ),
   "warning-unary-request-duration": ignored("duration", "/metrics has the times of requests"),
-  "enable-distributed-tracing": refused("bool", NO_TRACING, ["false"]),
+  "enable-distributed-tracing": ignored("bool", NO_TRACING, ["false"]),
   "distributed-tracing-address": ignored("string", NO_TRACING),
   "distributed-tracing-service-name": ignored("string", NO_TRACING),
   "distributed-tracing-instance-id": ignored("string", NO_TRACING),

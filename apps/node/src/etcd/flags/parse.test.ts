@@ -38,7 +38,6 @@ describe("etcd's command line", () => {
     [["--version=perhaps"], 'invalid value "perhaps" for flag -version: not a boolean'],
     [["--grpc-keepalive-timeout=5"], "not a duration"],
     [["--discovery-proxy=a"], "-discovery-proxy=a is not supported: the discovery service is"],
-    [["--enable-grpc-gateway=false"], "the JSON gateway is always there"],
   ])("%j is refused by name", (argv, message) => {
     expect(() => parseFlags(argv, {})).toThrow(UsageError);
     expect(() => parseFlags(argv, {})).toThrow(message);

@@ -85,6 +85,10 @@ export function ignoredFlags(
 ): Readonly<Record<string, string>> {
   const named = Object.keys(flags).map((name) => [name, specs?.[name] ?? specOf(name)] as const);
   return Object.fromEntries(
-    named.flatMap(([name, found]) => (found?.taken === "ignored" ? [[name, found.help]] : [])),
+    named.flatMap(([name, found]) =>
+      found?.taken === "ignored" && !found.harmless?.includes(flags[name]?.toLowerCase() ?? "")
+        ? [[name, found.help]]
+        : [],
+    ),
   );
 }

@@ -10,7 +10,7 @@ export interface FlagSpec {
   readonly help: string;
   /** What it is without being given, as `--help` shows it. */
   readonly initial: string;
-  /** Values of a refused flag that ask for nothing, so that they pass. */
+  /** Values that ask for nothing, so that they pass without a refusal or a warning. */
   readonly harmless?: readonly string[];
   /** The flag that this is an older name of. */
   readonly newName?: string;
@@ -36,11 +36,16 @@ export const yes = (kind: FlagKind, initial: string, help: string): FlagSpec => 
   initial,
 });
 
-export const ignored = (kind: FlagKind, help: string): FlagSpec => ({
+export const ignored = (
+  kind: FlagKind,
+  help: string,
+  harmless: readonly string[] = [],
+): FlagSpec => ({
   kind,
   taken: "ignored",
   help,
   initial: "",
+  harmless,
 });
 
 export const refused = (
