@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import type { Socket } from "node:net";
 import { findHolders, isConfined } from "./socket-holders.js";
-import { findSocket, type SocketEnd } from "./socket-table.js";
+import { findSocket, type SocketEnd, type SocketOwner } from "./socket-table.js";
 
 /** The process at the other end of a TCP connection within this host. */
 export interface LocalCaller {
@@ -68,15 +68,10 @@ export class LocalCallers {
   }
 
   async #pass(lookups: readonly Lookup[]): Promise<Map<Lookup, LocalCaller>> {
-    const read = (name: string): Promise<string> =>
-      readFile(`/proc/self/net/${name}`, "latin1").catch(() => "");
-    const tables = (await Promise.all([read("tcp"), read("tcp6")])).join("");
     const ownUid = process.geteuid?.();
     const callers = new Map<Lookup, LocalCaller>();
     const inodes = new Map<Lookup, string>();
-    for (const lookup of lookups) {
-      const owner = findSocket(tables, lookup.client, lookup.server);
-      if (owner === undefined) continue;
+    for (const [lookup, owner] of await findOwners(lookups)) {
       // The uid alone does not tell the daemon's user from a sandbox or container with the same uid.
       // A daemon that is not root cannot inspect root's processes, and has no sandbox that runs as root.
       if (owner.uid === ownUid) inodes.set(lookup, owner.inode);
@@ -95,4 +90,18 @@ export class LocalCallers {
     }
     return callers;
   }
+}
+
+/** Reading a table costs the kernel several milliseconds, so tcp6 is read only if tcp is not enough. */
+async function findOwners(lookups: readonly Lookup[]): Promise<Map<Lookup, SocketOwner>> {
+  const owners = new Map<Lookup, SocketOwner>();
+  for (const name of ["tcp", "tcp6"]) {
+    if (owners.size === lookups.length) break;
+    const table = await readFile(`/proc/self/net/${name}`, "latin1").catch(() => "");
+    for (const lookup of lookups) {
+      const owner = owners.get(lookup) ?? findSocket(table, lookup.client, lookup.server);
+      if (owner !== undefined) owners.set(lookup, owner);
+    }
+  }
+  return owners;
 }

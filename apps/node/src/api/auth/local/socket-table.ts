@@ -14,7 +14,7 @@ export interface SocketOwner {
 }
 
 /**
- * Finds the socket from `client` to `server` in the text of /proc/net/tcp and /proc/net/tcp6
+ * Finds the socket from `client` to `server` in the text of /proc/net/tcp or /proc/net/tcp6
  * (proc(5)). A closed socket stays listed with uid 0 and inode 0; it has no owner.
  */
 export function findSocket(
