@@ -1,8 +1,9 @@
-import { cpSync, existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { cpSync, existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@flotilla/kv/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
+import { run } from "../run.js";
 import { GLOBAL_UNIT, type Machine, Site } from "./machines.js";
 
 // The tests share one cluster and run in order.
@@ -19,13 +20,9 @@ afterAll(() => site[Symbol.asyncDispose]());
 
 const hasCaKey = ({ data }) => existsSync(join(data, "pki/ca.key"));
 
-function filesWith(directory, text) {
-  return readdirSync(directory, { recursive: true, encoding: "utf8" })
-    .map((name) => join(directory, name))
-    .filter(
-      (file) =>
-        statSync(file, { throwIfNoEntry: false })?.isFile() && readFileSync(file).includes(text),
-    );
+async function filesWith(directory, text) {
+  const { stdout } = await run("grep", ["-rlF", "--devices=skip", "-e", text, directory]);
+  return stdout.split("\n").filter(Boolean);
 }
 
 it("keeps the second manager a learner, and adds workers with a worker token", async () => {
@@ -46,8 +43,8 @@ it("stores neither a token's secret nor the plain CA key in the cluster", async 
   const keyLine = readFileSync(join(n1.data, "pki/ca.key"), "utf8").split("\n")[2];
   for (const text of [token, secret, keyLine])
     expect(readFileSync(backup).includes(text)).toBe(false);
-  expect(filesWith(n1.data, secret)).toEqual([]);
-  expect(filesWith(n1.data, keyLine)).toEqual([join(n1.data, "pki/ca.key")]);
+  expect(await filesWith(n1.data, secret)).toEqual([]);
+  expect(await filesWith(n1.data, keyLine)).toEqual([join(n1.data, "pki/ca.key")]);
 });
 
 it("refuses revoked and expired tokens, and names that are taken", async () => {

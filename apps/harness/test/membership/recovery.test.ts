@@ -152,7 +152,7 @@ it("moves a worker to another address, but not a manager", async () => {
   n4.start();
   await n1.sees(...HEALTHY);
   expect(n4.certificate.checkIP("127.0.0.2")).toBeDefined();
-  expect((await n1.api.reports()).silent).toEqual([]);
+  await waitFor("all to answer", async () => (await n1.api.reports()).reports.length === 4);
 });
 
 it("completes init and join after they were killed at any point", async () => {

@@ -11,7 +11,7 @@ import { isExpulsion, MembershipMonitor, type RestartReason } from "./membership
 import { type EnrolledOptions, prepareStart } from "./prepare-start.js";
 
 /** How long a failed node waits for the managers to explain the failure. */
-const EXPLANATION_MS = 5_000;
+const EXPLANATION_MS = 15_000;
 /** A new manager's first request to the store can meet an election or a manager that restarts. */
 const JOIN_ATTEMPTS_MAX = 10;
 const JOIN_RETRY_MS = 1_000;
