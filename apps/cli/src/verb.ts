@@ -20,6 +20,9 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   show: "flotilla status UNIT",
 };
 
+/** Verbs added since the first release. They never make one of its abbreviations ambiguous. */
+const LATER_VERBS = ["commit", "config", "diff", "image", "machine", "run", "secret"];
+
 /**
  * The command line with its verb in full: as of fleetctl's a beginning will do that no other has. Throws for one
  * that several have, and for other tools' verbs; what is nobody's stays.
@@ -37,7 +40,8 @@ export function withFullVerb(program: Command, argv: readonly string[]): string[
     .createHelp()
     .visibleCommands(program)
     .flatMap((command) => namesOf(command).find((name) => name.startsWith(word)) ?? []);
-  const [verb, ...others] = begun;
+  const released = begun.filter((name) => !LATER_VERBS.includes(name));
+  const [verb, ...others] = released.length === 1 ? released : begun;
   if (verb === undefined) return [...argv];
   if (others.length === 0) return argv.with(at, verb);
   throw new CliError(`"${word}" may be ${begun.join(", ")}`, { exitCode: 2 });
