@@ -22,8 +22,6 @@ export const RECORD_KINDS: Kinds = {
 export type Records = { [K in keyof Kinds]: v.InferOutput<Kinds[K]["schema"]> };
 
 export type UnitRecord = Records["unit"];
-export type DesiredRecord = Records["desired"];
-export type ScheduleRecord = Records["schedule"];
 export type MachineRecord = Records["machine"];
 export type OverrideRecord = Records["override"];
 export type RolloutRecord = Records["rollout"];
