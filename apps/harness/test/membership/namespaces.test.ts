@@ -46,4 +46,6 @@ it.skipIf(!canCreateNetworks())(
     await waitFor("the removal", () => manager.ok("machine", "remove", "n1"));
     await worker.sees("voter up", "voter up", "voter up");
   },
+  // On a busy machine, npm alone takes minutes to install the package.
+  600_000,
 );
