@@ -86,15 +86,13 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
     .addOption(file)
     .option(...QUIET)
     .action(act(saveImages));
-  image
-    .command("login [registry]")
+  tells(image.command("login [registry]"))
     .description("store a registry login in the cluster, encrypted (default: docker.io)")
     .option("-u, --username <name>", "user name")
     .option("-p, --password <password>", "password or token")
     .option("--password-stdin", "read the password from standard input")
     .action(act(login));
-  image
-    .command("logout [registry]")
+  tells(image.command("logout [registry]"))
     .description("remove a registry login from the cluster")
     .action(act(logout));
 }

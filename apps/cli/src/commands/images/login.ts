@@ -31,14 +31,17 @@ export async function login(
     : (options.password ?? (await prompt("Password: ", { echo: false })));
   if (username === "" || password === "") throw usage("the username or password is empty");
   await api.images.login(registry, { username, password });
-  await output.say(`Logged the cluster in to ${registry}\n`);
+  await output.show({ registry, result: "stored" }, () => `Logged the cluster in to ${registry}\n`);
 }
 
 /** `flotilla image logout`. */
 export async function logout({ api, output }: Context, server: string | undefined): Promise<void> {
   const registry = parseServer(server ?? DOCKER_HUB);
   await api.images.logout(registry);
-  await output.say(`Removed the cluster's login for ${registry}\n`);
+  await output.show(
+    { registry, result: "removed" },
+    () => `Removed the cluster's login for ${registry}\n`,
+  );
 }
 
 function usage(message: string): CliError {
