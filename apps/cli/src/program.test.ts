@@ -72,7 +72,8 @@ it("gives programs the result of every command, and tells its shape", () => {
   const shapes = readFileSync(new URL("../docs/output.md", import.meta.url), "utf8");
   const check = (command: Command, words: string): void => {
     for (const each of command.commands) check(each, `${words} ${each.name()}`.trim());
-    if (command.commands.length > 0) return;
+    // These two print an archive and a container's output.
+    if (command.commands.length > 0 || ["image save", "run"].includes(words)) return;
     const formats = command.options.find(({ long }) => long === "--output")?.argChoices;
     expect([words, formats ?? []]).toEqual([words, expect.arrayContaining(["json", "yaml"])]);
     if (words !== "journal") expect([words, formats]).toEqual([words, FORMATS]);
