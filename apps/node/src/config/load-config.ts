@@ -1,7 +1,7 @@
-import { readFileSync } from "node:fs";
 import * as v from "valibot";
-import { messageOf, NodeError } from "../errors.js";
-import { FLEET_STORE, type OnIgnored, readFleetConf, readFleetEnvironment } from "./fleet-conf.js";
+import { NodeError } from "../errors.js";
+import { readConfigFile } from "./config-file.js";
+import { FLEET_STORE, type OnIgnored, readFleetEnvironment } from "./fleet-conf.js";
 import { type Config, OPTIONS, type OptionName } from "./options.js";
 
 export interface ConfigSources {
@@ -79,31 +79,4 @@ function choose(
   if (fromEnvironment !== undefined) return [fromEnvironment, environmentName(name)];
   if (file[name] !== undefined) return [file[name], `${path ?? "FLEET_…"}: ${name}`];
   return [defaults?.[name] ?? OPTIONS[name].default, `--${name}`];
-}
-
-function readConfigFile(path: string, onIgnored?: OnIgnored): Partial<Record<OptionName, string>> {
-  let parsed: unknown;
-  try {
-    const text = readFileSync(path, "utf8");
-    if (!text.trimStart().startsWith("{")) {
-      return { store: FLEET_STORE, ...readFleetConf(text, path, onIgnored) };
-    }
-    parsed = JSON.parse(text);
-  } catch (error) {
-    if (NodeError.is(error)) throw error;
-    throw new NodeError("bad-option", `${path}: ${messageOf(error)}`, {
-      hint: "the configuration file is one JSON object of option names and values, or a fleet.conf",
-      cause: error,
-    });
-  }
-  const settings: Partial<Record<OptionName, string>> = {};
-  for (const [key, value] of Object.entries(parsed as object)) {
-    if (!names.includes(key as OptionName)) {
-      throw new NodeError("bad-option", `${path}: unknown option "${key}"`, {
-        hint: `known are ${names.join(", ")}`,
-      });
-    }
-    settings[key as OptionName] = String(value);
-  }
-  return settings;
 }
