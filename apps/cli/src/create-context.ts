@@ -13,6 +13,7 @@ import {
 } from "./global-options.js";
 import { formatOf } from "./output/format-option.js";
 import { Output } from "./output/output.js";
+import { forStream } from "./output/printable.js";
 import { clearProgress, painter } from "./output/terminal.js";
 import { throughTunnel } from "./ssh/tunnel.js";
 
@@ -57,7 +58,7 @@ export function createContext(
     paint: painter(process.stdout, environment),
     warn: (line) => {
       clearProgress();
-      process.stderr.write(`${line}\n`);
+      process.stderr.write(forStream(process.stderr, `${line}\n`));
     },
   };
 }
@@ -76,7 +77,9 @@ export function createOutput(command: Command): Output {
     write: (text) =>
       new Promise((resolve, reject) => {
         clearProgress();
-        process.stdout.write(text, (error) => (error ? reject(error) : resolve()));
+        process.stdout.write(forStream(process.stdout, text), (error) =>
+          error ? reject(error) : resolve(),
+        );
       }),
   });
 }

@@ -2,6 +2,7 @@ import { ClientError } from "@flotilla/client";
 import { CommanderError } from "commander";
 import { CliError, Exit, errorText, INTERRUPTED, messageOf } from "./errors.js";
 import { normalizeOptions, wantsDebug } from "./global-options.js";
+import { forStream } from "./output/printable.js";
 import { separatePassedOn } from "./passed-on.js";
 import { createProgram } from "./program.js";
 import { withFullVerb } from "./verb.js";
@@ -41,7 +42,7 @@ function endWithPipe(error: NodeJS.ErrnoException): void {
 
 function report(error: unknown, debug: boolean): number {
   const stack = debug && error instanceof Error ? `${error.stack}\n` : "";
-  process.stderr.write(`${errorText(error)}\n${stack}`);
+  process.stderr.write(forStream(process.stderr, `${errorText(error)}\n${stack}`));
   if (ClientError.is(error) && error.code === "bad-endpoint") return 2;
   return error instanceof CliError ? error.exitCode : 1;
 }

@@ -5,6 +5,7 @@ import { namesOf } from "../completion/names.js";
 import { SCRIPTS } from "../completion/scripts.js";
 import type { ContextOf } from "../context.js";
 import type { Environment } from "../global-options.js";
+import { printable } from "../output/printable.js";
 
 /** `flotilla completion SHELL` prints what a shell reads; `flotilla complete` is what that asks. */
 export function addCompletion(
@@ -28,7 +29,9 @@ export function addCompletion(
       };
       const found = await complete(program, words, namesOf(api, environment));
       for (const { name, description } of found) {
-        process.stdout.write(description === undefined ? `${name}\n` : `${name}\t${description}\n`);
+        process.stdout.write(
+          description === undefined ? `${name}\n` : `${name}\t${printable(description)}\n`,
+        );
       }
     });
 }

@@ -14,6 +14,7 @@ import {
 import { ago, bytes, longTime } from "../output/times.js";
 import { Selection } from "../units/selection.js";
 import { unitArgument } from "../units/unit-source.js";
+import { printable } from "./images/printable.js";
 import { type JournalCommandOptions, journal } from "./journal/index.js";
 import { JOURNAL_FORMATS, journalText } from "./journal/line-text.js";
 
@@ -95,7 +96,7 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
   const colour = active === "failed" ? "red" : active === "active" ? "green" : "grey";
   const sign = active === "failed" ? "×" : active === "active" ? "●" : "○";
   const lines = [
-    `${paint(colour, sign)} ${name}${description ? ` - ${description}` : ""}`,
+    `${paint(colour, sign)} ${name}${description ? ` - ${printable(description)}` : ""}`,
     `     Loaded: ${load}`,
     `     Active: ${paint(colour, `${state}${why}`)} since ${longTime(report.changedAt)}; ${ago(Date.now() - report.changedAt)} ago`,
     `    Machine: ${machineLegend(report.machine, report.ip, output.wide)}`,
@@ -105,7 +106,7 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
   else if (report.exitSignal) lines.push(`    Process: killed by ${report.exitSignal}`);
   else if (report.exitCode !== undefined)
     lines.push(`    Process: exited, status ${report.exitCode}`);
-  if (report.statusText) lines.push(`     Status: "${report.statusText}"`);
+  if (report.statusText) lines.push(`     Status: "${printable(report.statusText)}"`);
   if (report.statusErrno !== undefined)
     lines.push(`      Error: ${getSystemErrorName(-report.statusErrno)}`);
   if (report.restarts > 0) lines.push(`   Restarts: ${report.restarts}`);

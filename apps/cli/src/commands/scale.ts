@@ -7,6 +7,8 @@ import type { WaitOptions } from "../units/wait.js";
 import { bringTo } from "./desire.js";
 import { destroy } from "./destroy.js";
 
+const INSTANCES_MAX = 99_999;
+
 /** scale: instances 1 to `count` of a template run, and none with a higher number is there. */
 export async function scale(
   context: UnitContext,
@@ -34,10 +36,14 @@ export async function instancesToScale(
   if (!template.isTemplate) {
     throw new CliError(`${template.name} is no template`, { hint: "write web@", exitCode: 2 });
   }
-  if (!/^\d{1,5}$/.test(count)) {
+  if (!/^\d+$/.test(count)) {
     throw new CliError(`"${count}" is not a number of instances`, { exitCode: 2 });
   }
   const wanted = Number(count);
+  if (wanted > INSTANCES_MAX) {
+    const message = `cannot scale ${template.name} to ${count}: the limit is ${INSTANCES_MAX} instances`;
+    throw new CliError(message, { exitCode: 2 });
+  }
   const instance = (i: number): string => `${template.prefix}@${i}.${template.type}`;
   const units = await api.units();
   const known = new Map(units.map((unit) => [unit.name, unit]));

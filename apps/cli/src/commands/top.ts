@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
+import { forStream } from "../output/printable.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { bytes } from "../output/times.js";
 
@@ -50,7 +51,9 @@ export function addTop(program: Command, context: (command: Command) => Context)
           const lines = [...now.reports.map(machineText), "", ...text.split("\n")];
           const shown = lines.slice(0, process.stdout.rows - 1).join("\n");
           // Long lines are cut by the terminal itself, and not wrapped, for as long as this is written.
-          await output.write(`\x1b[?7l\x1b[H\x1b[J${shown}\x1b[?7h`);
+          const screen = `\x1b[?7l\x1b[H\x1b[J${forStream(process.stdout, shown)}\x1b[?7h`;
+          // Not through `output`, which would show these escapes as text.
+          await new Promise((resolve) => process.stdout.write(screen, resolve));
           before = now;
         } while (goesOn);
       },

@@ -45,7 +45,7 @@ export function readContexts(environment: Environment): Contexts {
     throw new CliError(`${path}: ${messageOf(error)}`, { cause: error });
   }
   try {
-    const { current, contexts } = JSON.parse(text) as Contexts;
+    const { current, contexts } = JSON.parse(text.replace(/^\uFEFF/, "")) as Contexts;
     return { ...(current === undefined ? {} : { current }), contexts: { ...contexts } };
   } catch (error) {
     throw new CliError(`${path}: ${messageOf(error)}`, {

@@ -1,3 +1,5 @@
+import { printable } from "./printable.js";
+
 /** The width that fleetctl's tables are laid out in. */
 const TAB = 8;
 
@@ -6,7 +8,8 @@ const TAB = 8;
  * what fleetctl's tables are (Go's text/tabwriter with tab padding), so that scripts that cut them
  * at tabs go on working.
  */
-export function table(rows: readonly (readonly string[])[]): string {
+export function table(cells: readonly (readonly string[])[]): string {
+  const rows = cells.map((row) => row.map(printable));
   const widths: number[] = [];
   for (const row of rows) {
     for (const [i, cell] of row.entries()) {

@@ -1,4 +1,5 @@
 import type { Environment } from "../global-options.js";
+import { printable } from "./printable.js";
 
 const CODES = { green: 32, red: 31, yellow: 33, grey: 90 } as const;
 
@@ -36,7 +37,7 @@ export class Progress implements Disposable {
     const time = ` (${Math.round(passed / 1_000)} s)`;
     // A line that is wrapped could not be written over.
     const room = Math.max(0, this.#stream.columns - 1 - time.length);
-    this.#stream.write(`\r\x1b[K${`${bar} ${text}`.slice(0, room)}${time}`);
+    this.#stream.write(`\r\x1b[K${`${bar} ${printable(text)}`.slice(0, room)}${time}`);
     shown = this;
   }
 

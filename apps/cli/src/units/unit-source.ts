@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import {
   containerNameOf,
@@ -9,6 +9,7 @@ import {
   type UnitName,
 } from "@flotilla/units";
 import { CliError, messageOf } from "../errors.js";
+import { readUnitBytes } from "./unit-file-limit.js";
 
 /** What a command-line argument names: a unit, and a file that may hold it. */
 export interface UnitArgument {
@@ -65,7 +66,7 @@ function readEither(path: string): string | undefined {
 }
 
 function read(path: string): string {
-  const bytes = readFileSync(path);
+  const bytes = readUnitBytes(path);
   try {
     return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch (error) {

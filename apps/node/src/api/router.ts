@@ -5,6 +5,7 @@ import { NodeError } from "../errors.js";
 import { USER_ROLES } from "../state/identity.js";
 import type { Access } from "./auth/authenticator.js";
 import type { Caller } from "./auth/caller.js";
+import { checkJsonDepth } from "./json-depth.js";
 
 export interface Call {
   readonly request: IncomingMessage;
@@ -198,8 +199,10 @@ async function parseBody(request: IncomingMessage): Promise<unknown> {
     if (size > BODY_LIMIT) throw new NodeError("bad-request", "the body is larger than 4 MiB");
     chunks.push(chunk);
   }
+  const body = Buffer.concat(chunks);
+  checkJsonDepth(body);
   try {
-    return JSON.parse(Buffer.concat(chunks).toString("utf8"));
+    return JSON.parse(body.toString("utf8"));
   } catch (error) {
     throw new NodeError("bad-request", "the body is not JSON", { cause: error });
   }

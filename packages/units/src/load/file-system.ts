@@ -9,6 +9,8 @@ export interface UnitFileSystem {
   readFolder(path: string): readonly string[] | undefined;
   /** Where a symbolic link points to, as it is written; undefined for anything else. */
   readLink(path: string): string | undefined;
+  /** The size of a regular file in bytes. With it, a large file is read only if its unit is loaded. */
+  sizeOf?(path: string): number | undefined;
 }
 
 /**

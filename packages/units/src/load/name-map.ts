@@ -9,6 +9,8 @@ export type NameEntry =
 
 /** Aliases that may lead to one another. */
 const ALIASES_MAX = 16;
+/** A larger file is not read just to learn that it is not empty. */
+const LARGE_FILE_BYTES = 1024 * 1024;
 
 /** The unit names of a search path; those in an earlier folder hide the same in later ones. */
 export class NameMap {
@@ -102,6 +104,7 @@ function readEntry(
       return canBeAlias(name, base) ? { kind: "alias", target: base, path } : undefined;
     }
   }
+  if ((fileSystem.sizeOf?.(path) ?? 0) > LARGE_FILE_BYTES) return { kind: "file", path };
   const text = fileSystem.readFile(path);
   if (text === undefined) return undefined;
   return text === "" ? { kind: "masked", path } : { kind: "file", path };

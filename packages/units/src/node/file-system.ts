@@ -5,6 +5,7 @@ import { decodeUnitFile } from "./decode.js";
 /**
  * The disk, for `UnitStore`. With `root`, paths are below that folder, as those of `systemctl --root`
  * are; links are read as they are written, and those that are absolute count from `root`, too.
+ * `beforeRead` gets the path and size of each file; it may throw to refuse one that is too large.
  *
  * @example
  * ```ts
@@ -12,11 +13,24 @@ import { decodeUnitFile } from "./decode.js";
  * store.load("no-such.service").state; // "not-found"
  * ```
  */
-export function nodeFileSystem(options: { root?: string } = {}): UnitFileSystem {
+export function nodeFileSystem(
+  options: { root?: string; beforeRead?: (path: string, bytes: number) => void } = {},
+): UnitFileSystem {
   const root = (options.root ?? "").replace(/\/+$/, "");
   const resolve = (path: string): string => (root === "" ? path : resolveBelow(root, path));
+  const sizeOf = (path: string): number | undefined => {
+    const stats = attempt(() => statSync(resolve(path)));
+    // A pipe or a device could be read for ever: to systemd those are no unit files, either.
+    return stats?.isFile() ? stats.size : undefined;
+  };
   return {
-    readFile: (path) => attempt(() => readRegularFile(resolve(path))),
+    sizeOf,
+    readFile: (path) => {
+      const bytes = sizeOf(path);
+      if (bytes === undefined) return undefined;
+      options.beforeRead?.(path, bytes);
+      return attempt(() => decodeUnitFile(readFileSync(resolve(path))));
+    },
     readFolder: (path) => attempt(() => readdirSync(resolve(path))),
     readLink: (path) => {
       const name = path.lastIndexOf("/");
@@ -31,11 +45,6 @@ function attempt<T>(read: () => T): T | undefined {
   } catch {
     return undefined;
   }
-}
-
-/** Undefined for what could be read for ever, as a pipe or a device: to systemd those are no unit files, either. */
-function readRegularFile(path: string): string | undefined {
-  return statSync(path).isFile() ? decodeUnitFile(readFileSync(path)) : undefined;
 }
 
 /** Links on the way of one path, as in Linux. */

@@ -1,4 +1,5 @@
 import type { JournalLine } from "@flotilla/client";
+import { printable, printableOutput } from "../../output/printable.js";
 import { longTime, shortTime } from "../../output/times.js";
 
 /** As journalctl's, and YAML; data has the fields of the API. */
@@ -25,6 +26,11 @@ const TIMES = {
   "short-unix": (ms: number) => `${Math.floor(ms / 1_000)}.${micros(ms)}`,
 } as const;
 
+/** Further lines of a message are indented, so that they cannot pass for entries of their own. */
+function messageText(message: string): string {
+  return printableOutput(message).replace(/\n$/, "").replaceAll("\n", "\n        ");
+}
+
 /** All that is known of a line, a field a line, by journalctl's names. */
 function verboseText(line: JournalLine): string {
   const { timestamp, machine, cursor, unit, source, identifier, pid, priority, message } = line;
@@ -38,7 +44,9 @@ function verboseText(line: JournalLine): string {
     ...line.fields,
     MESSAGE: message,
   };
-  const texts = Object.entries(fields).map(([name, value]) => `    ${name}=${value}`);
+  const texts = Object.entries(fields).map(
+    ([name, value]) => `    ${printable(name)}=${messageText(String(value))}`,
+  );
   const time = longTime(timestamp).replace(" UTC", `.${micros(timestamp)} UTC`);
   return [`${time} [i=${cursor}]`, ...texts].join("\n");
 }
@@ -58,5 +66,5 @@ export function journalText(
   const time = TIMES[format](line.timestamp);
   const pid = line.pid > 0 ? `[${line.pid}]` : "";
   const whose = unit === undefined ? "" : `${unit} `;
-  return `${time} ${host} ${whose}${line.identifier}${pid}: ${line.message}`;
+  return `${time} ${host} ${whose}${printable(line.identifier)}${pid}: ${messageText(line.message)}`;
 }

@@ -25,6 +25,7 @@ export function addSecrets(program: Command, context: ContextOf, _environment: E
       const { api, output } = context(command);
       const content = Buffer.from(await api.secrets.readConfig(name));
       if (output.isData) return await output.show({ value: content.toString("base64") }, () => "");
+      if (process.stdout.isTTY) return await output.write(content.toString());
       // Not through `output`, which writes text: the content may be binary.
       await new Promise((resolve) => process.stdout.write(content, resolve));
     });

@@ -8,8 +8,8 @@ import {
   type StoredUnit,
   UnitStore,
 } from "@flotilla/units";
-import { nodeFileSystem } from "@flotilla/units/node";
 import { CliError, messageOf } from "../../errors.js";
+import { limitedFileSystem } from "../../units/unit-file-limit.js";
 import { bootTargets, DEFAULT_TARGET } from "./boot-targets.js";
 
 /** The units of a folder: their texts with drop-ins and what links say of them. */
@@ -46,7 +46,7 @@ export async function readUnitFolder(
 ): Promise<UnitFolder> {
   const directory = resolve(given);
   const names = (await readdir(directory).catch((cause) => refuseFolder(given, cause))).sort();
-  const fileSystem = nodeFileSystem();
+  const fileSystem = limitedFileSystem();
   const own = new UnitStore({ fileSystem, paths: [directory] });
   const linked = [...BUILTIN_TARGETS].flatMap((target) => linkedTo(own.load(target)));
   const elsewhere = await foldersBehindLinks(directory, names);
@@ -86,7 +86,7 @@ function refuseFolder(given: string, cause: unknown): never {
 
 /** Of what links in `.wants` and `.requires` folders lead to, unless the folder has a unit of that name. */
 async function foldersBehindLinks(directory: string, names: readonly string[]): Promise<string[]> {
-  const { readFile, readLink } = nodeFileSystem();
+  const { readFile, readLink } = limitedFileSystem();
   const found = new Set<string>();
   for (const name of names.filter((one) => /\.(?:wants|requires)$/.test(one))) {
     const folder = join(directory, name);

@@ -1,4 +1,5 @@
 import { Command } from "commander";
+import { forStream } from "../../output/printable.js";
 import type { SuperviseOptions } from "./run.js";
 
 /** `flotilla supervise`: a folder of unit files run on this machine, without a cluster. */
@@ -21,7 +22,9 @@ export function superviseCommand(): Command {
     .option("--quiet", "do not print what the units write; it is in their journals", false)
     .action(async (directory: string, units: string[], options: SuperviseOptions) => {
       const { supervise } = await import("./run.js");
-      await supervise(directory, units, options, (line) => process.stdout.write(`${line}\n`));
+      await supervise(directory, units, options, (line) =>
+        process.stdout.write(forStream(process.stdout, `${line}\n`)),
+      );
     });
 }
 

@@ -8,6 +8,7 @@ import {
   type UnitFileSystem,
   type UnitStore,
 } from "@flotilla/units";
+import { limitedFileSystem } from "../../units/unit-file-limit.js";
 import { judge, masked } from "./judge.js";
 import { judgeQuadlet } from "./judge-quadlet.js";
 import { checkOrderOf, filesOf, loadWithNamed } from "./order.js";
@@ -32,7 +33,10 @@ export function checkSources(sources: readonly Source[]): Checked {
   const texts = new Map(sources.map((source) => [labelOf(source), source.text]));
   const others = new Set(sources.map(({ name }) => name));
   const fromStdin = sources.filter(({ path }) => path === "-");
-  const fileSystem = diskWith(new Map(fromStdin.map(({ location, text }) => [location, text])));
+  const fileSystem = diskWith(
+    new Map(fromStdin.map(({ location, text }) => [location, text])),
+    limitedFileSystem(),
+  );
   const label = labelsOf(sources);
   const folders = openFolders(sources, fileSystem, label);
   const alone = sources.flatMap((source) => {

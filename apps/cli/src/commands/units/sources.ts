@@ -1,8 +1,9 @@
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { isQuadletName, isValidUnitName, UnitStore } from "@flotilla/units";
 import { decodeUnitFile, nodeFileSystem } from "@flotilla/units/node";
 import { CliError, messageOf } from "../../errors.js";
+import { checkUnitSize, readUnitBytes } from "../../units/unit-file-limit.js";
 import { ownerOf } from "./drop-ins.js";
 import { NO_FOLDER } from "./unit-folder.js";
 
@@ -38,7 +39,7 @@ export async function readSources(paths: readonly string[], stdinName: string): 
     }
     for (const file of files) {
       const location = resolve(file);
-      const text = await read(file);
+      const text = read(file);
       sources.push(belonging({ path: file, location, name: basename(file), text }));
     }
   }
@@ -73,10 +74,11 @@ async function filesBelow(folder: string): Promise<string[]> {
   return files;
 }
 
-async function read(path: string): Promise<string> {
+function read(path: string): string {
   try {
-    return decodeUnitFile(await readFile(path));
+    return decodeUnitFile(readUnitBytes(path));
   } catch (cause) {
+    if (cause instanceof CliError) throw cause;
     throw new CliError(`${path} cannot be read: ${messageOf(cause)}`, {
       ...{ cause, hint: hintOfName(path), exitCode: 2 },
     });
@@ -92,6 +94,11 @@ function hintOfName(text: string): string | undefined {
 
 async function readStdin(): Promise<string> {
   const chunks: Buffer[] = [];
-  for await (const chunk of process.stdin) chunks.push(chunk as Buffer);
+  let size = 0;
+  for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
+    size += chunk.length;
+    checkUnitSize("standard input", size);
+    chunks.push(chunk);
+  }
   return decodeUnitFile(Buffer.concat(chunks));
 }

@@ -8,9 +8,9 @@ import {
   UnitStore,
   UnitsError,
 } from "@flotilla/units";
-import { nodeFileSystem } from "@flotilla/units/node";
 import { CliError, Exit } from "../../errors.js";
 import { isDataFormat, showData } from "../../output/output.js";
+import { limitedFileSystem } from "../../units/unit-file-limit.js";
 import { printError, printOut } from "./terminal.js";
 
 export interface StoreOptions {
@@ -29,7 +29,7 @@ export function openStore({ path, root }: StoreOptions): UnitStore {
   // Below another root there is no working directory.
   const paths = folders?.map((one) => resolve(root === undefined ? "." : "/", one));
   return new UnitStore({
-    fileSystem: nodeFileSystem(root === undefined ? {} : { root }),
+    fileSystem: limitedFileSystem(root === undefined ? {} : { root }),
     ...(paths && { paths }),
   });
 }

@@ -1,8 +1,11 @@
+import { forStream } from "../../output/printable.js";
+
 /** Writes to one of the process's streams; resolves when it is taken. */
 function write(stream: NodeJS.WriteStream, data: string | Uint8Array): Promise<void> {
   if (data.length === 0) return Promise.resolve();
+  const shown = stream.isTTY ? forStream(stream, Buffer.from(data).toString()) : data;
   return new Promise((resolve, reject) => {
-    stream.write(data, (error) => (error ? reject(error) : resolve()));
+    stream.write(shown, (error) => (error ? reject(error) : resolve()));
   });
 }
 

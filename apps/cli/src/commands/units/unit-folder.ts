@@ -19,10 +19,13 @@ export function openFolder(
 }
 
 /** The disk with these texts, by absolute path, as if they were saved. */
-export function diskWith(texts: ReadonlyMap<string, string>): UnitFileSystem {
-  const disk = nodeFileSystem();
+export function diskWith(
+  texts: ReadonlyMap<string, string>,
+  disk: UnitFileSystem = nodeFileSystem(),
+): UnitFileSystem {
   return {
     readFile: (path) => texts.get(path) ?? disk.readFile(path),
+    sizeOf: (path) => (texts.has(path) ? undefined : disk.sizeOf?.(path)),
     readLink: (path) => (texts.has(path) ? undefined : disk.readLink(path)),
     readFolder: (path) => {
       const saved = disk.readFolder(path);

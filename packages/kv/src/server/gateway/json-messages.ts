@@ -1,6 +1,7 @@
 import type { DescMessage, JsonObject, JsonValue } from "@bufbuild/protobuf";
 import { fromBinary, fromJson, toBinary, toJson } from "@bufbuild/protobuf";
 import { KvError } from "../../api/errors.js";
+import { DEPTH_MAX } from "../../codec/reader.js";
 import { parseJson } from "./json-documents.js";
 import type { GatewayRoute } from "./routes.js";
 
@@ -35,12 +36,14 @@ export function malformedJson(why: string): KvError {
  * Throws for a name that is none of its enum's. Fields that a message does not have are passed over, as by etcd's
  * gateway, and the library would do so with such a name, too: `"result": "NOTEQUAL"` would ask for equality.
  */
-function checkEnums({ fields }: DescMessage, json: JsonValue): void {
+function checkEnums({ fields }: DescMessage, json: JsonValue, depth = 0): void {
   if (typeof json !== "object" || json === null || Array.isArray(json)) return;
+  if (depth > DEPTH_MAX)
+    throw new Error(`messages are nested deeper than the limit of ${DEPTH_MAX}`);
   for (const field of fields) {
     const value = json[field.jsonName] ?? json[field.name] ?? null;
     for (const one of Array.isArray(value) ? value : [value]) {
-      if (field.message !== undefined) checkEnums(field.message, one);
+      if (field.message !== undefined) checkEnums(field.message, one, depth + 1);
       if (field.enum === undefined || typeof one !== "string") continue;
       const { typeName, values } = field.enum;
       if (values.some(({ name }) => name === one)) continue;

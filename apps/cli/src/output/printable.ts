@@ -1,0 +1,29 @@
+/** Shows control characters as escapes, so that text from a unit or image cannot control a terminal. */
+export function printable(text: string): string {
+  return text.replaceAll(/[\p{Cc}\u202a-\u202e\u2066-\u2069]/gu, (character) => {
+    const code = character.charCodeAt(0).toString(16);
+    return code.length > 2 ? `\\u${code}` : `\\x${code.padStart(2, "0")}`;
+  });
+}
+
+/** Like {@link printable}, for a program's output: keeps lines and tabs, and drops colours. */
+export function printableOutput(text: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: it matches terminal escape sequences.
+  const plain = text.replaceAll(/\x1b\[[0-9;]*[mK]/g, "").replaceAll(/\r\n?/g, "\n");
+  return plain.replaceAll(/[^\n\t]+/g, printable);
+}
+
+/** The colours that `painter` writes, or else a run of text without line feeds, tabs or escapes. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it matches terminal escape sequences.
+const PAINTED_OR_PLAIN = /(\x1b\[(?:3[123]|90)m[^\p{Cc}]*\x1b\[0m)|\x1b|[^\n\t\x1b]+/gu;
+
+/**
+ * The last step before text is written to a stream. On a terminal, every control character is shown
+ * as an escape, except line ends, tabs and the CLI's own colours. Pipes and files get the text as is.
+ */
+export function forStream(stream: { readonly isTTY?: boolean }, text: string): string {
+  if (!stream.isTTY) return text;
+  return text
+    .replaceAll("\r\n", "\n")
+    .replace(PAINTED_OR_PLAIN, (match, painted?: string) => painted ?? printable(match));
+}

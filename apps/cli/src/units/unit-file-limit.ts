@@ -1,0 +1,45 @@
+import { closeSync, openSync, readSync } from "node:fs";
+import type { UnitFileSystem } from "@flotilla/units";
+import { nodeFileSystem } from "@flotilla/units/node";
+import { CliError } from "../errors.js";
+
+/** No larger file fits a request to the API, and checking takes about 0.4 s per MiB. */
+const BYTES_MAX = 4 * 1024 * 1024;
+const CHUNK_BYTES = 64 * 1024;
+
+/**
+ * Reads a unit file, which may be a pipe, and stops as soon as it exceeds the limit.
+ *
+ * @throws CliError `bad-unit` beyond the limit, or the error of the file system
+ */
+export function readUnitBytes(path: string): Buffer {
+  const chunks: Buffer[] = [];
+  const descriptor = openSync(path, "r");
+  try {
+    for (let size = 0; ; ) {
+      const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
+      const count = readSync(descriptor, chunk);
+      if (count === 0) return Buffer.concat(chunks);
+      size += count;
+      checkUnitSize(path, size);
+      chunks.push(chunk.subarray(0, count));
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** @throws CliError `bad-unit` if a unit file of this size is beyond the limit */
+export function checkUnitSize(name: string, bytes: number): void {
+  if (bytes <= BYTES_MAX) return;
+  throw new CliError(`${name} is larger than the limit of 4 MiB for a unit file`, {
+    code: "bad-unit",
+    hint: "keep scripts and data in files of their own",
+    exitCode: 2,
+  });
+}
+
+/** The disk for a `UnitStore`, with the limit for the drop-ins and dependencies that it loads. */
+export function limitedFileSystem(options: { readonly root?: string } = {}): UnitFileSystem {
+  return nodeFileSystem({ ...options, beforeRead: checkUnitSize });
+}
