@@ -8,7 +8,7 @@ const ALIASES = new Map([
   ["readwrite", "rw"],
 ]);
 const SWITCHES = new Set(["ro", "rw", "required"]);
-const OPTIONS = {
+const OPTIONS: Readonly<Record<"bind" | "cache" | "secret" | "tmpfs", readonly string[]>> = {
   bind: ["target", "source", "from", "ro", "rw"],
   cache: ["target", "id", "sharing", "source", "from", "ro", "rw", "mode", "uid", "gid"],
   secret: ["target", "id", "source", "env", "required", "ro", "mode", "uid", "gid"],
