@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { inheritedOf } from "../oci/launcher.js";
-import { runtimeFailure } from "../oci/log.js";
+import { logOptions, runtimeFailure } from "../oci/log.js";
 import { findProgram, STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
 import { affinitySteps, runSteps, type Step, stepsCommand } from "../oci/steps.js";
 import { type Identity, resolveIdentity } from "../oci/users.js";
@@ -92,7 +92,7 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
   const cgroups = withoutCgroups(host);
   const runtime = [
     ...[host.runtime.path, "--root", join(container.path, "state"), cgroups.flag],
-    ...["--log", log, "--log-format", "json"],
+    ...logOptions(host.runtime.program, log),
   ];
   const [name, pidFile] = [container.name, bundle.pidFile];
   const entering = ["exec", "--detach", "--pid-file", pidFile, "--process"];

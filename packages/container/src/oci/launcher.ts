@@ -8,7 +8,7 @@ import type { ProcessSpec, SpawnFailure } from "../runtime.js";
 import { RuntimeCommands } from "./commands.js";
 import { bundleConfig, MOUNT_POINTS, NOTIFY_MOUNT } from "./config.js";
 import type { OciRuntime } from "./detect.js";
-import { runtimeFailure } from "./log.js";
+import { logOptions, runtimeFailure } from "./log.js";
 import { outerProtection, procOptions } from "./protection.js";
 import { makeFolders, resolveInRoot } from "./root.js";
 import { plainRules } from "./seccomp.js";
@@ -160,7 +160,7 @@ export class OciLauncher implements Launcher {
     hostDirectory: string | undefined,
   ): string[] {
     const { runtime, commands } = this.#host;
-    const log = ["--log", join(bundle, "log"), "--log-format", "json"];
+    const log = logOptions(runtime.program, join(bundle, "log"));
     const pidFile = join(bundle, "pid");
     // Where a keyring is asked for, the runtime has it already.
     const options = ["--bundle", bundle, ...(spec.protection ? ["--no-new-keyring"] : [])];

@@ -3,15 +3,24 @@ import { join } from "node:path";
 import type { SpawnFailure } from "../runtime.js";
 
 /**
+ * The options that make a container runtime log to `file`. crun logs text, because it also uses
+ * that format on the container's standard error if the final execve fails.
+ */
+export function logOptions(program: string, file: string): string[] {
+  return ["--log", file, "--log-format", program === "crun" ? "text" : "json"];
+}
+
+/**
  * Explains a failed start from the files in its bundle: `error` of `helper/container.pl`, or the
- * JSON `log` of crun or runc.
+ * `log` of crun or runc.
  */
 export async function runtimeFailure(bundle: string, failure: SpawnFailure): Promise<SpawnFailure> {
   const read = (name: string): Promise<string> =>
     readFile(join(bundle, name), "utf8").catch(() => "");
   const setUpError = (await read("error")).trim();
   if (setUpError !== "") return { step: "NAMESPACE", exitCode: 226, message: setUpError };
-  const message = lastError(await read("log")) ?? failure.message;
+  const log = await read("log");
+  const message = lastError(log) ?? lastLine(log) ?? failure.message;
   if (/executable|exec: |execve|exec container process|exec \//i.test(message)) {
     return { step: "EXEC", exitCode: 203, message };
   }
@@ -26,6 +35,11 @@ export function lastError(log: string): string | undefined {
   const entries = objectsIn(log).filter((entry) => typeof entry.msg === "string");
   const entry = entries.findLast(({ level }) => level === "error" || level === "fatal");
   return (entry ?? entries.at(-1))?.msg?.trim();
+}
+
+function lastLine(log: string): string | undefined {
+  const line = log.trim().split("\n").at(-1);
+  return line?.replace(/^\d{4}-\d\d-\d\dT[\d:.]+Z: /, "") || undefined;
 }
 
 interface LogEntry {

@@ -40,8 +40,13 @@ export async function makeFolders(root: string, names: readonly string[]): Promi
 /**
  * Where a path of the container is on the host: every symbolic link is followed inside the root,
  * as if it were `/`, so that a link in an image cannot lead out. Undefined where nothing is.
+ * `onVisit` receives each path of the container that is looked up on the way.
  */
-export async function resolveInRoot(root: string, path: string): Promise<string | undefined> {
+export async function resolveInRoot(
+  root: string,
+  path: string,
+  onVisit?: (path: string) => void,
+): Promise<string | undefined> {
   const pending = path.split("/");
   const done: string[] = [];
   let links = 0;
@@ -51,6 +56,7 @@ export async function resolveInRoot(root: string, path: string): Promise<string 
       done.pop();
       continue;
     }
+    onVisit?.(join("/", ...done, part));
     const here = join(root, ...done, part);
     const found = await lstat(here).catch(() => undefined);
     if (found === undefined) return undefined;
