@@ -18,3 +18,11 @@ it.each(["RootImage=/image", "MountImages=/image:/srv", "ExtensionImages=/image"
 it("takes what machines decide as it is", () => {
   expect(check("a@.service", "Environment=ID=%m HOST=%H I=%i", "RootDirectory=/srv")).toEqual([]);
 });
+
+it("names the .container file in a container's errors and warnings", () => {
+  const checkContainer = (line: string) =>
+    checkUnit(parseUnitName("web@.service"), `[Container]\nImage=localhost/web\n${line}\n`);
+  expect(checkContainer("")).toEqual([expect.stringMatching(/^web@\.container:1:1: warning/)]);
+  expect(() => checkContainer("PublishPort=80")).toThrow("web@.container cannot be used");
+  expect(check("a.service", "Typo=1")).toEqual([expect.stringMatching(/^a\.service:3:1/)]);
+});

@@ -2,6 +2,7 @@ import type { Explanation, PutUnitResult, UnitDetail } from "@flotilla/client";
 import { whyUnsupported } from "@flotilla/supervisor";
 import {
   checkContainerIntent,
+  containerNameOf,
   formatDiagnostic,
   parseUnitFile,
   parseUnitName,
@@ -118,16 +119,20 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
 
 /** Throws NodeError `bad-unit` with every diagnostic when the cluster could not run the unit. */
 export function checkUnit(name: UnitName, content: string): string[] {
-  const misplaced = checkContainerIntent(name, parseUnitFile(content, { file: name.name }));
+  const parsed = parseUnitFile(content, { file: name.name });
+  const misplaced = checkContainerIntent(name, parsed);
   if (misplaced.length > 0) {
     throw new NodeError("bad-unit", `${name.name} cannot be used as it is`, {
       diagnostics: misplaced.map((one) => formatDiagnostic(one)),
     });
   }
   const { model, diagnostics } = parseUnit(name.name, content);
-  const lines = diagnostics.map((diagnostic) => formatDiagnostic(diagnostic));
+  // The cluster knows a container by its service's name, but the lines are in a .container file.
+  const isContainer = parsed.sections.some((section) => section.name === "Container");
+  const file = (isContainer && containerNameOf(name.name)) || name.name;
+  const lines = diagnostics.map((diagnostic) => formatDiagnostic({ ...diagnostic, file }));
   if (model === undefined || diagnostics.some(({ severity }) => severity === "error")) {
-    throw new NodeError("bad-unit", `${name.name} cannot be used as it is`, { diagnostics: lines });
+    throw new NodeError("bad-unit", `${file} cannot be used as it is`, { diagnostics: lines });
   }
   const unsupported = whyUnsupported(name, content);
   if (unsupported !== undefined) throw new NodeError("bad-unit", unsupported);
