@@ -11,6 +11,7 @@ import { mangleUnitName, serviceNameOf } from "@flotilla/units";
 import { CliError, Exit, messageOf } from "../../errors.js";
 import { spanOption } from "../../span-option.js";
 import { DEFAULT_TARGET } from "./boot-targets.js";
+import { refuseClusterValues } from "./cluster-values.js";
 import { readUnitFolder, type UnitFolder } from "./folder.js";
 import { refuseMachinesOwn } from "./machines-own.js";
 import { OrderedLines } from "./ordered-lines.js";
@@ -65,6 +66,10 @@ export async function supervise(
     throw new CliError(`${directory} has no ${absent.join(" and no ")}`, {
       hint: `ls ${directory} shows what there is`,
     });
+  }
+  const ownNames = roots.map((name) => folder.aliases.get(name) ?? name);
+  for (const name of pulledIn(new Map([...folder.targets, ...folder.units]), ownNames)) {
+    refuseClusterValues(name, folder.units.get(name) ?? "");
   }
   const emergency = new Emergency(print);
   const { runtime, supervisor } = await openState(options, print, emergency);
@@ -275,6 +280,7 @@ class FolderRun {
 
   async #load(name: string, text: string): Promise<void> {
     try {
+      refuseClusterValues(name, text);
       const { diagnostics } = await this.#supervisor.load(name, text);
       for (const { severity, message, span } of diagnostics) {
         if (severity !== "info") this.#print(`${name}:${span.start.line}: ${severity}: ${message}`);
