@@ -69,6 +69,12 @@ function explain(error: unknown): { reason: string; hint?: string } {
       hint: "list the registry as insecure to allow plain HTTP",
     };
   }
+  if (code === "ECONNREFUSED") {
+    return {
+      reason: message,
+      hint: "check the image's name and its registry; build or load a localhost/ image before using it",
+    };
+  }
   return { reason: /TIMEOUT/.test(code) ? "the server did not respond in time" : message };
 }
 

@@ -10,6 +10,7 @@ import { text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { bypassesProxy } from "../../src/registry/hosts.js";
 import { createRegistryClient, type RegistryClientOptions } from "../../src/registry/index.js";
+import { Backoff } from "../../src/registry/retry.js";
 import { layer, manifest, noWait } from "./fixtures.js";
 
 const serve: RequestListener = (_, response) => {
@@ -125,3 +126,10 @@ test.each(["", "HTTP/1.1 403 Forbidden\r\n\r\n"])(
     expect(await insecure.getManifest("1", {})).toEqual(manifest);
   },
 );
+
+test("suggests checking the image's name if the connection is refused", async () => {
+  const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
+  await expect(
+    new Backoff("pull localhost/wbe", noWait).run(() => Promise.reject(refused)),
+  ).rejects.toMatchObject({ hint: expect.stringContaining("check the image's name") });
+});

@@ -5,6 +5,7 @@ import { tells } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
 import { build } from "./build.js";
 import { commit, diff } from "./containers.js";
+import { refuseDockerOptions } from "./docker-options.js";
 import { inspectImages, listImages, showHistory } from "./list.js";
 import { login, logout } from "./login.js";
 import { pruneImages, removeImages, transfer } from "./manage.js";
@@ -133,7 +134,7 @@ function addManagement(image: Command, act: Act): void {
 }
 
 function addContainerVerbs(program: Command, act: Act, environment: Environment): void {
-  program
+  const runCommand = program
     .command("run <image> [command...]")
     .description("run a container once on the cluster, with its output and exit code")
     .option("--rm", "destroy its unit afterwards")
@@ -149,6 +150,7 @@ function addContainerVerbs(program: Command, act: Act, environment: Environment)
         run(context, environment, [image, ...command], options),
       ),
     );
+  refuseDockerOptions(runCommand);
   tells(program.command("diff <unit>"))
     .description("list the paths that a container has added (A), changed (C) or deleted (D)")
     .option(...MACHINE)

@@ -2,11 +2,11 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import { ClientError, type PostRun, type RunProgress } from "@flotilla/client";
 import type { Context } from "../../context.js";
-import { Exit } from "../../errors.js";
+import { CliError, Exit } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { printable } from "./printable.js";
 import { TransferProgress } from "./progress.js";
-import { assignments, credentialsFor } from "./shared.js";
+import { assignments, credentialsFor, toCliError } from "./shared.js";
 
 /** Options of `run`. */
 export interface RunOptions {
@@ -21,6 +21,9 @@ export interface RunOptions {
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+
+/** Docker's exit code for a failure of the tool, as opposed to one of the container's command. */
+const RUN_FAILED = 125;
 
 /** `flotilla run`. The container's output and exit code become this command's. */
 export async function run(
@@ -63,12 +66,18 @@ export async function run(
     if (reason !== undefined) context.warn(`flotilla: ${printable(reason)}`);
     if (exitCode !== 0) throw new Exit(exitCode);
   } catch (error) {
-    if (!signal.aborted) throw error;
+    if (!signal.aborted) throw withRunExitCode(toCliError(error));
     if (unit !== undefined) await stop(context, unit, remove);
     throw new Exit(128 + constants.signals[signal.reason as NodeJS.Signals]);
   } finally {
     for (const each of SIGNALS) process.off(each, interrupt);
   }
+}
+
+function withRunExitCode(error: unknown): unknown {
+  if (!(error instanceof CliError)) return error;
+  const { message, code, hint, details, cause } = error;
+  return new CliError(message, { code, hint, details, cause, exitCode: RUN_FAILED });
 }
 
 /** The daemon does the same when the connection closes. This makes sure that it is done on return. */
