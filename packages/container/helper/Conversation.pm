@@ -38,6 +38,7 @@
 #   unautomount REQ KEY                          reply
 #   close   KEY                                  nothing: a descriptor that was sent is not needed
 #   credit  ID BYTES                             nothing: that much more output may be sent
+#   notify-credit ID MESSAGES                    nothing: that many more may be sent; no limit before the first
 #   note    KEY VALUE                            nothing: kept for the next daemon; "" forgets it
 #   hold    MS SAID                              nothing: if the daemon goes, wait only until then; what
 #                                                is leased ends then in any case; SAID: when the MS began, by

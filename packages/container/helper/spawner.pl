@@ -47,10 +47,12 @@ use constant {
   REMOVE_MAX_S => 10,
   LATE_S       => 0.1,         # how long an answer may wait for execve
   KEPT_CREDIT  => 256 << 10,   # output held of a sandbox while there is no daemon
+  FIONREAD     => 0x541B,
+  REAP_MAX     => 256,         # children reaped in one turn
   KEPT_ENDED   => 256,         # ended processes that a sandbox remembers
 };
 # What a daemon may not assume of every helper of this VERSION; see src/helper/protocol.ts.
-use constant FEATURES => qw(sigwait);
+use constant FEATURES => qw(sigwait notify-credit drain-at-exit);
 
 my (@locks, $lock_wait_ms, $grace_ms);
 my (%sandbox, %process);             # by id; by pid
@@ -173,6 +175,7 @@ my %unanswered = (
   adopt     => sub { push @adopting, @_ },
   hold      => \&hold_on,
   note      => \&take_note,
+  'notify-credit' => \&add_notify_credit,
   quit      => sub { $quit = 1 },
 );
 
@@ -220,11 +223,14 @@ sub make_sandbox {
 
 sub cgroups_of { return map { s{/cgroup\.procs$}{}r } @{ $_[0]{procs} } }
 
+# After an exit it reads all that the socket can hold (net.unix.max_dgram_qlen), with credit or without.
 sub read_notify {
-  my ($box) = @_;
+  my ($box, $after_exit) = @_;
   # A bound for one turn, so that a chatty unit does not keep others waiting.
-  for (1 .. 64) {
+  for (1 .. ($after_exit ? 1024 : 64)) {
+    if (!$after_exit && ($box->{notify_credit} // 1) <= 0) { pause_watch(fileno $box->{socket}); return }
     my ($pid, $data, @numbers) = receive_notify($box->{socket}) or return;
+    $box->{notify_credit}-- if defined $box->{notify_credit};
     my @keys = hold_descriptors($box->{id}, @numbers);
     my $dropped = announce($box, 'notify', $box->{id}, $pid, $data, @keys) or next;
     close_descriptor($_) for sent_with($dropped);
@@ -239,6 +245,14 @@ sub add_credit {
   my $box = $sandbox{$id} or return;
   $box->{credit} += $bytes;
   resume_watch($_) for $box->{credit} > 0 ? keys %{ $box->{pipes} } : ();
+}
+
+# Messages are counted only for a daemon that gives credit for them.
+sub add_notify_credit {
+  my ($id, $messages) = @_;
+  my $box = $sandbox{$id} or return;
+  $box->{notify_credit} += $messages;
+  resume_watch(fileno $box->{socket}) if $box->{socket};
 }
 
 sub signal_one {
@@ -453,12 +467,12 @@ sub watch_pipe {
   pause_watch($fd) if $box->{credit} <= 0;
 }
 
-# True when something was read.
+# Gives the number of bytes that were read.
 sub read_pipe {
-  my ($process, $pipe, $stream) = @_;
+  my ($process, $pipe, $stream, $without_credit) = @_;
   my $box = $process->{box};
   my $fd = fileno $pipe;
-  if ($box->{credit} <= 0) {
+  if ($box->{credit} <= 0 && !$without_credit) {
     pause_watch($_) for keys %{ $box->{pipes} };
     return 0;
   }
@@ -472,7 +486,7 @@ sub read_pipe {
   }
   $box->{credit} -= $got;
   announce($box, 'output', $box->{id}, $process->{pid}, $stream, $data);
-  return 1;
+  return $got;
 }
 
 # An orphan of the sandbox has become a child of this helper, the subreaper: its end can be told.
@@ -511,7 +525,11 @@ sub read_report {
 }
 
 sub reap {
-  while ((my $pid = waitpid -1, POSIX::WNOHANG()) > 0) {
+  my $reaped = 0;
+  while (1) {
+    # Orphans may end as fast as they are reaped. The signal brings the rest into the next turn.
+    if (++$reaped > REAP_MAX) { kill 'CHLD', $$; return }
+    (my $pid = waitpid -1, POSIX::WNOHANG()) > 0 or return;
     my $status = $?;
     my $process = delete $process{$pid};
     if (!$process) {
@@ -524,15 +542,19 @@ sub reap {
   }
 }
 
-# What was written before the end is sent before the end is told, as far as credit reaches.
+# What was written before the end is sent before the end is told, with credit or without.
 sub finished {
   my ($process, $status) = @_;
   my $box = $process->{box};
   for my $stream (1, 2) {
     my $pipe = $process->{pipes}[ $stream - 1 ] or next;
-    for (1 .. 32) { last unless defined fileno $pipe && read_pipe($process, $pipe, $stream) }
+    next unless defined fileno $pipe;
+    # Only what is there now: a process that stays may keep writing to the pipe.
+    ioctl $pipe, FIONREAD, my $count = pack 'l', 0;
+    my $left = unpack 'l', $count;
+    while ($left > 0) { $left -= read_pipe($process, $pipe, $stream, 1) || $left }
   }
-  read_notify($box) if $box->{socket};
+  read_notify($box, 1) if $box->{socket};
   note_logout($process->{login}, $process->{pid}, $status) if defined $process->{login};
   delete $box->{main}{ $process->{pid} };
   $restless{ $box->{id} } = $box;
@@ -595,6 +617,8 @@ sub daemon_lost {
       signal_all($box, 9);
       next;
     }
+    delete $box->{notify_credit};
+    resume_watch(fileno $box->{socket}) if $box->{socket};
     next if $box->{parked};
     $box->{parked} = 1;
     $box->{credit} = KEPT_CREDIT;

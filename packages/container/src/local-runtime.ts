@@ -13,6 +13,7 @@ import { type OciHost, OciLauncher } from "./oci/launcher.js";
 import { checkRoot } from "./oci/root.js";
 import { DispatchingLauncher } from "./process/dispatch.js";
 import { processLauncher } from "./process/launcher.js";
+import { pacer } from "./process/pacer.js";
 import { HelperSandbox, type Launcher, type Warning } from "./process/sandbox.js";
 import type {
   Automount,
@@ -168,6 +169,10 @@ export class HelperRuntime implements LocalRuntime {
 
   keptDescriptors(id: string): readonly KeptDescriptor[] {
     return this.#parts.host.keptDescriptors(id);
+  }
+
+  pace(costMs: number): Promise<void> {
+    return new Promise((resolve) => pacer.run(resolve, costMs));
   }
 
   hold(ms: number): void {

@@ -41,6 +41,11 @@ export interface Runtime extends AsyncDisposable {
    * nothing outlives this user.
    */
   note?: ((key: string, value: string) => void) | undefined;
+  /**
+   * Resolves when the caller may do about `costMs` of bulk work, such as reading a journal. That work shares
+   * its part of the event loop with the output of sandboxes. Absent if the runtime sets no such limit.
+   */
+  pace?(costMs: number): Promise<void>;
   /** Lets go of everything without stopping it, in place of disposal. */
   detach?(): Promise<void>;
 }

@@ -18,6 +18,8 @@ export interface SandboxSpec extends ResourceLimits {
    * cgroup v2, such as `memory`, are there for them.
    */
   readonly delegated?: readonly string[];
+  /** Its processes may use a real-time scheduling policy, which some kernels refuse in a cpu cgroup. */
+  readonly realTime?: boolean;
   /** It runs under the lease that the runtime is told of, and never longer. */
   readonly leased?: boolean;
   /**
@@ -68,18 +70,21 @@ export interface Sandbox {
   readonly adopted?: readonly AdoptedProcess[] | undefined;
   /** Limits of the specification that this machine cannot enforce: `tasksMax`, `tasksMax of a.slice`. */
   readonly ignoredLimits?: readonly string[];
-  /** Output of every process of the sandbox; not reading it blocks the writer, never grows memory without bound. */
-  onOutput: ((chunk: OutputChunk) => void) | undefined;
+  /**
+   * Output of every process of the sandbox; not reading it blocks the writer, never grows memory without bound.
+   * A reader that returns a promise gets the next chunk when that has settled.
+   */
+  onOutput: ((chunk: OutputChunk) => unknown) | undefined;
   /**
    * A datagram on the notify socket, split at newlines. `pid` is 0 where the sender cannot be told. The
-   * descriptors that came along are the reader's to close.
+   * descriptors that came along are the reader's to close. A returned promise holds back the next datagram.
    */
   onNotify:
     | ((
         message: Readonly<Record<string, string>>,
         pid: number,
         descriptors?: readonly SentDescriptor[],
-      ) => void)
+      ) => unknown)
     | undefined;
   /** Called when the last process of the sandbox is gone. */
   onEmpty: (() => void) | undefined;

@@ -227,7 +227,7 @@ export class UnitSupervisor implements LocalSupervisor {
 
   journal(name: string, options?: JournalOptions): AsyncIterable<JournalEntry> {
     assertUnitName(name);
-    return this.#journal.read(name, options);
+    return this.#journal.read(name, options, (ms) => this.#options.runtime.pace?.(ms));
   }
 
   onChange(listener: (status: UnitStatus) => void): () => void {
@@ -274,6 +274,7 @@ export class UnitSupervisor implements LocalSupervisor {
       runtime: this.#options.runtime,
       clock: this.#clock,
       log: (line) => this.#log.append(entry, line),
+      roomInLog: () => this.#log.room(entry),
       onChange: (change) => this.#changed(entry, change),
       onBegin: (change) => this.#log.begins(entry, change),
       onRestart: () => this.#restart(entry.name),

@@ -1,4 +1,4 @@
-import type { GivenEntry } from "./journal/entry.js";
+import { type GivenEntry, INFORMATION } from "./journal/entry.js";
 import type { Journal } from "./journal/journal.js";
 import type { LoadedUnits } from "./loaded-units.js";
 import type { CoarseChange, UnitChange } from "./unit.js";
@@ -16,10 +16,16 @@ export class UnitLog {
   }
 
   /** What the supervisor has to say of a unit. */
-  write(name: string, message: string): void {
+  write(name: string, message: string, priority: number = INFORMATION): void {
     const entry = this.#units.get(name);
     const { pid } = process;
-    const line = { source: "supervisor", identifier: "supervisor", pid, message } as const;
+    const line = {
+      source: "supervisor",
+      identifier: "supervisor",
+      pid,
+      priority,
+      message,
+    } as const;
     if (entry) this.append(entry, line);
     else this.#journal.append(name, line);
   }
@@ -27,6 +33,11 @@ export class UnitLog {
   append(entry: UnitEntry, line: GivenEntry): void {
     const { logFields: fields } = entry.definition;
     this.#journal.append(journalOf(entry), fields ? { ...line, fields } : line);
+  }
+
+  /** Resolves when the unit's journal has room for more. Undefined if it has room now. */
+  room(entry: UnitEntry): Promise<void> | undefined {
+    return this.#journal.room(journalOf(entry));
   }
 
   /** A change is about to begin: what the unit writes in it comes after the word of it. */

@@ -29,6 +29,8 @@ export interface UnitSurroundings {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Appends to the unit's journal. */
   readonly log: (entry: GivenEntry) => void;
+  /** Resolves when the unit's journal has room for more. Undefined if it has room now. */
+  readonly roomInLog: () => Promise<void> | undefined;
   readonly onChange: (change: UnitChange) => void;
   /** Called before a command runs that a change of state follows: what it writes comes after the word of that. */
   readonly onBegin: (change: CoarseChange) => void;

@@ -10,6 +10,7 @@ import type { Limit } from "./limit.js";
 import { limitsOf } from "./limits.js";
 import { makeRoom, ownCgroup } from "./own-cgroup.js";
 import { type LimitWrite, SandboxCgroup } from "./sandbox-cgroup.js";
+import { SharedLimits } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
 
 /** In a v1-only machine one controller's tree tells which processes belong together. */
@@ -33,6 +34,7 @@ export class Cgroups {
   readonly #parent: string | undefined;
   /** The parent below each mount point of v1, without the mount point. */
   readonly #relative: string;
+  readonly #shared: SharedLimits | undefined;
 
   private constructor(
     mode: CgroupMode,
@@ -44,6 +46,7 @@ export class Cgroups {
     this.#layout = layout;
     this.#parent = parent;
     this.#relative = relativeParent;
+    if (parent !== undefined) this.#shared = new SharedLimits(layout, parent, relativeParent);
   }
 
   /**
@@ -143,6 +146,7 @@ export class Cgroups {
       track,
       accounting,
       limits,
+      shared: this.#shared?.of(spec, path) ?? [],
       ignored,
       // runc makes its cgroups in every v1 tree.
       everywhere: this.#layout.mounts.map((mount) => join(mount, this.#relative, path)),

@@ -3,6 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ResourceUsage } from "../runtime.js";
+import { SHARED_LIMIT } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
 import { usageOf } from "./usage.js";
 
@@ -24,6 +25,7 @@ interface CgroupFields {
   readonly track: string;
   readonly accounting: string | undefined;
   readonly limits: readonly LimitWrite[];
+  readonly shared?: readonly LimitWrite[];
   readonly ignored: readonly string[];
   readonly everywhere: readonly string[];
 }
@@ -35,6 +37,8 @@ export class SandboxCgroup {
   /** Joined to have what `track` does not count by itself counted: CPU time (v1), memory (v2: it is `track`). */
   readonly accounting: string | undefined;
   readonly limits: readonly LimitWrite[];
+  /** The limits on all sandboxes of the runtime together. */
+  readonly shared: readonly LimitWrite[];
   /** Where a container runtime may have made cgroups for it. */
   readonly everywhere: readonly string[];
   #ignored: readonly string[];
@@ -47,6 +51,7 @@ export class SandboxCgroup {
     this.track = fields.track;
     this.accounting = fields.accounting;
     this.limits = fields.limits;
+    this.shared = fields.shared ?? [];
     this.everywhere = fields.everywhere;
     this.#ignored = fields.ignored;
   }
@@ -68,7 +73,9 @@ export class SandboxCgroup {
 
   /** Takes the names of the limits that the helper could not write. */
   refuse(names: readonly string[]): void {
-    this.#ignored = [...new Set([...this.#ignored, ...names])];
+    this.#ignored = [...new Set([...this.#ignored, ...names])].filter(
+      (name) => name !== SHARED_LIMIT,
+    );
   }
 
   /** Forgets the OOM kills so far. */

@@ -241,6 +241,12 @@ export class Helper {
     this.#write(encodeFrame(["credit", id, String(bytes)]));
   }
 
+  /** Lets the helper send `messages` more of a sandbox's sd_notify messages, if it counts them. */
+  notifyCredit(id: string, messages: number): void {
+    if (!this.has("notify-credit")) return;
+    this.#write(encodeFrame(["notify-credit", id, String(messages)]));
+  }
+
   /** Ends the conversation for good: the helper kills what is left and exits. */
   async close(): Promise<void> {
     this.#write(encodeFrame(["quit"]));

@@ -15,9 +15,11 @@ export const OLDEST_HELPER_VERSION = 11;
 /**
  * What a helper can name in `ready`. The daemon has a fallback for each, because an adopted helper
  * may be older. `sigwait`: it recognizes a container's PID 1 that waits for a signal in sigtimedwait,
- * and does not kill it as one without a handler.
+ * and does not kill it as one without a handler. `notify-credit`: it reads only as many sd_notify
+ * messages as the daemon has allowed. `drain-at-exit`: it sends what is in the pipes of a process
+ * before its exit, even without credit.
  */
-export type HelperFeature = "sigwait";
+export type HelperFeature = "sigwait" | "notify-credit" | "drain-at-exit";
 
 /** Whether a daemon can use a helper. */
 export type Compatibility = "compatible" | "too-old" | "too-new";

@@ -1,4 +1,6 @@
-import type { OutputChunk } from "../runtime.js";
+import type { OutputChunk, Sandbox } from "../runtime.js";
+import { PacedQueue } from "./paced-queue.js";
+import type { Pacer } from "./pacer.js";
 
 /**
  * How much of a sandbox's output may be on its way or held here. When that much is unread, the
@@ -6,46 +8,61 @@ import type { OutputChunk } from "../runtime.js";
  */
 export const OUTPUT_WINDOW_BYTES: number = 256 << 10;
 
-/** Holds output until there is a reader, and gives the helper credit for what was read. */
+/** The most that a reader gets in one step. Every byte may be a line. */
+export const SLICE_BYTES: number = 8 << 10;
+
+/** Hands output to its reader in paced slices, and gives the helper credit for what was read. */
 export class OutputGate {
   readonly #grant: (bytes: number) => void;
-  readonly #held: OutputChunk[] = [];
-  #reader: ((chunk: OutputChunk) => void) | undefined;
+  readonly #queue: PacedQueue<OutputChunk>;
+  #reader: Sandbox["onOutput"];
   #read = 0;
+  #received = 0;
 
-  constructor(grant: (bytes: number) => void) {
+  constructor(pacer: Pacer, grant: (bytes: number) => void) {
     this.#grant = grant;
+    this.#queue = new PacedQueue({ pacer, minimumMs: 0, deliver: (chunk) => this.#deliver(chunk) });
+    this.#queue.setPaused(true);
   }
 
-  get reader(): ((chunk: OutputChunk) => void) | undefined {
+  get reader(): Sandbox["onOutput"] {
     return this.#reader;
   }
 
   /** Setting a reader hands it what was held; setting none pauses. */
-  set reader(reader: ((chunk: OutputChunk) => void) | undefined) {
+  set reader(reader: Sandbox["onOutput"]) {
     this.#reader = reader;
-    while (this.#reader !== undefined) {
-      const chunk = this.#held.shift();
-      if (chunk === undefined) break;
-      this.#deliver(this.#reader, chunk);
+    this.#queue.setPaused(reader === undefined);
+  }
+
+  /** Whether the helper may have run out of credit, and left output in the pipes. */
+  get mayHaveFilled(): boolean {
+    return this.#received >= OUTPUT_WINDOW_BYTES;
+  }
+
+  push({ stream, pid, data }: OutputChunk): void {
+    this.#received += data.length;
+    for (let at = 0; at < data.length; at += SLICE_BYTES) {
+      const slice = data.subarray(at, at + SLICE_BYTES);
+      // A small view would keep the whole receive buffer alive while it waits.
+      const isSmall = data.length < data.buffer.byteLength / 4;
+      this.#queue.push({ stream, pid, data: isSmall ? Buffer.from(slice) : slice });
     }
   }
 
-  push(chunk: OutputChunk): void {
-    if (this.#reader === undefined || this.#held.length > 0) {
-      // A copy: the chunk is a view on a larger receive buffer, which would be kept whole.
-      this.#held.push({ ...chunk, data: Uint8Array.from(chunk.data) });
-    } else this.#deliver(this.#reader, chunk);
+  /** Resolves when the output so far has been read. Undefined if it has, or if there is no reader. */
+  delivered(): Promise<void> | undefined {
+    return this.#queue.delivered();
   }
 
   /** A new helper starts with a whole window. */
   reset(): void {
-    this.#read = this.#held.reduce((sum, chunk) => sum - chunk.data.length, 0);
+    this.#read = this.#queue.items.reduce((sum, chunk) => sum - chunk.data.length, 0);
   }
 
-  #deliver(reader: (chunk: OutputChunk) => void, chunk: OutputChunk): void {
+  #deliver(chunk: OutputChunk): unknown {
     try {
-      reader(chunk);
+      return this.#reader?.(chunk);
     } finally {
       this.#read += chunk.data.length;
       if (this.#read >= OUTPUT_WINDOW_BYTES / 4) {

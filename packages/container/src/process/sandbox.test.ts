@@ -7,6 +7,7 @@ test("what is deleted while it is being made does not go on watching for OOM kil
   const calls: string[] = [];
   const cgroup: Partial<SandboxCgroup> = {
     limits: [],
+    shared: [],
     refuse: () => {},
     followOom: () => calls.push("follow"),
     unfollowOom: () => calls.push("unfollow"),

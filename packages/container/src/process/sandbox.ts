@@ -7,7 +7,6 @@ import type { SandboxEvents } from "../helper/events.js";
 import type { KeptProcess } from "../helper/kept.js";
 import type {
   AdoptedProcess,
-  OutputChunk,
   ProcessExit,
   ProcessSpec,
   ResourceUsage,
@@ -16,8 +15,9 @@ import type {
   SentDescriptor,
   SpawnFailure,
 } from "../runtime.js";
-import { parseNotify } from "./notify.js";
+import { NotifyGate } from "./notify-gate.js";
 import { OUTPUT_WINDOW_BYTES, OutputGate } from "./output-gate.js";
+import { pacer } from "./pacer.js";
 import { exitOf, sendSignal, signalNumber } from "./signals.js";
 
 /** How a specification becomes something that the helper can execute. */
@@ -78,11 +78,14 @@ export interface SandboxParts {
 export class HelperSandbox implements Sandbox {
   readonly id: string;
   readonly notifySocket?: string;
-  onNotify: Sandbox["onNotify"];
   onEmpty: Sandbox["onEmpty"];
   onOomKilled: Sandbox["onOomKilled"];
   readonly #parts: SandboxParts;
   readonly #output: OutputGate;
+  readonly #notifications: NotifyGate;
+  /** Exits that wait for the output and messages that came before them. */
+  readonly #heldExits = new Set<Promise<void>>();
+  #execs = 0;
   #attaching: Promise<Helper> | undefined;
   /** The helper's answer to the making of the sandbox. */
   #made: Promise<void> = Promise.resolve();
@@ -96,7 +99,10 @@ export class HelperSandbox implements Sandbox {
   constructor(parts: SandboxParts) {
     this.id = parts.id;
     this.#parts = parts;
-    this.#output = new OutputGate((bytes) => this.#helper?.credit(this.id, bytes));
+    this.#output = new OutputGate(pacer, (bytes) => this.#helper?.credit(this.id, bytes));
+    this.#notifications = new NotifyGate(pacer, (messages) => {
+      if (parts.notify !== undefined) this.#helper?.notifyCredit(this.id, messages);
+    });
     if (parts.notify !== undefined) this.notifySocket = parts.launcher.notifyPath(parts.notify);
   }
 
@@ -105,12 +111,20 @@ export class HelperSandbox implements Sandbox {
     return this.#parts.cgroup?.ignored ?? this.#parts.ignoredLimits;
   }
 
-  get onOutput(): ((chunk: OutputChunk) => void) | undefined {
+  get onOutput(): Sandbox["onOutput"] {
     return this.#output.reader;
   }
 
-  set onOutput(reader: ((chunk: OutputChunk) => void) | undefined) {
+  set onOutput(reader: Sandbox["onOutput"]) {
     this.#output.reader = reader;
+  }
+
+  get onNotify(): Sandbox["onNotify"] {
+    return this.#notifications.reader;
+  }
+
+  set onNotify(reader: Sandbox["onNotify"]) {
+    this.#notifications.reader = reader;
   }
 
   /** The processes of an earlier daemon, of a sandbox that was adopted. */
@@ -128,17 +142,19 @@ export class HelperSandbox implements Sandbox {
     this.#helper = helper;
     this.#adopted = kept.map(({ pid, tag, executed, exited }) => {
       this.#processes++;
-      const over = exited.then((status) => {
+      const over = deferred<ProcessExit>();
+      void exited.then((status) => {
         this.#processes--;
-        return exitOf(status);
+        this.#tellExit(true, () => over.resolve(exitOf(status)));
       });
-      return { pid, tag, executed, exited: over };
+      return { pid, tag, executed, exited: over.promise };
     });
     // Where it fails the helper is lost, which `lost` tells.
     void helper.resumeSandbox(this.id, OUTPUT_WINDOW_BYTES, this.#events()).then(
       (ignored) => this.#isMade(ignored),
       () => {},
     );
+    this.#notifications.open();
   }
 
   /** Takes back what was made for a sandbox that never came to be. */
@@ -168,14 +184,17 @@ export class HelperSandbox implements Sandbox {
     const launch = await launcher.launch(spec);
     const executed = deferred<SpawnFailure | undefined>();
     const exited = deferred<ProcessExit>();
+    // A health check writes elsewhere, and must not time out behind the service's output.
+    const writesOutput = spec.stdout === undefined || spec.stderr === undefined;
     this.#processes++;
+    this.#execs++;
     try {
       const owned = isDelegated && cgroup !== undefined ? ["own-cgroup", cgroup.track] : [];
       const pid = await helper.exec(this.id, [...launch.settings, ...owned], {
         executed: (failure) => executed.resolve(failure),
         exited: (status) => {
           this.#processes--;
-          exited.resolve(exitOf(status));
+          this.#tellExit(writesOutput, () => exited.resolve(exitOf(status)));
         },
       });
       return this.#running(pid, launch, executed.promise, exited.promise);
@@ -226,7 +245,7 @@ export class HelperSandbox implements Sandbox {
     const exited = deferred<ProcessExit>();
     const events = {
       executed: () => {},
-      exited: (status: number) => exited.resolve(exitOf(status)),
+      exited: (status: number) => this.#tellExit(true, () => exited.resolve(exitOf(status))),
     };
     await helper.watch(this.id, pid, events);
     return { pid, exited: exited.promise };
@@ -270,12 +289,55 @@ export class HelperSandbox implements Sandbox {
       });
     }
     if (helper?.lost) await cgroup?.kill();
+    await Promise.all([
+      ...this.#heldExits,
+      this.#output.delivered(),
+      this.#notifications.delivered(),
+    ]);
     await launcher.delete();
     const left = cgroup !== undefined && (helper?.lost === true || launcher.makesCgroups);
     if (left && !(await cgroup.remove())) {
       throw new ContainerError("busy", `processes of ${this.id} survive SIGKILL`);
     }
     await release(helper);
+  }
+
+  /** Reports an exit once the readers have what the process sent before it. */
+  #tellExit(writesOutput: boolean, tell: () => void): void {
+    const messages = this.#notifications.delivered();
+    const output = writesOutput ? this.#pipesRead() : undefined;
+    if (messages === undefined && output === undefined) {
+      tell();
+      return;
+    }
+    const held: Promise<void> = Promise.all([messages, output]).then(() => {
+      this.#heldExits.delete(held);
+      tell();
+    });
+    this.#heldExits.add(held);
+  }
+
+  #pipesRead(): Promise<void> | undefined {
+    const delivered = this.#output.delivered();
+    if (this.#helper?.has("drain-at-exit") || !this.#output.mayHaveFilled) return delivered;
+    // Reading returns the credit. The helper then reads each pipe in the turn after its first answer.
+    const roundTrip = (): unknown => this.#helper?.request("pids", this.id, []).catch(() => {});
+    return Promise.resolve(delivered)
+      .then(roundTrip)
+      .then(roundTrip)
+      .then(() => this.#output.delivered());
+  }
+
+  #tellEmpty(): void {
+    if (this.#heldExits.size === 0) {
+      this.onEmpty?.();
+      return;
+    }
+    const execs = this.#execs;
+    void Promise.all(this.#heldExits).then(() => {
+      // If a process was started meanwhile, the helper reports the next time that none is left.
+      if (execs === this.#execs) this.onEmpty?.();
+    });
   }
 
   #running(
@@ -326,7 +388,7 @@ export class HelperSandbox implements Sandbox {
         leased,
         namespaceGroup,
         accounting: cgroup?.accounting,
-        limits: cgroup?.limits ?? [],
+        limits: cgroup === undefined ? [] : [...cgroup.shared, ...cgroup.limits],
       },
       this.#events(),
     );
@@ -334,6 +396,7 @@ export class HelperSandbox implements Sandbox {
     // Told by the first `exec`, if nobody asks before.
     this.#made.catch(() => {});
     this.#helper = helper;
+    this.#notifications.open();
     return helper;
   }
 
@@ -370,15 +433,14 @@ export class HelperSandbox implements Sandbox {
         this.#output.push({ stream: stream === 1 ? "stdout" : "stderr", pid, data }),
       notify: (pid, data, descriptors) => {
         const sent = descriptors.map((id) => this.#sent(id));
-        if (this.onNotify) this.onNotify(parseNotify(data), pid, sent);
-        else for (const one of sent) one.close();
+        this.#notifications.push(pid, data, sent);
       },
       warning: (pid, step, message) => this.#parts.warn({ sandbox: this.id, pid, step, message }),
       // After the continuations of `exited`, which was told before.
-      empty: () => queueMicrotask(() => this.onEmpty?.()),
+      empty: () => queueMicrotask(() => this.#tellEmpty()),
       lost: () => {
         const killed = this.#parts.cgroup?.kill() ?? Promise.resolve();
-        void killed.then(() => this.onEmpty?.());
+        void killed.then(() => this.#tellEmpty());
       },
     };
   }

@@ -12,14 +12,22 @@ export const INFORMATION = 6;
 
 const SOURCES: readonly JournalEntry["source"][] = ["stdout", "stderr", "supervisor"];
 
-/** One line of a segment file: a JSON array, so that line feeds in it are escaped. */
-export function encodeEntry(cursor: number, entry: NewEntry): string {
+/**
+ * One line of a segment file is a JSON array, so that line feeds in it are escaped. This returns what
+ * follows the cursor, which is known only when the line is written: see {@link withCursor}.
+ */
+export function encodeEntry(entry: NewEntry): string {
   const source = SOURCES.indexOf(entry.source);
   const { timestamp, pid, identifier, message, priority, fields } = entry;
-  const parts: unknown[] = [cursor, timestamp, source, pid, identifier, message];
+  const parts: unknown[] = [timestamp, source, pid, identifier, message];
   if (priority !== INFORMATION || fields) parts.push(priority);
   if (fields) parts.push(fields);
-  return `${JSON.stringify(parts)}\n`;
+  return JSON.stringify(parts).slice(1);
+}
+
+/** Completes the line of an encoded entry. */
+export function withCursor(cursor: number, encoded: string): string {
+  return `[${cursor},${encoded}\n`;
 }
 
 /** Undefined for a line that is not an entry: torn by a crash or damaged on disk. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import type { Clock } from "../clock.js";
 import type { JournalEntry, JournalOptions } from "../types.js";
 import { type GivenEntry, INFORMATION } from "./entry.js";
-import { readJournal } from "./reader.js";
+import { type Pace, readJournal } from "./reader.js";
 import { type JournalLimits, JournalWriter } from "./writer.js";
 
 /** Units come and go many at once; at a start it takes a while until all are there. */
@@ -58,9 +58,14 @@ export class Journal {
       ?.append({ timestamp: this.#clock.now(), priority: INFORMATION, ...entry });
   }
 
+  /** See {@link JournalWriter.room}. */
+  room(unit: string): Promise<void> | undefined {
+    return this.#writers.get(unit)?.room();
+  }
+
   /** Also for units that are no longer open; nothing for a unit that never was. */
-  read(unit: string, options: JournalOptions = {}): AsyncIterable<JournalEntry> {
-    return readJournal(unit, this.#folder(unit), this.#writers.get(unit), options);
+  read(unit: string, options: JournalOptions = {}, pace?: Pace): AsyncIterable<JournalEntry> {
+    return readJournal(unit, this.#folder(unit), this.#writers.get(unit), options, pace);
   }
 
   async close(unit: string): Promise<void> {

@@ -33,7 +33,7 @@ export class LineSplitter {
       } else if (newline < 0) {
         break;
       } else {
-        this.#line(key, text.subarray(at, end));
+        this.#emit(key, text.toString("utf8", at, end));
         at = end + 1;
       }
     }

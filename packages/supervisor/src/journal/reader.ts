@@ -9,6 +9,21 @@ interface Place {
   readonly offset: number;
 }
 
+/** Resolves when a reader may do about `costMs` of work. */
+export type Pace = (costMs: number) => Promise<void> | undefined;
+
+/** Entries that a reader gets between two calls of {@link Pace}. Shorter reads never wait. */
+export const PACED_ENTRIES = 256;
+
+/** An estimate for decoding them and sending them to a client. */
+const PACED_MS = 2;
+
+/** Returns a function to call for each entry. Its result is to be awaited, if there is one. */
+function counter(pace: Pace | undefined): () => Promise<void> | undefined {
+  let entries = 0;
+  return () => (++entries % PACED_ENTRIES === 0 ? pace?.(PACED_MS) : undefined);
+}
+
 /**
  * Reads a unit's journal from its files. A follower holds no queue: it sleeps until something was
  * written and goes on reading where it stopped, so a slow one costs no memory. One that is slower
@@ -19,20 +34,28 @@ export async function* readJournal(
   directory: string,
   writer: JournalWriter | undefined,
   options: JournalOptions,
+  pace?: Pace,
 ): AsyncGenerator<JournalEntry> {
+  const count = counter(pace);
   const { signal, afterCursor = 0 } = options;
   await writer?.flush();
-  let place = await findStart(unit, directory, options);
+  let place = await findStart(unit, directory, options, count);
   let last = afterCursor;
+  // A reader that does not follow must not chase a unit that keeps writing.
+  const end = (options.follow ? undefined : writer?.lastCursor) ?? Number.POSITIVE_INFINITY;
+  let left = (options.follow ? undefined : options.lines) ?? Number.POSITIVE_INFINITY;
   for (;;) {
     // Noted before reading: a write or the end during it must not be missed.
     const seen = writer?.writes ?? 0;
     const over = !options.follow || !writer || writer.finished;
     for await (const read of readFrom(unit, directory, place)) {
-      if (signal?.aborted) return;
+      const turn = count();
+      if (turn) await turn;
+      if (signal?.aborted || left <= 0 || (read.entry?.cursor ?? 0) > end) return;
       place = read.place;
       if (read.entry && read.entry.cursor > last && isWanted(read.entry, options)) {
         last = read.entry.cursor;
+        left -= 1;
         yield read.entry;
       }
     }
@@ -47,6 +70,7 @@ async function findStart(
   unit: string,
   directory: string,
   options: JournalOptions,
+  count: () => Promise<void> | undefined,
 ): Promise<Place | undefined> {
   const { lines, afterCursor, sinceMs } = options;
   if (lines === undefined && afterCursor === undefined && sinceMs === undefined) return undefined;
@@ -54,6 +78,8 @@ async function findStart(
   let place: Place | undefined;
   for (const segment of (await listSegments(directory)).reverse()) {
     for await (const { line, start, end } of readBackward(segment.path)) {
+      const turn = count();
+      if (turn) await turn;
       const entry = decodeEntry(unit, line);
       const wanted =
         left > 0 &&

@@ -1,11 +1,20 @@
 import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, rm } from "node:fs/promises";
 import type { Clock } from "../clock.js";
-import { decodeEntry, encodeEntry, type NewEntry } from "./entry.js";
+import { decodeEntry, encodeEntry, type NewEntry, withCursor } from "./entry.js";
 import { listSegments, readBackward, readForward, segmentPath, wholeSize } from "./segments.js";
 
 /** Encoded entries that wait for the disk; beyond this, new ones are dropped and counted. */
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
+
+/** What an entry counts for besides its message, so that empty lines are bounded too. */
+const ENTRY_BYTES = 32;
+
+/** From this many characters on, `room` makes the unit wait, well before anything is dropped. */
+const BACKLOG_BYTES = 512 * 1024;
+
+/** A write that takes longer stops holding the unit back: a disk that hangs must not stop it. */
+export const STALL_MS = 10_000;
 
 /** How long entries wait for others, to be written together. Who reads does not wait. */
 const GATHER_MS = 10;
@@ -36,10 +45,13 @@ export class JournalWriter {
   /** When the open segment begins. */
   #since = Number.POSITIVE_INFINITY;
   #nextCursor = 1;
-  #pending: NewEntry[] = [];
+  #lastCursor: number | undefined;
+  /** Encoded on arrival, so that the cost falls into the paced step that brings them. */
+  #pending: string[] = [];
   #pendingBytes = 0;
   #dropped = 0;
   #isFailing = false;
+  #room: { readonly promise: Promise<void>; readonly make: () => void } | undefined;
   #work: Promise<void> | undefined;
   /** Ends the waiting for more entries. */
   #hurry: () => void = () => {};
@@ -66,6 +78,11 @@ export class JournalWriter {
   /** How often entries have been written: grows when there may be something new to read. */
   get writes(): number {
     return this.#writes;
+  }
+
+  /** The cursor of the newest entry that this writer has written, if any. */
+  get lastCursor(): number | undefined {
+    return this.#lastCursor;
   }
 
   /** Finds where the journal ends and mends what a crash has torn. Call once, before `append`. */
@@ -96,16 +113,39 @@ export class JournalWriter {
       this.#dropped += 1;
       return;
     }
-    this.#pending.push(entry);
-    this.#pendingBytes += entry.message.length;
+    this.#pending.push(encodeEntry(entry));
+    this.#pendingBytes += entry.message.length + ENTRY_BYTES;
     this.#work ??= this.#drain();
   }
 
-  /** Resolves when all that was appended is in the file, or lost. */
+  /**
+   * Undefined while few entries wait for the disk. Otherwise it resolves when their write begins, or after
+   * {@link STALL_MS}, and from then on at once until the disk works again.
+   */
+  room(): Promise<void> | undefined {
+    if (this.#pendingBytes < BACKLOG_BYTES) return undefined;
+    this.#hurry();
+    if (this.#room === undefined) {
+      let make = (): void => {};
+      const promise = new Promise<void>((resolve) => {
+        const cancel = this.#clock.setTimer(STALL_MS, resolve);
+        make = () => {
+          cancel();
+          resolve();
+        };
+      });
+      this.#room = { promise, make };
+    }
+    return this.#room.promise;
+  }
+
+  /** Resolves when all that was appended before the call is in the file, or lost. */
   async flush(): Promise<void> {
-    while (this.#work) {
+    // The write under way and the next. Under a flood there is always another.
+    const enough = this.#writes + 2;
+    while (this.#work && this.#writes < enough) {
       this.#hurry();
-      await this.#work;
+      await this.nextWrite(this.#writes, undefined);
     }
   }
 
@@ -150,6 +190,8 @@ export class JournalWriter {
       const batch = this.#pending;
       this.#pending = [];
       this.#pendingBytes = 0;
+      this.#room?.make();
+      this.#room = undefined;
       try {
         await this.#write(batch);
         this.#isFailing = false;
@@ -165,11 +207,11 @@ export class JournalWriter {
     this.#work = undefined;
   }
 
-  async #write(batch: readonly NewEntry[]): Promise<void> {
+  async #write(batch: readonly string[]): Promise<void> {
     const file = await this.#segment();
     const lost = this.#dropped;
-    const entries = lost > 0 ? [this.#lossNote(lost), ...batch] : batch;
-    const lines = entries.map((entry, index) => encodeEntry(this.#nextCursor + index, entry));
+    const entries = lost > 0 ? [encodeEntry(this.#lossNote(lost)), ...batch] : batch;
+    const lines = entries.map((entry, index) => withCursor(this.#nextCursor + index, entry));
     const text = Buffer.from(lines.join(""));
     for (let done = 0; done < text.length; ) {
       const { bytesWritten } = await file.write(text, done, undefined, this.#size + done);
@@ -177,6 +219,7 @@ export class JournalWriter {
     }
     this.#size += text.length;
     this.#nextCursor += entries.length;
+    this.#lastCursor = this.#nextCursor - 1;
     // More may have been lost while this was written.
     this.#dropped -= lost;
   }

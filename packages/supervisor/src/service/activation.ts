@@ -34,6 +34,7 @@ import { PrivateTmp } from "./private-tmp.js";
 import { type CommandContext, canProtect, processSpec } from "./process-spec.js";
 import type { ExecSection, ServiceEvent, ServiceSnapshot, SpawnAction } from "./protocol.js";
 import { runBeside } from "./run-beside.js";
+import { mayUseRealTime } from "./scheduling.js";
 
 /** How often a PID file is looked for, and a process looked after that is no child of ours. */
 const POLL_MS = 100;
@@ -60,6 +61,7 @@ export interface ActivationOptions {
   readonly groups: NamespaceGroups;
   readonly clock: Clock;
   readonly log: UnitSurroundings["log"];
+  readonly roomInLog: UnitSurroundings["roomInLog"];
   readonly post: (event: ServiceEvent) => void;
   /** What PassEnvironment= takes from. */
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -131,6 +133,7 @@ export class Activation {
       ...limitsIn(slices, withSandboxDevices(service, settings), contained),
       ...(!contained && delegated(service)),
       ...(settings.last("Service", "OOMPolicy") === "kill" && { oomKillsAll: true }),
+      ...(mayUseRealTime(settings) && { realTime: true }),
       ...(isShareable && { namespaceGroup: this.#group }),
       ...(settings.last("X-Flotilla", "WhenCutOff") === "stop" && { leased: true }),
     });
@@ -190,9 +193,13 @@ export class Activation {
 
   #listen(sandbox: Sandbox): void {
     this.#sandbox = sandbox;
-    sandbox.onOutput = (chunk) => this.#output.push(chunk);
+    sandbox.onOutput = (chunk) => {
+      this.#output.push(chunk);
+      return this.#options.roomInLog();
+    };
     sandbox.onNotify = (message, pid, descriptors) => {
       this.#notified = this.#notify(sandbox, { type: "notify", message, pid, descriptors });
+      return this.#notified;
     };
     sandbox.onOomKilled = () => this.#options.post({ type: "oom-killed" });
     sandbox.onEmpty = () => {

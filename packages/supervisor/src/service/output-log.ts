@@ -11,8 +11,15 @@ import { standardSettings } from "./standard-settings.js";
 
 /** syslog's levels by their numbers. */
 const LEVELS = "emerg alert crit err warning notice info debug".split(" ");
+const LEVEL_PREFIX = /^<[0-7]>/;
 /** Processes whose name is remembered for their lines. */
 const IDENTIFIERS_MAX = 64;
+
+interface Stream {
+  readonly key: string;
+  readonly pid: number;
+  readonly source: OutputChunk["stream"];
+}
 
 interface OutputLogOptions {
   readonly name: string;
@@ -28,6 +35,11 @@ export class OutputLog {
   readonly #lines: LineSplitter;
   readonly #copies: OutputCopies;
   readonly #limit: RateLimit | undefined;
+  readonly #defaultPriority: number;
+  readonly #priorityMax: number;
+  readonly #readsPrefix: boolean;
+  /** The stream of the latest line: most lines have the same as the one before. */
+  #stream: Stream = { key: "", pid: 0, source: "stdout" };
   readonly #identifiers = new Map<number, string>();
   /** What is being started: its first output may be here before its process ID is. */
   #starting: string | undefined;
@@ -40,6 +52,9 @@ export class OutputLog {
     };
     this.#copies = new OutputCopies(standardSettings(options.settings), tell);
     this.#limit = RateLimit.of(options.settings, tell);
+    this.#defaultPriority = this.#levelOf("SyslogLevel", "info");
+    this.#priorityMax = this.#levelOf("LogLevelMax", "debug");
+    this.#readsPrefix = options.settings.flag("Service", "SyslogLevelPrefix", true);
   }
 
   /** What processes are called, by pid. */
@@ -82,24 +97,24 @@ export class OutputLog {
   }
 
   #line(key: string, line: string): void {
-    const [pidText, stream] = key.split(" ");
-    const pid = Number(pidText);
-    const level = this.#level(line);
-    if (level.priority > this.#levelOf("LogLevelMax", "debug")) return;
-    if (this.#limit?.admit(level.priority, this.#options.clock.steady()) === false) return;
-    const source = stream === "stderr" ? "stderr" : "stdout";
+    // SyslogLevel=, unless the line begins with a level of its own, `<4>` (sd-daemon(3)).
+    const hasPrefix = this.#readsPrefix && LEVEL_PREFIX.test(line);
+    const priority = hasPrefix ? Number(line[1]) : this.#defaultPriority;
+    if (priority > this.#priorityMax) return;
+    if (this.#limit?.admit(priority, this.#options.clock.steady()) === false) return;
+    const message = hasPrefix ? line.slice(3) : line;
+    const { pid, source } = this.#streamOf(key);
     const identifier = this.#identifiers.get(pid) ?? this.#starting ?? this.#options.name;
-    this.#options.log({ source, identifier, pid, ...level });
-    this.#copies.write({ stream: source, identifier, pid, ...level });
+    this.#options.log({ source, identifier, pid, priority, message });
+    this.#copies.write({ stream: source, identifier, pid, priority, message });
   }
 
-  /** SyslogLevel=, unless the line begins with a level of its own, `<4>` (sd-daemon(3)). */
-  #level(line: string): { readonly priority: number; readonly message: string } {
-    const { settings } = this.#options;
-    const [prefix, own] =
-      (settings.flag("Service", "SyslogLevelPrefix", true) && /^<([0-7])>/.exec(line)) || [];
-    const priority = own === undefined ? this.#levelOf("SyslogLevel", "info") : Number(own);
-    return { priority, message: line.slice(prefix?.length ?? 0) };
+  #streamOf(key: string): Stream {
+    if (key !== this.#stream.key) {
+      const [pid, stream] = key.split(" ");
+      this.#stream = { key, pid: Number(pid), source: stream === "stderr" ? "stderr" : "stdout" };
+    }
+    return this.#stream;
   }
 
   /** A file may give the number or the word; the key's type makes words of both. */

@@ -78,3 +78,10 @@ function nanoseconds(value: string): number {
   const [, bare] = /^(\d+)\s*(?:ns|nsec)?$/.exec(value) ?? [];
   return bare === undefined ? Math.round((parseTimeSpan(value) ?? 0) * 1e6) : Number(bare);
 }
+
+/** Whether the unit runs under a real-time policy, or is allowed to choose one. */
+export function mayUseRealTime(settings: UnitSettings): boolean {
+  const policy = settings.last("Service", "CPUSchedulingPolicy");
+  const limit = settings.last("Service", "LimitRTPRIO") ?? "0";
+  return policy === "fifo" || policy === "rr" || limit !== "0";
+}

@@ -447,6 +447,7 @@ export class ServiceUnit implements ManagedUnit {
       groups: this.#options.groups,
       clock: this.#options.clock,
       log: this.#options.log,
+      roomInLog: this.#options.roomInLog,
       environment: this.#options.environment,
       post: (event) => this.#post(event, activation),
       listeners: () => [...this.#options.triggering.listenersOf(this.name), ...this.#store.handed],

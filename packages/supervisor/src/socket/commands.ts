@@ -61,6 +61,7 @@ export class SocketCommands {
     this.#activation = new Activation({
       ...{ name, service: model.service, settings, clock, environment },
       log: surroundings.log,
+      roomInLog: surroundings.roomInLog,
       invocationId: randomUUID().replaceAll("-", ""),
       credentials: new Credentials(settings, false),
       leavings: new Leavings(triggering.directory, name, log),

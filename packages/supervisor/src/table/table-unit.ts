@@ -295,6 +295,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
       groups,
       clock,
       log,
+      roomInLog: this.surroundings.roomInLog,
       environment,
       cause: () => ({}),
       listeners: () => [],
