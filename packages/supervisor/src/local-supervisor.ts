@@ -16,6 +16,14 @@ export interface LocalSupervisor extends Supervisor {
    * container. Resolves to how it ended, or undefined where no such service runs.
    */
   exec(name: string, command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined>;
+  /**
+   * Records a failed health check in the unit's journal and status. `restarts` says that the caller is about
+   * to restart the unit for it. Does nothing if the unit is not loaded. Absent over systemd.
+   */
+  reportUnhealthy?(
+    name: string,
+    failure: { readonly reason: string; readonly restarts: boolean },
+  ): void;
   /** The newest definition of a loaded unit, as it was given to `load`. */
   content(name: string): string | undefined;
   /**

@@ -36,6 +36,8 @@ import { assertUnitName, assertUnitSize, statusOf, type UnitEntry } from "./unit
 import { UnitLoader } from "./unit-loader.js";
 import { UnitLog } from "./unit-log.js";
 
+/** syslog's priority. */
+const WARNING = 4;
 const SHUTDOWN_TIMEOUT_MS = 120_000;
 /** How long a shutdown waits for hooks to release what they hold. */
 const RELEASE_TIMEOUT_MS = 5_000;
@@ -206,6 +208,18 @@ export class UnitSupervisor implements LocalSupervisor {
     options: ExecOptions,
   ): Promise<ProcessExit | undefined> {
     return this.#units.get(name)?.managed?.exec?.(command, options);
+  }
+
+  reportUnhealthy(
+    name: string,
+    failure: { readonly reason: string; readonly restarts: boolean },
+  ): void {
+    const entry = this.#units.get(name);
+    if (!entry) return;
+    const { reason } = failure;
+    const restarts = (entry.healthFailure?.restarts ?? 0) + (failure.restarts ? 1 : 0);
+    entry.healthFailure = { reason, at: this.#clock.now(), restarts };
+    this.#log.write(name, `Unhealthy${failure.restarts ? ", restarting" : ""}: ${reason}`, WARNING);
   }
 
   content(name: string): string | undefined {

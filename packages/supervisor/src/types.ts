@@ -142,6 +142,16 @@ export interface ContainerHealthCheck {
   readonly restarts: boolean;
 }
 
+/** The latest time that a unit's health checks found it unhealthy. */
+export interface HealthFailure {
+  /** The check and its error. */
+  readonly reason: string;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  /** Restarts by health checks since this supervisor loaded the unit. */
+  readonly restarts: number;
+}
+
 /** A unit as `systemctl show` would tell it. Times are milliseconds since the epoch. */
 export interface UnitStatus {
   readonly name: string;
@@ -170,6 +180,8 @@ export interface UnitStatus {
   readonly imageDigest?: string;
   /** The health check of that run. The supervisor's owner runs it, with `exec`. */
   readonly healthCheck?: ContainerHealthCheck;
+  /** See `LocalSupervisor.reportUnhealthy`. */
+  readonly healthFailure?: HealthFailure;
   /** The template that it was made of for one connection (Accept=yes); it goes when that is over. */
   readonly ofTemplate?: string;
 }

@@ -18,7 +18,7 @@ import { type ProcessOwner, processSection, processSettings } from "./settings/p
 import { refusedKeys } from "./settings/section-effects.js";
 import { UnitSettings } from "./settings/unit-settings.js";
 import { stateOf } from "./target-unit.js";
-import type { ActiveState, LoadState, UnitStatus } from "./types.js";
+import type { ActiveState, HealthFailure, LoadState, UnitStatus } from "./types.js";
 import type { ManagedUnit, RestTimes } from "./unit.js";
 
 /** A definition as it was loaded: usable, or why not. */
@@ -47,6 +47,7 @@ export interface UnitEntry {
   toldOf?: ActiveState | undefined;
   /** It was made of a template for one connection, and goes when that is over. */
   ofTemplate?: string;
+  healthFailure?: HealthFailure;
   /** A device without a file: others need it. */
   isImplied?: boolean;
 }
@@ -234,6 +235,7 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     ...(state.nextTriggerAt !== undefined && { nextTriggerAt: state.nextTriggerAt }),
     ...(state.container && { imageDigest: state.container.digest }),
     ...(state.container?.healthCheck && { healthCheck: state.container.healthCheck }),
+    ...(entry.healthFailure && { healthFailure: entry.healthFailure }),
     ...(state.willRestart && { willRestart: true }),
     ...(ofTemplate !== undefined && { ofTemplate }),
     ...(exit?.type === "exited" && { exitCode: exit.code }),

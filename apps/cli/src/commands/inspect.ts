@@ -110,6 +110,12 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
   if (report.statusErrno !== undefined)
     lines.push(`      Error: ${getSystemErrorName(-report.statusErrno)}`);
   if (report.restarts > 0) lines.push(`   Restarts: ${report.restarts}`);
+  if (report.healthFailure) {
+    const { reason, at, restarts } = report.healthFailure;
+    const count = restarts === 1 ? "1 restart" : `${restarts} restarts`;
+    const when = `last unhealthy ${ago(Date.now() - at)} ago`;
+    lines.push(`     Health: ${count} by health checks; ${when}: ${printable(reason)}`);
+  }
   if (report.tasks !== undefined) lines.push(`      Tasks: ${report.tasks}`);
   if (report.memoryBytes !== undefined) lines.push(`     Memory: ${bytes(report.memoryBytes)}`);
   if (report.cpuUsec !== undefined)

@@ -12,6 +12,21 @@ if (!has(NOTIFY)) console.warn("skipped: needs Debian's package systemd");
 
 const one = OneMember.forThisFile();
 
+it("names the health check that restarted a unit, in its status and journal", async () => {
+  const check = "[X-Health]\nExec=/bin/false\nInterval=200ms\nTimeout=1min\nFailures=1\nStart=1s\n";
+  await one.launch("ill.service", `[Service]\nExecStart=/bin/sleep 600\n${check}`);
+  await one.until("ill.service", "restarted", (report) => report.healthFailure !== undefined);
+  const reason = "liveness check Exec=/bin/false failed: /bin/false exited with 1";
+  const [status, journal] = await Promise.all([
+    one.flotilla("status", "ill.service"),
+    one.flotilla("journal", "--lines=1000", "ill.service"),
+  ]);
+  expect(status.stdout).toMatch(
+    RegExp(`Health: [1-9]\\d* restarts? by health checks; .*: ${reason}`),
+  );
+  expect(journal.stdout).toContain(`Unhealthy, restarting: ${reason}`);
+});
+
 describe("services", () => {
   it.skipIf(!has(NOTIFY))("a notify service is up when it says so, with its status", async () => {
     await one.launch(

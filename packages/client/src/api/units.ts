@@ -95,6 +95,15 @@ export interface UnitStatusReport {
   readonly cpuUsec?: number;
   /** The digest of the image of a container unit's latest run. */
   readonly imageDigest?: string;
+  /** The latest time that its health checks found it unhealthy. */
+  readonly healthFailure?: {
+    /** The check and its error. */
+    readonly reason: string;
+    /** Milliseconds since the epoch. */
+    readonly at: number;
+    /** Restarts by health checks since the daemon loaded the unit. They do not count in the unit's `restarts`. */
+    readonly restarts: number;
+  };
   readonly journal: readonly JournalLine[];
 }
 

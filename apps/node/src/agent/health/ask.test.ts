@@ -1,8 +1,9 @@
+import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { ProcessExit } from "@flotilla/supervisor";
 import { parseExecLine } from "@flotilla/units";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { ask } from "./ask.js";
 
 const HOST = "127.0.0.1";
@@ -29,6 +30,16 @@ describe("a health check", () => {
     expect(await get("/well")).toBeUndefined();
     expect(await get("/ill")).toContain("answers 503");
     expect(await get("/silent", 50)).toContain("timeout");
+  });
+
+  it("by HTTP: works on a port that fetch blocks, with a body that never ends", async () => {
+    // The port is fixed, so each run takes a loopback address of its own.
+    const host = `127.${64 + (process.pid >> 16)}.${(process.pid >> 8) & 255}.${process.pid & 255}`;
+    const blocked = createServer((_, response) => void response.write("endless"));
+    onTestFinished(() => blocked.close().closeAllConnections());
+    await once(blocked.listen(10_080, host), "listening");
+    const check = { type: "http", port: 10_080, path: "/" } as const;
+    expect(await ask(check, { ...AT, host }, AbortSignal.timeout(60_000))).toBeUndefined();
   });
 
   it("by a command: exit code 0 is well, also where it says that failing is", async () => {

@@ -1,3 +1,4 @@
+import { get } from "node:http";
 import { connect } from "node:net";
 import type { ProcessExit } from "@flotilla/supervisor";
 import type { ExecCommand, HealthCheck } from "@flotilla/units";
@@ -23,9 +24,8 @@ export async function ask(
       return undefined;
     }
     const url = `http://${at}${check.path}`;
-    const response = await fetch(url, { signal, redirect: "manual" });
-    await response.body?.cancel();
-    return response.status < 400 ? undefined : `${url} answers ${response.status}`;
+    const status = await statusOf(url, signal);
+    return status < 400 ? undefined : `${url} answers ${status}`;
   } catch (error) {
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
     return `${at}: ${messageOf(cause)}`;
@@ -47,6 +47,27 @@ async function askByCommand(
   } catch (error) {
     return `${command.path}: ${messageOf(error)}`;
   }
+}
+
+/** Not with `fetch`, which refuses the ports that browsers block, such as 6000 and 10080. */
+function statusOf(url: string, signal: AbortSignal): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const headers = { accept: "*/*", "user-agent": "flotilla-health" };
+    const request = get(url, { signal, headers, agent: false }, (response) => {
+      resolve(response.statusCode ?? 0);
+      // The body may never end.
+      response.destroy();
+    });
+    request.on("error", reject);
+    // After an answer that switches protocols, neither of the above comes.
+    request.on("close", () => reject(new Error("the connection closed without a final answer")));
+  });
+}
+
+/** Names a check as a unit file does. */
+export function describeCheck(check: HealthCheck): string {
+  if (check.type === "exec") return `Exec=${check.command.path}`;
+  return check.type === "tcp" ? `TCP=${check.port}` : `HTTP=${check.port}${check.path}`;
 }
 
 function reach(host: string, port: number, signal: AbortSignal): Promise<void> {

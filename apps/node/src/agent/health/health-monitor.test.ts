@@ -39,11 +39,13 @@ async function startWeb() {
 function watch(settings: Partial<HealthSettings>, wasWell = false) {
   const restarts: string[] = [];
   const changes: boolean[] = [];
+  const reasons: string[] = [];
   const monitor = new HealthMonitor({
     supervisor: {
       exec: async () => undefined,
       list: () => [{ name: "web.service", active: "active" } as UnitStatus],
       onChange: () => () => {},
+      reportUnhealthy: (_name, { reason }) => void reasons.push(reason),
       restart: async (name) => {
         restarts.push(name);
         return "done";
@@ -68,6 +70,7 @@ function watch(settings: Partial<HealthSettings>, wasWell = false) {
   onTestFinished(() => monitor[Symbol.dispose]());
   return {
     restarts,
+    reasons,
     /** Whether it was given up, each time that there was something to tell. */
     changes,
     state: () => monitor.state("web.service"),
@@ -79,6 +82,19 @@ test("a service that takes connections and never answers is started anew", async
   collectGarbage();
   const { restarts } = watch({ liveness: [{ type: "http", port, path: "/" }], timeoutMs: 100 });
   await expect.poll(() => restarts[0]).toBe("web.service");
+});
+
+test("a restart names the check that failed, and its error", async () => {
+  const { port, statuses } = await startWeb();
+  statuses["/bad"] = 503;
+  const checks: HealthCheck[] = [
+    { type: "tcp", port },
+    { type: "http", port, path: "/bad" },
+  ];
+  const failure = `HTTP=${port}/bad failed: http://127.0.0.1:${port}/bad answers 503`;
+  const [live, starting] = [watch({ liveness: checks }), watch({ startup: checks })];
+  await expect.poll(() => live.reasons[0]).toBe(`liveness check ${failure}`);
+  await expect.poll(() => starting.reasons[0]).toBe(`startup check ${failure}`);
 });
 
 test("a service that is not ready is sent nobody, and goes on", async () => {

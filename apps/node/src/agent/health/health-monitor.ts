@@ -4,14 +4,17 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { sleep } from "../../sleep.js";
-import { ask, type RunBeside } from "./ask.js";
+import { ask, describeCheck, type RunBeside } from "./ask.js";
 import type { MonitoredHealth } from "./settings.js";
 
 /** `starting` until every kind of check has succeeded once; `unready` where it is well but not to be used now. */
 export type HealthState = "starting" | "healthy" | "unready" | "unhealthy";
 
 export interface HealthMonitorOptions {
-  readonly supervisor: Pick<LocalSupervisor, "list" | "onChange" | "restart" | "exec">;
+  readonly supervisor: Pick<
+    LocalSupervisor,
+    "list" | "onChange" | "restart" | "exec" | "reportUnhealthy"
+  >;
   /** Where the units' services are asked. */
   readonly host: string;
   readonly settingsOf: (unit: string, status: UnitStatus) => MonitoredHealth | undefined;
@@ -137,7 +140,7 @@ export class HealthMonitor implements Disposable {
       if (reason === undefined || watched.signal.aborted) return;
       if (performance.now() >= endsAt) {
         endsAt = performance.now() + startMs;
-        this.#startAnew(watched, `it has not started in time: ${reason}`);
+        this.#startAnew(watched, `startup check ${reason}`);
       }
       await sleep(Math.min(intervalMs, SOON_MS), watched.signal);
     }
@@ -166,8 +169,8 @@ export class HealthMonitor implements Disposable {
       } else if (performance.now() >= countsFrom && ++failures >= settings.failures) {
         failures = 0;
         wellFrom = undefined;
-        if (settings.restarts === false) this.#report(watched, reason);
-        else this.#startAnew(watched, reason);
+        if (settings.restarts === false) this.#report(watched, `liveness check ${reason}`);
+        else this.#startAnew(watched, `liveness check ${reason}`);
       }
       // A unit that starts is ready as soon as it can be. One that stays unhealthy is not hurried.
       const isCalm = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
@@ -202,7 +205,9 @@ export class HealthMonitor implements Disposable {
     const run: RunBeside = (command, limit) => supervisor.exec(unit, command, { signal: limit });
     const limit = limited(signal, settings.timeoutMs);
     const answers = await Promise.all(checks.map((check) => ask(check, { host, run }, limit)));
-    return answers.find((answer) => answer !== undefined);
+    const failed = answers.findIndex((answer) => answer !== undefined);
+    const check = checks[failed];
+    return check && `${describeCheck(check)} failed: ${answers[failed]}`;
   }
 
   #isUnhealthy({ unit }: Watched): boolean {
@@ -211,7 +216,10 @@ export class HealthMonitor implements Disposable {
 
   #report(watched: Watched, reason: string): void {
     const { unit } = watched;
-    if (!this.#isUnhealthy(watched)) this.#options.log.warn({ unit, reason }, "unhealthy");
+    if (!this.#isUnhealthy(watched)) {
+      this.#options.log.warn({ unit, reason }, "unhealthy");
+      this.#options.supervisor.reportUnhealthy?.(unit, { reason, restarts: false });
+    }
     watched.isLive = false;
     this.#set(unit, "unhealthy");
   }
@@ -222,6 +230,7 @@ export class HealthMonitor implements Disposable {
     const restarts = (this.#restarts.get(unit) ?? 0) + 1;
     this.#restarts.set(unit, restarts);
     log.warn({ unit, reason, restarts }, "unhealthy: started anew");
+    supervisor.reportUnhealthy?.(unit, { reason, restarts: true });
     watched.isLive = false;
     this.#set(unit, "unhealthy");
     if (restarts === RESTARTS_MAX + 1) this.#options.onChange(unit);
