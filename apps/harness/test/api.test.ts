@@ -117,6 +117,7 @@ describe("the API", () => {
     const rollout = "/flotilla/v1/rollouts/{name}";
     await ask("PUT", rollout, "new.service", { content: UNIT });
     await ask("GET", rollout, "new.service");
+    await ask("GET", `${rollout}/history`, "new.service");
     await ask("POST", `${rollout}/revert`, "new.service");
     await ask("POST", "/flotilla/v1/plan", "", { destroy: ["new.service"] });
   });

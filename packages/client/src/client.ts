@@ -4,7 +4,7 @@ import { EXEC_SILENCE_MS, type ExecInput, type ExecOutput, type PostExec } from 
 import type { MachineInfo, PostRebalance, PutAvailability, Rebalancing } from "./api/machines.js";
 import type { PlanRequest, PlanResult } from "./api/plan.js";
 import type { Reports } from "./api/reports.js";
-import type { PutRollout, RolloutInfo } from "./api/rollouts.js";
+import type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
 import type { JournalQuery, RestartQuery, Route, Routes } from "./api/routes.js";
 import type { NewToken, PostToken, TokenInfo } from "./api/tokens.js";
 import type {
@@ -197,6 +197,12 @@ export class Client {
   /** The newest rolling update of a template or unit. */
   rollout(name: string, options?: CallOptions): Promise<RolloutInfo> {
     return this.#call("GET /flotilla/v1/rollouts/:name", { ...options, parameters: { name } });
+  }
+
+  /** The latest version of a template or unit and up to ten earlier ones, oldest first. */
+  rolloutHistory(name: string, options?: CallOptions): Promise<RolloutRevision[]> {
+    const route = "GET /flotilla/v1/rollouts/:name/history";
+    return this.#call(route, { ...options, parameters: { name } });
   }
 
   /** Begins a rolling update. */

@@ -14,7 +14,7 @@ export type {
 export * from "./api/membership.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult } from "./api/plan.js";
 export type { MachineReport, Reports, UnitUsage } from "./api/reports.js";
-export type { PutRollout, RolloutInfo } from "./api/rollouts.js";
+export type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
 export {
   API_PREFIX,
   type JournalQuery,

@@ -1,4 +1,4 @@
-import type { JournalLine, RolloutInfo } from "@flotilla/client";
+import type { JournalLine, RolloutInfo, RolloutRevision } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
@@ -17,6 +17,10 @@ interface DeployOptions extends GivenWaitOptions {
   readonly deadline: string;
   readonly canary: string;
   readonly revert: boolean;
+}
+
+interface RollbackOptions extends GivenWaitOptions {
+  readonly to?: string;
 }
 
 /** deploy, promote, rollback: a new unit file for all instances, a few at a time. */
@@ -42,21 +46,73 @@ export function addRollouts(program: Command, context: (command: Command) => Con
         await follow(own, rollout, { backwards: isTurned, ...waitOptions(options) });
       else await own.output.show(rollout, progressText);
     });
-  const turn = (verb: string, what: "promote" | "revert", description: string): void => {
-    blocking(program.command(`${verb} <unit>`))
-      .description(description)
-      .addOption(formatOption())
-      .action(async (unit: string, options: GivenWaitOptions, command: Command) => {
-        const own = context(command);
-        const { name } = unitArgument(unit).name;
-        const { block, ...wait } = waitOptions(options);
-        const rollout = await own.api.turnRollout(name, what);
-        if (block) await follow(own, rollout, { backwards: what === "revert", ...wait });
-        else await own.output.show(rollout, () => `Triggered ${verb} of ${name}\n`);
-      });
-  };
-  turn("promote", "promote", "let a rollout go on after its canaries");
-  turn("rollback", "revert", "give all units back the file that they had before the last rollout");
+  blocking(program.command("promote <unit>"))
+    .description("let a rollout go on after its canaries")
+    .addOption(formatOption())
+    .action((unit: string, options: GivenWaitOptions, command: Command) =>
+      turn(context(command), unit, "promote", options),
+    );
+  blocking(program.command("rollback <unit>"))
+    .description("restore the previous version on all instances")
+    .option("--to <revision>", "deploy this revision from flotilla history instead")
+    .addOption(formatOption())
+    .action((unit: string, options: RollbackOptions, command: Command) =>
+      options.to === undefined
+        ? turn(context(command), unit, "rollback", options)
+        : deployRevision(context(command), unit, numberOption("--to", options.to, 1), options),
+    );
+  program
+    .command("history <unit>")
+    .description("list the deployed revisions of a unit or template")
+    .addOption(formatOption())
+    .action(async (unit: string, _: unknown, command: Command) => {
+      const { api, output } = context(command);
+      await output.show(await api.rolloutHistory(unitArgument(unit).name.name), historyText);
+    });
+}
+
+async function turn(
+  context: Context,
+  unit: string,
+  verb: "promote" | "rollback",
+  options: GivenWaitOptions,
+): Promise<void> {
+  const { name } = unitArgument(unit).name;
+  const { block, ...wait } = waitOptions(options);
+  const backwards = verb === "rollback";
+  const rollout = await context.api.turnRollout(name, backwards ? "revert" : "promote");
+  if (block) await follow(context, rollout, { backwards, ...wait });
+  else await context.output.show(rollout, () => `Triggered ${verb} of ${name}\n`);
+}
+
+async function deployRevision(
+  context: Context,
+  unit: string,
+  wanted: number,
+  options: GivenWaitOptions,
+): Promise<void> {
+  const { name } = unitArgument(unit).name;
+  const { block, ...wait } = waitOptions(options);
+  const revisions = await context.api.rolloutHistory(name);
+  const content = revisions.find(({ revision }) => revision === wanted)?.content;
+  if (content === undefined) {
+    throw new CliError(`cannot roll back ${name}: it has no revision ${wanted}`, {
+      code: "not-found",
+      hint: `its revisions are ${revisions.map(({ revision }) => revision).join(", ")}`,
+    });
+  }
+  const rollout = await context.api.putRollout(name, { content });
+  if (block) await follow(context, rollout, { backwards: false, ...wait });
+  else await context.output.show(rollout, () => `Triggered rollback of ${name}\n`);
+}
+
+function historyText(revisions: readonly RolloutRevision[]): string {
+  const rows = revisions.map(({ revision, hash, phase }) => [
+    `${revision}`,
+    hash.slice(0, 7),
+    phase,
+  ]);
+  return table([["REVISION", "HASH", "ROLLOUT"], ...rows]);
 }
 
 async function deploy(context: Context, file: string, options: DeployOptions): Promise<void> {
@@ -110,6 +166,12 @@ async function follow(
     },
   );
   await output.show(last, endText);
+  if (backwards && last.phase !== "reverted") {
+    throw new CliError(`${name} was not rolled back: its rollout is ${last.phase}`, {
+      code: "rollout-failed",
+      hint: `see flotilla status; flotilla rollback ${name} continues with the remaining units`,
+    });
+  }
   if (last.phase === "failed" || (last.phase === "reverted" && !backwards)) {
     throw new CliError(`${name} was not deployed: ${last.reason}`, {
       code: "rollout-failed",

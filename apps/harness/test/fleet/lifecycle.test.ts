@@ -168,6 +168,12 @@ Failures=2
     expect(await updated()).toBe(3);
     expect(await flotilla("rollback", "idle@")).toMatchObject({ code: 0, stderr: PATIENT });
     expect(await updated()).toBe(0);
+    expect((await flotilla("history", "idle@")).stdout).toMatch(/^1\s.*done\n2\s.*reverted$/m);
+    expect((await flotilla("rollback", "--to=9", "idle@")).stderr).toContain("revisions are 1, 2");
+    expect((await flotilla("rollback", "--to=2", "--no-block", "idle@")).code).toBe(0);
+    await waitFor("revision 2 on an instance", async () => (await updated()) > 0);
+    expect((await flotilla("rollback", "idle@")).code).toBe(0);
+    expect(await updated()).toBe(0);
   });
 
   it("a global unit gets its file machine by machine, and a broken one comes to one machine only", async () => {

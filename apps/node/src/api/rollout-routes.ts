@@ -1,4 +1,4 @@
-import type { RolloutInfo } from "@flotilla/client";
+import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
@@ -6,6 +6,8 @@ import { givenIn } from "../state/file-on.js";
 import { newRollout } from "../state/new-rollout.js";
 import type { RolloutRecord } from "../state/records.js";
 import type { Registry } from "../state/registry.js";
+import { newRollback } from "../state/rollback.js";
+import { revisionsOf } from "../state/rollout-history.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
@@ -36,16 +38,23 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   };
   const turn = (
     verb: "promote" | "revert",
-    change: (known: RolloutRecord) => Partial<RolloutRecord>,
+    change: (known: RolloutRecord, name: string) => Partial<RolloutRecord>,
   ): void => {
     router.on(`POST /flotilla/v1/rollouts/:name/${verb}`, async (call) => {
       const { name } = unitName(call.parameters);
       const known = find(name, options);
-      await options.registry.putRollout(name, { ...known, ...change(known) });
+      await options.registry.putRollout(name, { ...known, ...change(known, name) });
       answer(call);
     });
   };
   router.on("GET /flotilla/v1/rollouts/:name", answer);
+  router.on("GET /flotilla/v1/rollouts/:name/history", ({ response, parameters }) => {
+    const { name } = unitName(parameters);
+    const revisions = revisionsOf(name, find(name, options)).map(
+      ({ revision, hash, phase, content }): RolloutRevision => ({ revision, hash, phase, content }),
+    );
+    sendJson(response, 200, revisions);
+  });
   router.on("PUT /flotilla/v1/rollouts/:name", async (call) => {
     await begin(call, options);
     answer(call);
@@ -58,14 +67,7 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     }
     return { phase: "running", strategy: { ...strategy, canaries: 0 }, reason: "promoted" };
   });
-  turn("revert", ({ phase }) => {
-    if (phase === "reverted") {
-      throw new NodeError("unit-differs", "the rollout is reverted already", {
-        hint: "all units have the file that they had before it; flotilla deploy gives them another",
-      });
-    }
-    return { phase: "reverting", reason: "asked for" };
-  });
+  turn("revert", (known, name) => newRollback(name, known, options.view));
 }
 
 function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {

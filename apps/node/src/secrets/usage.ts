@@ -64,11 +64,14 @@ export function usesOf(view: Pick<ClusterView, "units" | "rollouts">): Map<strin
   };
   for (const [name, { value }] of view.units) add("unit", name, value.content);
   for (const [name, { value }] of view.rollouts) {
-    if (value.phase === "reverted") continue;
+    const hasFile = (unit: string): boolean => view.units.get(unit)?.value.hash === value.hash;
+    if (value.phase === "reverted" && !value.units.some(hasFile)) continue;
     // Machines keep the file that a failed rollout of a global unit gave them.
     const inUse = isActive(value) || (value.phase === "failed" && value.given !== undefined);
     if (!inUse && ![name, ...value.units].some((unit) => view.units.has(unit))) continue;
-    const hashes = inUse ? Object.keys(value.contents) : new Set(Object.values(value.before));
+    const hashes = inUse
+      ? Object.keys(value.contents)
+      : new Set([...Object.values(value.before), value.previous ?? ""]);
     for (const hash of hashes)
       add(inUse ? "rollout" : "rollback", name, value.contents[hash] ?? "");
   }

@@ -1,3 +1,4 @@
+import { splitPins } from "@flotilla/client";
 import type { UnitName } from "@flotilla/units";
 import { NodeError } from "../errors.js";
 import type { ClusterView } from "./cluster-view.js";
@@ -5,6 +6,7 @@ import { givenIn } from "./file-on.js";
 import { instancesOf } from "./instances.js";
 import type { RolloutRecord } from "./records.js";
 import { unitHash, unknownUnit } from "./registry.js";
+import { baseOf, commonest, isDone, nextHistory, revisionsOf } from "./rollout-history.js";
 import { parseUnit } from "./unit-models.js";
 
 /**
@@ -47,7 +49,7 @@ export function newRollout(
     const kept = last?.contents[hash];
     if (kept !== undefined) contents[hash] = kept;
   }
-  return {
+  const record: RolloutRecord = {
     hash: unitHash(content),
     units,
     before,
@@ -57,4 +59,43 @@ export function newRollout(
     phase: "running",
     reason: "",
   };
+  return withPast(name.name, record, last);
+}
+
+/** Adds what a rollout inherits from the last one: the history and the target of a rollback. */
+function withPast(name: string, fresh: RolloutRecord, last?: RolloutRecord): RolloutRecord {
+  const { hash, before, units } = fresh;
+  const had = Object.values(before);
+  const failed = last?.phase === "failed" && last.hash !== before[name] ? [last.hash] : [];
+  const abandoned = [...new Set([...(last?.abandoned ?? []), ...failed])].filter(
+    (one) =>
+      had.includes(one) && one !== before[name] && !(last?.phase === "done" && one === last.hash),
+  );
+  const base = baseOf(name, { ...fresh, abandoned });
+  const current =
+    base === undefined ? undefined : { hash: base, content: fresh.contents[base] ?? "" };
+  const { revision, history } = nextHistory(last ? revisionsOf(name, last) : [], current, hash);
+  const inherited = last?.hash === hash ? last.previous : undefined;
+  // A template that was submitted before its deployment has the new file; its instances do not.
+  const others = had.filter((one) => one !== hash);
+  const newest = history.findLast(isDone);
+  // The image or secrets of a version that only the history holds may have been deleted.
+  const earlier =
+    newest && splitPins(newest.content).source === newest.content ? newest : undefined;
+  const previous =
+    base !== undefined && base !== hash
+      ? base
+      : (commonest(others.filter((one) => !abandoned.includes(one))) ??
+        inherited ??
+        earlier?.hash ??
+        commonest(others));
+  const kept =
+    previous && (fresh.contents[previous] ?? last?.contents[previous] ?? earlier?.content);
+  // Repeating a failed rollout must not excuse the units that made it fail.
+  const isRetry = abandoned.includes(hash) || (last?.phase === "failed" && last.hash === hash);
+  const unchanged = units.filter((unit) => before[unit] === hash);
+  const excused = unchanged.filter((unit) => !isRetry || last?.excused?.includes(unit));
+  const target =
+    previous && kept ? { previous, contents: { ...fresh.contents, [previous]: kept } } : {};
+  return { ...fresh, ...target, abandoned, excused, revision, history };
 }

@@ -26,3 +26,15 @@ export interface RolloutInfo {
     readonly updated: boolean;
   }[];
 }
+
+/** One version in the history of a template or unit. */
+export interface RolloutRevision {
+  /** Increases with each deployed version. A version that is deployed again gets a new number. */
+  readonly revision: number;
+  /** SHA-1 of `content`. */
+  readonly hash: string;
+  /** The state of its rollout; `done` for a version that was submitted without one. */
+  readonly phase: RolloutInfo["phase"];
+  /** The stored unit file with its pins. Deploy it to return to this version. */
+  readonly content: string;
+}

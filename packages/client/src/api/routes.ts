@@ -6,7 +6,7 @@ import type { MachineInfo, PostRebalance, PutAvailability, Rebalancing } from ".
 import type { MembershipRoutes } from "./membership.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
 import type { Reports } from "./reports.js";
-import type { PutRollout, RolloutInfo } from "./rollouts.js";
+import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
 import type { SecretRoutes } from "./secrets.js";
 import type { NewToken, PostToken, TokenInfo } from "./tokens.js";
 import type {
@@ -70,11 +70,13 @@ export interface Routes extends ImageRoutes, MembershipRoutes, SecretRoutes {
   "POST /flotilla/v1/rebalance": { role: "admin"; takes: PostRebalance; gives: Rebalancing };
   /** The newest rolling update of a template or unit. */
   "GET /flotilla/v1/rollouts/:name": { role: "read"; gives: RolloutInfo };
+  /** The latest version of a template or unit and up to ten earlier ones, oldest first. */
+  "GET /flotilla/v1/rollouts/:name/history": { role: "read"; gives: RolloutRevision[] };
   /** Begins a rolling update; 409 while one goes on. */
   "PUT /flotilla/v1/rollouts/:name": { role: "deploy"; takes: PutRollout; gives: RolloutInfo };
   /** Lets a rolling update go on after its canaries. */
   "POST /flotilla/v1/rollouts/:name/promote": { role: "deploy"; gives: RolloutInfo };
-  /** Gives all units back the file that they had before. */
+  /** Restores the previous different version on all instances; 409 if there is none. */
   "POST /flotilla/v1/rollouts/:name/revert": { role: "deploy"; gives: RolloutInfo };
   /** What changes would lead to; makes none. */
   "POST /flotilla/v1/plan": { role: "read"; takes: PlanRequest; gives: PlanResult };

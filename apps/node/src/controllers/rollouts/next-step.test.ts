@@ -35,7 +35,8 @@ function play(record: RolloutRecord, fate: (unit: string) => UnitLook["condition
   for (let round = 0; round < 100; round++) {
     const look = (unit: string): UnitLook => {
       const hash = hashes.get(unit);
-      return { hash, condition: hash === "new" ? fate(unit) : "good" };
+      const condition = hash === "new" ? fate(unit) : "good";
+      return { hash, condition, serving: condition === "good" };
     };
     const step = nextStep(current, look);
     if (step.type === "wait") break;
@@ -82,8 +83,8 @@ describe("a rolling update", () => {
   it("gives the failed one its old file back at once, whatever the others are seen to do", () => {
     const look = (unit: string): UnitLook =>
       unit === "web@1.service"
-        ? { hash: "new", condition: "bad" }
-        : { hash: "old", condition: "coming" };
+        ? { hash: "new", condition: "bad", serving: false }
+        : { hash: "old", condition: "coming", serving: true };
     const step = nextStep(rollout({}, "reverting"), look);
     expect(step).toEqual({ type: "replace", units: ["web@1.service"] });
   });
@@ -104,7 +105,11 @@ describe("a rolling update", () => {
   });
 
   it("units that were destroyed meanwhile are in nobody's way", () => {
-    const step = nextStep(rollout(), () => ({ hash: undefined, condition: "good" }));
+    const step = nextStep(rollout(), () => ({
+      hash: undefined,
+      condition: "idle",
+      serving: false,
+    }));
     expect(step).toMatchObject({ type: "turn", phase: "done" });
   });
 });

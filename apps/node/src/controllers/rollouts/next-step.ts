@@ -4,8 +4,10 @@ import type { RolloutRecord } from "../../state/records.js";
 export interface UnitLook {
   /** Of its file in the cluster; undefined for one that was destroyed meanwhile. */
   readonly hash: string | undefined;
-  /** What has become of it on that file. */
-  readonly condition: "coming" | "good" | "bad";
+  /** What has become of it on that file. An idle unit is not meant to run, and proves nothing. */
+  readonly condition: "coming" | "good" | "bad" | "idle";
+  /** It is in service at this moment, however briefly. */
+  readonly serving: boolean;
   /** Why it is bad. */
   readonly reason?: string;
 }
@@ -28,41 +30,125 @@ export function wantedHash(
   return phase === "reverting" || phase === "reverted" ? before[unit] : hash;
 }
 
+/** Tells whether the rollout must stop if this unit does not become healthy on its wanted file. */
+export function mustRecover({ phase, excused, restored }: RolloutRecord, unit: string): boolean {
+  if (excused?.includes(unit)) return false;
+  return phase !== "reverting" || restored?.includes(unit) === true;
+}
+
+type Unit = UnitLook & { readonly name: string };
+
+/** The units that have the wanted file, and those that still need it. */
+interface Progress {
+  readonly replaced: readonly Unit[];
+  readonly rest: readonly Unit[];
+}
+
+const isComing = ({ condition }: Unit): boolean => condition === "coming";
+const isGood = ({ condition }: Unit): boolean => condition === "good";
+const isBad = ({ condition }: Unit): boolean => condition === "bad";
+const isIdle = ({ condition }: Unit): boolean => condition === "idle";
+const problemOf = ({ name, reason = "failed" }: Unit): string => `${name} ${reason}`;
+
 /**
- * Decides on a rolling update from what is, so that whoever leads can go on with it at any point: no
- * more than `atOnce` units are on their way, the next one waits until those before it are good, and
- * the first that is bad stops all and turns the rollout round.
+ * Decides the next step from the record and the units alone, so that any leader can continue.
+ * Units that are out of service go first. At most `atOnce` are in progress. The first failure of a
+ * unit that was in service stops the rollout.
  */
 export function nextStep(rollout: RolloutRecord, look: (unit: string) => UnitLook): RolloutStep {
-  const { phase, units, strategy } = rollout;
+  const { phase, units } = rollout;
   if (phase !== "running" && phase !== "reverting") return WAIT;
-  const looks = new Map(units.map((unit) => [unit, look(unit)]));
-  const replaced = units.filter((unit) => {
-    const hash = looks.get(unit)?.hash;
-    return hash === undefined || hash === wantedHash(rollout, unit);
-  });
-  const coming = replaced.filter((unit) => looks.get(unit)?.condition === "coming").length;
-  const bad = replaced.find((unit) => looks.get(unit)?.condition === "bad");
-  if (phase === "running" && bad !== undefined) {
-    const reason = `${bad} ${looks.get(bad)?.reason ?? "failed"}`;
-    return { type: "turn", phase: strategy.revert ? "reverting" : "failed", reason };
+  const all = units
+    .map((name) => ({ ...look(name), name }))
+    .filter(({ hash }) => hash !== undefined);
+  const hasFile = ({ name, hash }: Unit): boolean => hash === wantedHash(rollout, name);
+  const progress = { replaced: all.filter(hasFile), rest: all.filter((unit) => !hasFile(unit)) };
+  return phase === "running" ? forward(rollout, progress) : backward(rollout, progress);
+}
+
+function forward(rollout: RolloutRecord, progress: Progress): RolloutStep {
+  const { atOnce, canaries, revert } = rollout.strategy;
+  const { replaced, rest } = progress;
+  const coming = replaced.filter(isComing).length;
+  const good = replaced.filter(isGood).length;
+  const bad = replaced.filter(isBad);
+  const waiting = rest.filter((unit) => !isIdle(unit));
+  const isSettled = coming === 0 && waiting.length === 0;
+  // Excused failures alone do not fail a rollout, but some unit must prove the new version.
+  const culprit =
+    bad.find(({ name }) => mustRecover(rollout, name)) ??
+    (isSettled && good === 0 ? bad[0] : undefined);
+  if (culprit !== undefined) {
+    return { type: "turn", phase: revert ? "reverting" : "failed", reason: problemOf(culprit) };
   }
-  if (replaced.length === units.length) {
-    if (coming > 0) return WAIT;
-    const { reason } = rollout;
-    return { type: "turn", phase: phase === "running" ? "done" : "reverted", reason };
+  if (isSettled && rest.length === 0) {
+    const untested = good === 0 ? "no unit is running, so the new version is untested" : "";
+    return end("done", [rollout.reason, untested, stillBad(bad)]);
   }
-  const rest = units.filter((unit) => !replaced.includes(unit));
-  // Who failed is down already: its old file is not to wait for the others, whom nothing was done to.
-  const down = rest.filter((unit) => looks.get(unit)?.condition === "bad");
-  if (phase === "reverting" && down.length > 0) return { type: "replace", units: down };
-  const canaries = phase === "running" ? strategy.canaries : 0;
-  if (canaries > 0 && replaced.length >= canaries) {
-    const reason = `${replaced.length} of ${units.length} units are updated and well`;
-    return coming > 0 ? WAIT : { type: "turn", phase: "paused", reason };
+  if (canaries > 0 && coming === 0 && (good >= canaries || isSettled)) {
+    const reason = `${good} of ${rollout.units.length} units are updated and well`;
+    return { type: "turn", phase: "paused", reason };
   }
-  const room = strategy.atOnce - coming;
-  const most = canaries > 0 ? Math.min(room, canaries - replaced.length) : room;
-  if (most <= 0) return WAIT;
-  return { type: "replace", units: rest.slice(0, most) };
+  // Stopped units go last, so that one that is started meanwhile runs a proven version.
+  if (isSettled) return replace(rest);
+  const room = Math.min(atOnce, canaries > 0 ? canaries - good : atOnce) - coming;
+  const down = waiting.filter(({ serving }) => !serving);
+  if (down.length > 0) return replace(down.slice(0, Math.max(room, 0)));
+  return replace(spare(waiting, room, progress, atOnce));
+}
+
+function backward(rollout: RolloutRecord, progress: Progress): RolloutStep {
+  const { atOnce } = rollout.strategy;
+  const { replaced, rest } = progress;
+  // These cost no availability, so they wait for nothing.
+  const down = rest.filter((unit) => !unit.serving || isBad(unit));
+  if (down.length > 0) return replace(down);
+  const bad = replaced.filter(isBad);
+  const culprit = bad.find(({ name }) => mustRecover(rollout, name));
+  if (culprit !== undefined) {
+    const cause = `the rollback stopped: ${problemOf(culprit)} on the previous version`;
+    return end("failed", [rollout.reason, cause]);
+  }
+  // A unit that was out of service on the previous version is not expected back.
+  const excused = new Set(rollout.excused);
+  const coming = replaced.filter(isComing);
+  const expected = coming.filter(({ name }) => !excused.has(name)).length;
+  if (rest.length > 0) {
+    const reliable = rest.filter(({ name }) => !excused.has(name));
+    return replace(
+      spare(reliable.length > 0 ? reliable : rest, atOnce - expected, progress, atOnce),
+    );
+  }
+  if (expected > 0 || (coming.length > 0 && !replaced.some(isGood))) return WAIT;
+  return end("reverted", [rollout.reason, stillBad(bad)]);
+}
+
+/**
+ * Picks up to `room` of the serving candidates. The last serving unit is taken only if no other can
+ * still replace it, or if `atOnce` asks for all units together.
+ */
+function spare(
+  candidates: readonly Unit[],
+  room: number,
+  { replaced, rest }: Progress,
+  atOnce: number,
+): readonly Unit[] {
+  const active = [...replaced, ...rest].filter((unit) => !isIdle(unit));
+  const serving = active.filter((unit) => unit.serving).length;
+  const mayTakeAll = !replaced.some(isComing) && (serving === 1 || atOnce >= active.length);
+  return candidates.slice(0, Math.max(0, Math.min(room, mayTakeAll ? serving : serving - 1)));
+}
+
+function replace(units: readonly Unit[]): RolloutStep {
+  return units.length === 0 ? WAIT : { type: "replace", units: units.map(({ name }) => name) };
+}
+
+function end(phase: RolloutRecord["phase"], notes: readonly string[]): RolloutStep {
+  return { type: "turn", phase, reason: notes.filter((note) => note !== "").join("; ") };
+}
+
+function stillBad([first, ...more]: readonly Unit[]): string {
+  if (first === undefined) return "";
+  const others = more.length > 0 ? ` and ${more.length} more` : "";
+  return `still out of service: ${first.name}${others}`;
 }

@@ -4,7 +4,10 @@ import { fileOn } from "../../state/file-on.js";
 import { isClusterTimer, isFinished, launchOf } from "../../state/launch.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import type { UnitLook } from "./next-step.js";
+import { mustRecover, type UnitLook } from "./next-step.js";
+
+/** How long the scheduler gets to place a unit whose failure would not stop the rollout. */
+const PLACEMENT_MS = 10_000;
 
 interface Sight {
   readonly hash: string;
@@ -61,7 +64,7 @@ export class Observer {
     const file = view.units.get(unit)?.value;
     if (file === undefined) {
       this.#sights.delete(unit);
-      return { hash: undefined, condition: "good" };
+      return { hash: undefined, condition: "idle", serving: false };
     }
     if (!models.get(unit, file).model?.fleet.global) return this.#look(unit, file, "", rollout);
     const looks = this.machinesOf(unit).map((machine) => {
@@ -70,14 +73,16 @@ export class Observer {
     });
     const worst =
       looks.find(({ condition }) => condition === "bad") ??
-      looks.find(({ condition }) => condition === "coming");
-    return { hash: file.hash, condition: "good", ...worst };
+      looks.find(({ condition }) => condition === "coming") ??
+      looks.find(({ condition }) => condition === "good");
+    const serving = looks.some((look) => look.serving);
+    return { hash: file.hash, condition: "idle", ...worst, serving };
   }
 
   /** One machine's part of a global unit. */
   lookOn(unit: string, machine: string, rollout: RolloutRecord): UnitLook {
     const file = fileOn(this.#options.view, unit, machine);
-    if (file === undefined) return { hash: undefined, condition: "good" };
+    if (file === undefined) return { hash: undefined, condition: "idle", serving: false };
     return this.#look(unit, file, machine, rollout);
   }
 
@@ -91,37 +96,38 @@ export class Observer {
   }
 
   /** `place` is the machine of a global unit; another's is where it is scheduled. */
-  #look(
-    unit: string,
-    file: UnitRecord,
-    place: string,
-    { strategy, phase }: RolloutRecord,
-  ): UnitLook {
+  #look(unit: string, file: UnitRecord, place: string, rollout: RolloutRecord): UnitLook {
     const { view } = this.#options;
     const { hash } = file;
-    const wanted = view.desired.get(unit)?.value.state === "launched";
-    if (!wanted || isFinished(view, unit)) return { hash, condition: "good" };
+    const { strategy } = rollout;
+    if (view.desired.get(unit)?.value.state !== "launched") {
+      // Its deadline starts again when it is started.
+      this.#sights.delete(unit);
+      return { hash, condition: "idle", serving: false };
+    }
+    if (isFinished(view, unit)) return { hash, condition: "good", serving: true };
     const now = this.#now();
     const state = this.#stateOf(unit, file, place);
-    // On the way back nobody waits for a unit that no machine takes: it may never have had one.
-    if (state === "nowhere" && phase === "reverting") return { hash, condition: "good" };
     const current = typeof state === "object" && state.hash === hash ? state : undefined;
-    const sight = this.#see(unit, place, hash, current, now);
+    const sight = this.#see(unit, place, hash, state === "nowhere" ? state : current, now);
+    const serving = current?.launched === true && this.#isWell(unit, file, current);
     const problem = current && problemOf(current, sight.restarts);
-    if (problem !== undefined) return { hash, condition: "bad", reason: problem };
-    const well = current?.launched === true && this.#isWell(unit, file, current);
+    if (problem !== undefined) return { hash, condition: "bad", serving, reason: problem };
+    if (state === "nowhere" && now - sight.sinceMs > PLACEMENT_MS && !mustRecover(rollout, unit)) {
+      return { hash, condition: "bad", serving, reason: "has no machine" };
+    }
     const leftMs = strategy.healthyMs - (now - sight.sinceMs);
-    if (well && leftMs <= 0) {
+    if (serving && leftMs <= 0) {
       // The deadline is for becoming well: one that has to again, after a move, gets all of it.
       this.#sights.get(unit)?.set(place, { ...sight, firstMs: now });
-      return { hash, condition: "good" };
+      return { hash, condition: "good", serving };
     }
     if (now - sight.firstMs <= strategy.deadlineMs) {
-      if (well) this.#dueMs = Math.min(this.#dueMs ?? leftMs, leftMs);
-      return { hash, condition: "coming" };
+      if (serving) this.#dueMs = Math.min(this.#dueMs ?? leftMs, leftMs);
+      return { hash, condition: "coming", serving };
     }
     const reason = `was not well after ${Math.round(strategy.deadlineMs / 1_000)} s`;
-    return { hash, condition: "bad", reason };
+    return { hash, condition: "bad", serving, reason };
   }
 
   #stateOf(unit: string, file: UnitRecord, place: string): StateRecord | "nowhere" | undefined {
@@ -137,8 +143,10 @@ export class Observer {
     return machine === undefined ? "nowhere" : view.states.get(unit)?.get(machine)?.value;
   }
 
-  #isWell(unit: string, file: UnitRecord, { active, health = "healthy" }: StateRecord): boolean {
+  #isWell(unit: string, file: UnitRecord, state: StateRecord): boolean {
+    const { active, health = "healthy", notStarted } = state;
     if (active !== "inactive") return active === "active" && health === "healthy";
+    if (notStarted !== undefined) return false;
     // A oneshot unit that did its work is well; any other has yet to start.
     return this.#options.models.get(unit, file).model?.service?.type === "oneshot";
   }
@@ -147,20 +155,23 @@ export class Observer {
     unit: string,
     place: string,
     hash: string,
-    state: StateRecord | undefined,
+    state: StateRecord | "nowhere" | undefined,
     now: number,
   ): Sight {
     const places = this.#sights.get(unit) ?? new Map<string, Sight>();
     this.#sights.set(unit, places);
     const seen = places.get(place);
     const known = seen?.hash === hash ? seen : undefined;
-    const words = state && [state.active, state.sub, state.mainPid, state.health].join();
+    const record = typeof state === "object" ? state : undefined;
+    const words = record
+      ? [record.active, record.sub, record.mainPid, record.health].join()
+      : `${state}`;
     const sight: Sight = {
       hash,
       firstMs: known?.firstMs ?? now,
-      state: words ?? "",
-      sinceMs: known !== undefined && known.state === (words ?? "") ? known.sinceMs : now,
-      restarts: known?.restarts ?? state?.restarts,
+      state: words,
+      sinceMs: known !== undefined && known.state === words ? known.sinceMs : now,
+      restarts: known?.restarts ?? record?.restarts,
     };
     places.set(place, sight);
     return sight;

@@ -7,12 +7,13 @@ import { TXN_OPS_MAX } from "../../state/guarded-writes.js";
 import { instancesOf } from "../../state/instances.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
-import { putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { noneUnder, putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { baseOf } from "../../state/rollout-history.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
 import { ImageGate } from "./image-gate.js";
-import { nextStep, type RolloutStep, wantedHash } from "./next-step.js";
+import { nextStep, type RolloutStep, type UnitLook, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
 
 export interface RolloutDutyOptions {
@@ -22,6 +23,8 @@ export interface RolloutDutyOptions {
   readonly models: UnitModels;
   readonly planner: ClusterPlanner;
   readonly log: Logger;
+  /** A monotonic clock in milliseconds; the process's by default. */
+  readonly now?: () => number;
 }
 
 /** Unit files of one transaction, in bytes: etcd takes 1.5 MiB of it (--max-request-bytes). */
@@ -47,7 +50,7 @@ export class RolloutDuty implements LeaderDuty {
     this.#options = options;
     this.#observer = new Observer(options);
     this.#images = new ImageGate(options);
-    this.#attempts = new Attempts(options.log);
+    this.#attempts = new Attempts(options.log, options.now);
   }
 
   run(leadership: number): Promise<number | undefined> {
@@ -74,7 +77,8 @@ export class RolloutDuty implements LeaderDuty {
     const message = result.succeeded ? "rollout" : "rollout overtaken by a change";
     log.info({ rollout: name, ...write.step }, message);
     if (!result.succeeded) return;
-    if (write.step.type === "turn" && isEnd(write.step.phase)) {
+    // Nobody watches a paused rollout either, so its deadlines start again.
+    if (write.step.type === "turn" && write.step.phase !== "reverting") {
       for (const unit of record.units) this.#observer.forget(unit);
     }
     await view.reaches(result.revision);
@@ -82,27 +86,45 @@ export class RolloutDuty implements LeaderDuty {
 
   #byUnit(name: string, record: RolloutRecord): Write {
     const { keys, view } = this.#options;
-    const wanted = nextStep(record, (unit) => this.#observer.look(unit, record));
+    const look = (unit: string): UnitLook => this.#observer.look(unit, record);
+    const wanted = nextStep(record, look);
     const step = this.#images.admit(name, wanted);
-    if (step.type === "replace") return this.#replace(step.units, record);
+    if (step.type === "replace") {
+      const noted = noteService(record, step.units, look);
+      if (noted === record) return this.#replace(step.units, record);
+      const value = encodeRecord("rollout", noted);
+      const write = this.#replace(step.units, record, Buffer.byteLength(value));
+      return { ...write, success: [putOp(keys.rollout(name), value), ...write.success] };
+    }
     if (step.type !== "turn") return { step, compare: [], success: [] };
-    const newcomers = step.phase === "done" ? this.#newcomers(name, record) : [];
-    if (newcomers.length > 0) return this.#join(name, newcomers, record);
     const turned = { ...record, phase: step.phase, reason: step.reason };
+    const newcomers = isOver(turned) ? this.#newcomers(name, record) : [];
+    if (newcomers.length > 0) return this.#join(name, newcomers, record);
     // What new instances are made of follows when all that there are have it.
     const follows = isOver(turned) && !record.units.includes(name) && view.units.has(name);
     const { compare, success } = this.#replace(follows ? [name] : [], turned);
     const told = putOp(keys.rollout(name), encodeRecord("rollout", turned));
-    return { step, compare, success: [told, ...success] };
+    const guards = isOver(turned) ? this.#noNewInstances(name) : [];
+    return { step, compare: [...compare, ...guards], success: [told, ...success] };
   }
 
-  /** Instances that were made of the template after the rollout began, and so have its old file. */
-  #newcomers(template: string, { units, hash }: RolloutRecord): readonly string[] {
+  /** Instances that were added after the rollout began and that it has yet to handle. */
+  #newcomers(template: string, record: RolloutRecord): readonly string[] {
     const { view } = this.#options;
-    const known = new Set(units);
-    return instancesOf(template, view).filter((unit) => {
-      return !known.has(unit) && view.units.get(unit)?.value.hash !== hash;
-    });
+    const known = new Set(record.units);
+    const added = instancesOf(template, view).filter((unit) => !known.has(unit));
+    if (record.phase !== "reverting") return added;
+    const base = baseOf(template, record);
+    return added.filter((unit) => view.units.get(unit)?.value.hash !== base);
+  }
+
+  /** Holds unless an instance was created after the view's revision. */
+  #noNewInstances(template: string): Compare[] {
+    const { keys, view } = this.#options;
+    const at = template.indexOf("@.");
+    if (at === -1) return [];
+    const range = noneUnder(keys.unit(template.slice(0, at + 1)));
+    return [{ ...range, target: "create", result: "less", revision: view.revision + 1 }];
   }
 
   #join(name: string, newcomers: readonly string[], record: RolloutRecord): Write {
@@ -112,7 +134,9 @@ export class RolloutDuty implements LeaderDuty {
     for (const unit of newcomers) {
       const file = view.units.get(unit)?.value;
       if (file === undefined) continue;
-      before[unit] = file.hash;
+      // A rollback gives the template's old file to an instance that was made from the new one.
+      const base = record.phase === "reverting" ? baseOf(name, record) : undefined;
+      before[unit] = base ?? file.hash;
       contents[file.hash] = file.content;
     }
     const joined = { ...record, units: [...record.units, ...newcomers], before, contents };
@@ -121,12 +145,12 @@ export class RolloutDuty implements LeaderDuty {
   }
 
   /** Gives units the file that the rollout wants them to have: as many as fit into one transaction. */
-  #replace(units: readonly string[], record: RolloutRecord): Write {
+  #replace(units: readonly string[], record: RolloutRecord, reservedBytes = 0): Write {
     const { keys, view } = this.#options;
     const given: string[] = [];
     const compare: Compare[] = [];
     const success: RequestOp[] = [];
-    let bytes = 0;
+    let bytes = reservedBytes;
     for (const unit of units) {
       const hash = wantedHash(record, unit);
       const content = hash === undefined ? undefined : record.contents[hash];
@@ -155,10 +179,11 @@ export class RolloutDuty implements LeaderDuty {
       ...record,
       units: [...machines.keys()],
       before: Object.fromEntries([...machines.keys()].map((part) => [part, before])),
+      ...(record.excused?.includes(name) ? { excused: [...machines.keys()] } : {}),
     };
-    const wanted = nextStep(parts, (part) =>
-      this.#observer.lookOn(name, machines.get(part) ?? "", record),
-    );
+    const look = (part: string): UnitLook =>
+      this.#observer.lookOn(name, machines.get(part) ?? "", record);
+    const wanted = nextStep(parts, look);
     const step = this.#images.admit(name, wanted);
     const own = view.units.get(name);
     if (step.type === "wait" || own === undefined) {
@@ -180,12 +205,24 @@ export class RolloutDuty implements LeaderDuty {
     }
     const given = { over: own.modRevision, files };
     const compare = [unchanged(keys.unit(name), own.modRevision)];
-    return { step, compare, success: [put({ ...record, given })] };
+    return { step, compare, success: [put({ ...noteService(record, step.units, look), given })] };
   }
 }
 
-function isEnd(phase: RolloutRecord["phase"]): boolean {
-  return phase === "done" || phase === "reverted" || phase === "failed";
+/** Records whether units are in service as they are replaced. Returns `record` if nothing is new. */
+function noteService(
+  record: RolloutRecord,
+  units: readonly string[],
+  look: (unit: string) => UnitLook,
+): RolloutRecord {
+  const isBack = record.phase === "reverting";
+  const field = isBack ? "restored" : "excused";
+  const added = units.filter((unit) => {
+    const { serving, condition } = look(unit);
+    return isBack ? serving && condition !== "bad" : !serving && condition !== "idle";
+  });
+  if (added.length === 0) return record;
+  return { ...record, [field]: [...new Set([...(record[field] ?? []), ...added])] };
 }
 
 /** Whether all units have the file that is wanted in the end. */

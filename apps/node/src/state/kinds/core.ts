@@ -7,6 +7,8 @@ export type Desired = v.InferOutput<typeof DesiredSchema>;
 const AvailabilitySchema = v.picklist(["active", "cordoned", "draining"]);
 export type Availability = v.InferOutput<typeof AvailabilitySchema>;
 
+const PhaseSchema = v.picklist(["running", "paused", "done", "failed", "reverting", "reverted"]);
+
 const schemas = {
   unit: fields({ content: v.string(), hash: v.string() }),
   desired: fields({
@@ -80,8 +82,24 @@ const schemas = {
         files: v.record(v.string(), v.string()),
       }),
     ),
-    phase: v.picklist(["running", "paused", "done", "failed", "reverting", "reverted"]),
+    phase: PhaseSchema,
     reason: v.string(),
+    /** The hash of the previous different version, which a requested rollback restores. */
+    previous: v.exactOptional(v.string()),
+    /** Hashes in `before` that a failed rollout left behind. A requested rollback skips them. */
+    abandoned: v.exactOptional(v.array(v.string())),
+    /** Units that were out of service before they got the file, or had it already. They may fail. */
+    excused: v.exactOptional(v.array(v.string())),
+    /** Units that the current rollback took out of service. It stops if one does not recover. */
+    restored: v.exactOptional(v.array(v.string())),
+    /** This version's number in the history. */
+    revision: v.exactOptional(v.number()),
+    /** Earlier versions, oldest first. They do not keep their images or secrets from deletion. */
+    history: v.exactOptional(
+      v.array(
+        fields({ revision: v.number(), hash: v.string(), content: v.string(), phase: PhaseSchema }),
+      ),
+    ),
   }),
   finished: fields({
     launch: v.string(),
