@@ -66,11 +66,7 @@ export function newRollout(
 function withPast(name: string, fresh: RolloutRecord, last?: RolloutRecord): RolloutRecord {
   const { hash, before, units } = fresh;
   const had = Object.values(before);
-  const failed = last?.phase === "failed" && last.hash !== before[name] ? [last.hash] : [];
-  const abandoned = [...new Set([...(last?.abandoned ?? []), ...failed])].filter(
-    (one) =>
-      had.includes(one) && one !== before[name] && !(last?.phase === "done" && one === last.hash),
-  );
+  const abandoned = leftBehind(last, before[name]).filter((one) => had.includes(one));
   const base = baseOf(name, { ...fresh, abandoned });
   const current =
     base === undefined ? undefined : { hash: base, content: fresh.contents[base] ?? "" };
@@ -98,4 +94,16 @@ function withPast(name: string, fresh: RolloutRecord, last?: RolloutRecord): Rol
   const target =
     previous && kept ? { previous, contents: { ...fresh.contents, [previous]: kept } } : {};
   return { ...fresh, ...target, abandoned, excused, revision, history };
+}
+
+/** The versions that failed rollouts and rollbacks gave to some units. `own` is the template's. */
+function leftBehind(last: RolloutRecord | undefined, own: string | undefined): string[] {
+  if (last === undefined) return [];
+  const { phase, hash, previous, restored = [] } = last;
+  const hashes = new Set(last.abandoned);
+  if (phase === "done") hashes.delete(hash);
+  if (phase === "failed") hashes.add(hash);
+  const isFailedRollback = phase === "failed" && own === hash && restored.length > 0;
+  if (isFailedRollback && previous !== undefined) hashes.add(previous);
+  return [...hashes].filter((one) => one !== own);
 }

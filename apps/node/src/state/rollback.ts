@@ -22,8 +22,6 @@ export function newRollback(name: string, record: RolloutRecord, view: ClusterVi
   const own = record.before[name];
   const previous = record.previous ?? (own === undefined || own === hash ? commonest(others) : own);
   if (previous === undefined) {
-    // The rollout changes nothing, but it can still be cancelled.
-    if (phase === "running" || phase === "paused" || phase === "reverting") return turned;
     throw new NodeError(
       "unit-differs",
       `cannot roll back ${name}: no earlier version is available`,

@@ -103,14 +103,17 @@ function backward(rollout: RolloutRecord, progress: Progress): RolloutStep {
   // These cost no availability, so they wait for nothing.
   const down = rest.filter((unit) => !unit.serving || isBad(unit));
   if (down.length > 0) return replace(down);
+  // A unit that was out of service on the previous version is not expected back.
+  const excused = new Set(rollout.excused);
   const bad = replaced.filter(isBad);
-  const culprit = bad.find(({ name }) => mustRecover(rollout, name));
+  const isHopeless = rest.length === 0 && !replaced.some((unit) => isGood(unit) || isComing(unit));
+  const culprit = bad.find(({ name }) =>
+    isHopeless ? !excused.has(name) : mustRecover(rollout, name),
+  );
   if (culprit !== undefined) {
     const cause = `the rollback stopped: ${problemOf(culprit)} on the previous version`;
     return end("failed", [rollout.reason, cause]);
   }
-  // A unit that was out of service on the previous version is not expected back.
-  const excused = new Set(rollout.excused);
   const coming = replaced.filter(isComing);
   const expected = coming.filter(({ name }) => !excused.has(name)).length;
   if (rest.length > 0) {

@@ -78,6 +78,7 @@ it("stops a rollback whose version no longer works", async () => {
   world.broken.add("v1");
   expect(await world.rolledBack()).toBe("failed");
   expect(world.fewestServing).toBe(2);
+  for (let again = 0; again < 3; again++) expect(await world.rolledBack()).toBe("failed");
 });
 
 it("keeps ten earlier revisions, among them the last that worked", async () => {
@@ -152,7 +153,8 @@ it("keeps its invariants over any sequence of operations", async () => {
         const launched = world.instances().filter((unit) => world.isLaunched(unit));
         const fit = (one) => launched.filter((unit) => world.works(unit, one));
         if (version === "rollback" || isCut) {
-          const worksAsWell = fit(deployed).every((unit) => world.works(unit, previous));
+          const worksAsWell =
+            fit(previous).length > 0 && fit(deployed).every((unit) => world.works(unit, previous));
           if (worksAsWell && during.length === 0 && isUniform) expect(phase).toBe("reverted");
           if (phase === "reverted") {
             everywhere(previous);
@@ -168,6 +170,10 @@ it("keeps its invariants over any sequence of operations", async () => {
           const breaks = (unit) => world.works(unit, had.get(unit)) && !world.works(unit, version);
           expect(launched.some(breaks) || fit(version).length === 0).toBe(true);
           if (phase === "reverted") expect(world.versions()).toEqual([...had.values()]);
+        }
+        // A version whose latest deploy failed is no target for a rollback.
+        if (phase !== "done" && settled.at(-1) !== deployed) {
+          settled = settled.filter((one) => one !== deployed);
         }
         isUniform = phase !== "failed" && new Set(world.versions()).size === 1;
         await disturb(after);
