@@ -4,10 +4,12 @@ import { CliError } from "./errors.js";
 /** What other tools call a verb, and what does it here. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   apply: "flotilla start --replace FILE, or flotilla deploy FILE for a few instances at a time",
+  build: "flotilla image build -t NAME DIRECTORY",
   create: "flotilla submit FILE",
   delete: "flotilla destroy UNIT",
   describe: "flotilla status UNIT, or flotilla explain UNIT",
   get: "flotilla list-units, list-unit-files, list-machines or services",
+  images: "flotilla image ls",
   inspect: "flotilla status UNIT, or flotilla list-units -o json",
   job: "flotilla list-unit-files, start, plan and stop",
   ls: "flotilla list-units",
@@ -15,6 +17,8 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   node: "flotilla list-machines, cordon and drain",
   nodes: "flotilla list-machines",
   ps: "flotilla list-units",
+  pull: "flotilla image pull NAME",
+  push: "flotilla image push NAME",
   remove: "flotilla destroy UNIT",
   rm: "flotilla destroy UNIT",
   show: "flotilla status UNIT",
