@@ -48,11 +48,15 @@ describe("the API", () => {
   it("serves every call that its OpenAPI document has, and no other", async () => {
     const served = await member.fetch("/flotilla/v1/openapi.json");
     expect(await served.json()).toEqual(document);
-    for (const [path, methods] of Object.entries(document.paths)) {
+    for (const path of Object.keys(document.paths)) {
       const url = path.replaceAll(/\{\w+\}/g, "x.service");
+      // /images/build is also the address of an image named "build".
+      const methods = Object.entries(document.paths)
+        .filter(([other]) => new RegExp(`^${other.replaceAll(/\{\w+\}/g, "[^/]+")}$`).test(url))
+        .flatMap(([, operations]) => Object.keys(operations));
       const { headers } = await member.fetch(url, { method: "OPTIONS" });
       const allowed = (headers.get("allow") ?? "").toLowerCase().split(", ").sort();
-      expect([path, allowed]).toEqual([path, Object.keys(methods).sort()]);
+      expect([path, allowed]).toEqual([path, methods.sort()]);
     }
   });
 

@@ -61,7 +61,7 @@ async function startMachine(
   onTestFinished(() => presence.leave());
 
   const directory = await mkdtemp(join(tmpdir(), "flotilla-agent-"));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const runtime = await createRuntime({ directory, cgroups });
   const own = join(directory, "units");
   const supervisor = await createSupervisor({
@@ -221,7 +221,7 @@ it("starts a unit again that goes down with its slice when that gets another fil
 // Sockets need cgroups.
 it.skipIf(process.getuid?.() !== 0)("opens a socket anew that gets another file", async () => {
   const directory = await mkdtemp(join(tmpdir(), "flotilla-socket-"));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   const socket = (name: string): string => `[Socket]\nListenStream=${join(directory, name)}`;
   const units = { "web.service": "", "web.socket": socket("old") };
   const stopped: string[] = [];

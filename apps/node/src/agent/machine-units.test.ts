@@ -41,7 +41,7 @@ function withTxn(store: KeyValue, txn: KeyValue["txn"]): KeyValue {
 /** A machine that has a unit with a place in discovery; `reach` is how it gets to the store. */
 async function startMachine(reach = (store: KeyValue) => store) {
   const path = await mkdtemp(join(tmpdir(), "flotilla-units-"));
-  onTestFinished(() => rm(path, { recursive: true, force: true }));
+  onTestFinished(() => rm(path, { recursive: true, force: true, maxRetries: 10 }));
   const config = loadConfig({ flags: {}, environment: {} });
   const directory = openDataDirectory(path, "test");
   onTestFinished(() => directory[Symbol.dispose]());

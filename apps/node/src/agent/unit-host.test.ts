@@ -15,7 +15,7 @@ const log = pino({ level: "silent" });
 
 it("gives a unit with WhenCutOff=stop its time to stop while the machine is heard", async () => {
   const path = await mkdtemp(join(tmpdir(), "flotilla-host-"));
-  onTestFinished(() => rm(path, { recursive: true, force: true }));
+  onTestFinished(() => rm(path, { recursive: true, force: true, maxRetries: 10 }));
   const config = loadConfig({ flags: { "machine-ttl": "5" }, environment: {} });
   const directory = openDataDirectory(path, "test");
   onTestFinished(() => directory[Symbol.dispose]());

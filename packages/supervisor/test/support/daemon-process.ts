@@ -42,7 +42,7 @@ export async function buildDaemon(): Promise<DaemonProgram> {
   return {
     runAndKill: (directory, units, said) =>
       runAndKill(join(folder, "main.mjs"), { directory, units, said }),
-    remove: () => rm(folder, { recursive: true }),
+    remove: () => rm(folder, { recursive: true, maxRetries: 10 }),
   };
 }
 

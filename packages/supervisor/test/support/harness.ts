@@ -71,7 +71,7 @@ export function endAfterTest(supervisor: LocalSupervisor, clock?: Clock): void {
 /** A folder that is removed at the end of the test. */
 export async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "flotilla-supervisor-"));
-  onTestFinished(() => rm(directory, { recursive: true, force: true }));
+  onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   return directory;
 }
 
