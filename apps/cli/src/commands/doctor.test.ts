@@ -90,6 +90,8 @@ it("tells of a dead member once, and of units that fail or wait", () => {
         { ...state, name: "c.service", machine: "n1", active: "activating", sub: "auto-restart" },
         { ...state, name: "d.service", machine: "n1", active: "inactive", notStarted: "missing" },
         { ...state, name: "e.service", machine: "n1", active: "inactive" },
+        { ...state, name: "f.service", machine: "n1", active: "active", health: "unhealthy" },
+        { ...state, name: "g.service", machine: "n1", active: "active", health: "healthy" },
       ],
     },
   );
@@ -99,6 +101,7 @@ it("tells of a dead member once, and of units that fail or wait", () => {
     "b.service: failed on n2",
     "c.service: failed on n1, and is started again: 0 times so far",
     "d.service: could not be started on n1",
+    "f.service: is unhealthy on n1",
   ]);
 });
 

@@ -207,6 +207,11 @@ function ofUnits(
       const what = `${isDown ? "could not be started" : "failed"} on ${nameOf(machine)}${again}`;
       return [{ severity, where, what, mend: `flotilla status ${where}` } as const];
     }),
+    ...states.flatMap(({ name: where, machine, active, health }) => {
+      if (active !== "active" || health !== "unhealthy") return [];
+      const what = `is unhealthy on ${nameOf(machine)}`;
+      return [{ severity, where, what, mend: `flotilla status ${where}` } as const];
+    }),
   ];
   const more = findings.length - UNITS_MAX;
   if (more <= 0) return findings;
