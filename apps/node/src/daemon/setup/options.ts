@@ -70,11 +70,7 @@ export async function chooseOptions(
     (host) => isIP(host) && !/^(0\.0\.0\.0|::)$/.test(host),
   );
   const ip = named ?? (await detectAddress());
-  // Behind NAT, the public address is on no interface.
-  const wildcard = isIP(ip) === 6 ? "::" : "0.0.0.0";
-  const { host } = await checkBindable({ host: ip, port: 0 }, "public-ip").catch(() => ({
-    host: wildcard,
-  }));
+  const host = await listenHost(ip);
   const options: Record<string, string> = { ...given.options, name: first.name, "public-ip": ip };
   for (const option of LISTENERS) {
     const usual = { host, port: parseAddress(OPTIONS[option].default).port };
@@ -104,19 +100,35 @@ export async function chooseOptions(
   return { options, config };
 }
 
+/**
+ * Returns the host that listeners bind for a public IP. An address that no interface has is either
+ * behind NAT or mistyped, so it gets a warning and the wildcard.
+ */
+async function listenHost(ip: string): Promise<string> {
+  try {
+    return (await checkBindable({ host: ip, port: 0 }, "public-ip")).host;
+  } catch {
+    warn(
+      `no interface has the address ${ip}. Unless NAT forwards it to this machine, repeat the command with the correct --public-ip`,
+    );
+    return isIP(ip) === 6 ? "::" : "0.0.0.0";
+  }
+}
+
 /** Returns the options that a repeated command saves. Listeners on the public IP move with it. */
-export function changedOptions(
+export async function changedOptions(
   saved: Readonly<Record<string, string>>,
   given: Readonly<Record<string, string>>,
-): Record<string, string> {
+): Promise<Record<string, string>> {
   const options = { ...given };
+  const ip = given["public-ip"];
+  const newHost = ip === undefined ? undefined : await listenHost(ip);
   for (const option of LISTENERS) {
     // Port 0 was replaced by a free port the first time.
     if (options[option]?.endsWith(":0")) delete options[option];
     const { host, port } = parseAddress(saved[option] ?? "");
-    const ip = given["public-ip"];
-    if (ip !== undefined && host === saved["public-ip"])
-      options[option] ??= formatAddress({ host: ip, port });
+    if (newHost !== undefined && host === saved["public-ip"])
+      options[option] ??= formatAddress({ host: newHost, port });
   }
   return options;
 }

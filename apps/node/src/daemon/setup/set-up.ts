@@ -112,7 +112,7 @@ async function prepareStopped(run: Run, directory: DataDirectory): Promise<Confi
   const { command, token, given, dataDirectory, enrollment } = run;
   const saved = readSavedSetup(dataDirectory);
   if (saved !== undefined) {
-    const { setup, config } = merge(run, saved);
+    const { setup, config } = await merge(run, saved);
     if (token !== undefined) await rejoinCluster(token, config, directory, enrollment);
     writeSavedSetup(dataDirectory, setup);
     return config;
@@ -137,7 +137,7 @@ async function prepareStopped(run: Run, directory: DataDirectory): Promise<Confi
 
 async function updateRunning(run: Run): Promise<Config> {
   const saved = readSavedSetup(run.dataDirectory)!;
-  const { setup, config } = merge(run, saved);
+  const { setup, config } = await merge(run, saved);
   if (JSON.stringify(setup) === JSON.stringify(saved)) return config;
   writeSavedSetup(run.dataDirectory, setup);
   warn("flotillad is running; restart it to apply the changed options");
@@ -145,10 +145,10 @@ async function updateRunning(run: Run): Promise<Config> {
 }
 
 /** Applies the options of a repeated command to the saved set-up. Throws if they contradict it. */
-function merge(
+async function merge(
   run: Run,
   saved: SavedSetup,
-): { readonly setup: SavedSetup; readonly config: Config } {
+): Promise<{ readonly setup: SavedSetup; readonly config: Config }> {
   const { command, token, given, dataDirectory, enrollment } = run;
   if (command.type === "init" && saved.command === "join") {
     const message = `${dataDirectory} has already joined cluster ${saved.options["cluster-id"]}`;
@@ -159,7 +159,7 @@ function merge(
   if (command.type === "init" && command.restore !== undefined) {
     warn(`${dataDirectory} is already set up, so --restore is ignored`);
   }
-  const options = changedOptions(saved.options, given.options);
+  const options = await changedOptions(saved.options, given.options);
   const config = enrolledConfig(saved, enrollment, {
     flags: { ...options, "data-dir": dataDirectory },
     environment: {},

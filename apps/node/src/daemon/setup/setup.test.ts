@@ -1,6 +1,6 @@
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { defaultRouteInterface } from "./network.js";
-import { nameOfHost } from "./options.js";
+import { changedOptions, nameOfHost } from "./options.js";
 import { serviceUnit } from "./service.js";
 
 it("finds the default route with the lowest metric", () => {
@@ -25,4 +25,29 @@ it("keeps paths literal in the service unit", () => {
   const unit = serviceUnit(["/my node", '/a"b\\$HOME %H\nUser=x'], "/bin:/50%");
   expect(unit).toContain('\nExecStart="/my node" "/a\\"b\\\\$$HOME %%H\\nUser=x"\n');
   expect(unit).toContain('\nEnvironment="PATH=/bin:/50%%"\n');
+});
+
+it.each([
+  ["127.0.0.2", "127.0.0.2", []],
+  // No interface has this documentation address, so binding it would fail at the next start.
+  [
+    "203.0.113.77",
+    "0.0.0.0",
+    [expect.stringContaining("no interface has the address 203.0.113.77")],
+  ],
+])("moves listeners to a host that it can bind for --public-ip %s", async (ip, host, warnings) => {
+  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  const saved = {
+    "public-ip": "127.0.0.1",
+    "listen-api": "127.0.0.1:49153",
+    "listen-peer": "127.0.0.1:2380",
+    "listen-client": "0.0.0.0:2379",
+  };
+  expect(await changedOptions(saved, { "public-ip": ip })).toEqual({
+    "public-ip": ip,
+    "listen-api": `${host}:49153`,
+    "listen-peer": `${host}:2380`,
+  });
+  expect(write.mock.calls.map(([text]) => text)).toEqual(warnings);
 });
