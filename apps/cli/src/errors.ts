@@ -45,6 +45,9 @@ export function errorText(error: unknown): string {
   if (error instanceof CliError || ClientError.is(error)) {
     lines.push(...error.details.map((detail) => `  ${detail}`));
     if (error.hint !== undefined) lines.push(`  mend: ${error.hint}`);
+  } else if (messageOf(error).startsWith("etcdserver: permission denied: ")) {
+    // flotillad appends the reason if the caller's role forbids the request.
+    lines.push("  mend: run the command as root on a manager, or with an admin context");
   } else if (/certificate/.test(messageOf(error))) {
     // Of the store, which is asked without the nodes in between.
     lines.push(

@@ -114,3 +114,10 @@ it.each(["--version", "-v", "version"])("tells its version as fleetctl does: %s"
   expect(await run(words)).toMatchObject({ code: 0 });
   expect(write.mock.calls.map(([text]) => text).join("")).toMatch(/^flotilla version \d\S+\n$/);
 });
+
+it.each(["context ls", "context rm a", "machine rm a", "token ls"])(
+  "accepts the short form %s",
+  async (words) => {
+    expect((await run(words)).errors).not.toContain("unknown command");
+  },
+);

@@ -7,3 +7,8 @@ it("tells of a key that is not the certificate's, in one line and with its mend"
   expect(reason).toBe("key values mismatch");
   expect(unreachableHint(reason)).toContain("--key-file");
 });
+
+it("tells a user who may not open the socket how to get access", () => {
+  expect(unreachableHint("unix:///d/api.sock: connect EACCES /d/api.sock")).toContain("sudo");
+  expect(unreachableHint("https://a:1: connect EACCES 10.0.0.1:1")).not.toContain("sudo");
+});

@@ -13,6 +13,10 @@ const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
   [/wrong version number/, "there is no TLS on that port: is it http://?"],
   [/socket hang up/, "the port ends plain connections: is it https://?"],
   [/certificate required/, "is it perhaps the store's port? The API's is 49153 by default"],
+  [
+    /^unix:.*EACCES/,
+    "only root and the daemon's user may use the socket: use sudo, or import a context that root creates with flotilla context create",
+  ],
 ];
 
 /** How to mend that no endpoint could be asked, by what the last of them said. */

@@ -47,6 +47,7 @@ export function addContexts(
   };
   context
     .command("list")
+    .alias("ls")
     .description("the contexts; * marks the one in use")
     .option("--no-legend", "no heading")
     .addOption(formatOption())
@@ -86,6 +87,7 @@ export function addContexts(
     });
   context
     .command("remove <context>")
+    .alias("rm")
     .description("forget a context")
     .addOption(formatOption())
     .action(async (name: string, _: unknown, command: Command) => {

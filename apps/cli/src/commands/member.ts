@@ -13,6 +13,7 @@ export function addMember(program: Command, context: (command: Command) => Conte
     .description("the store's members: add one before its machine starts, remove one that is lost");
   member
     .command("list")
+    .alias("ls")
     .description("who keeps the store")
     .addOption(formatOption())
     .action((_: unknown, command: Command) => list(context(command)));
@@ -25,6 +26,7 @@ export function addMember(program: Command, context: (command: Command) => Conte
     );
   member
     .command("remove <member>")
+    .alias("rm")
     .description("take a member out for good, by name or ID; its units move")
     .addOption(formatOption())
     .action((which: string, _: unknown, command: Command) => remove(context(command), which));

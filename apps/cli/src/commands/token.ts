@@ -24,6 +24,7 @@ export function addTokens(program: Command, context: (command: Command) => Conte
     );
   token
     .command("list")
+    .alias("ls")
     .description("tokens that hold, without their secrets")
     .option("--fields <names>", "columns, with commas", "id,name,role,created,expires")
     .option("--no-legend", "no heading")

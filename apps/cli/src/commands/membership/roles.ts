@@ -43,6 +43,7 @@ export function addRoles(machine: Command, context: ContextOf): void {
     });
   for (const [verb, goal, description] of VERBS) {
     tells(blocking(machine.command(`${verb} <machine...>`)))
+      .aliases(verb === "remove" ? ["rm"] : [])
       .description(description)
       .action((names: string[], options: GivenWaitOptions, command: Command) =>
         change(context(command), names, goal, waitOptions(options)),
