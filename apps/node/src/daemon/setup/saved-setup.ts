@@ -29,6 +29,7 @@ export function writeSavedSetup(dataDirectory: string, setup: SavedSetup): void 
   writeJsonFile(pathOf(dataDirectory), setup);
 }
 
-function pathOf(dataDirectory: string): string {
+/** Returns the file that holds the saved set-up. */
+export function pathOf(dataDirectory: string): string {
   return join(dataDirectory, "setup.json");
 }

@@ -6,19 +6,26 @@ import { OPTIONS } from "../../config/options.js";
 import { messageOf, NodeError } from "../../errors.js";
 import { readIfPresent, writeDurably } from "../../pki/files.js";
 import { findProgram } from "./prerequisites.js";
+import { pathOf as setupPath } from "./saved-setup.js";
 
 const MARKER = "# Written by flotillad init or join. Change it with: systemctl edit";
 const SYSTEMCTL_MS = 120_000;
 
-/** Returns the text of the service unit that runs `command`. */
-export function serviceUnit(command: readonly string[], path: string): string {
+/** Returns the text of the service unit that runs `command`, as long as `setupFile` exists. */
+export function serviceUnit(command: readonly string[], path: string, setupFile: string): string {
+  // A condition's path cannot be quoted, so a path with a line break gets no condition.
+  const condition = /[\r\n]/.test(setupFile)
+    ? ""
+    : `# With an emptied data directory, flotillad would start a new cluster of one.
+ConditionPathExists=${setupFile.replaceAll("%", "%%")}
+`;
   return `${MARKER}
 [Unit]
 Description=Flotilla
 Wants=network-online.target
 After=network-online.target
 StartLimitIntervalSec=0
-
+${condition}
 [Service]
 ExecStart=${command.map((word, i) => quote(i === 0 ? word : word.replaceAll("$", "$$$$"))).join(" ")}
 ExecReload=/bin/kill -HUP $MAINPID
@@ -80,7 +87,11 @@ export class Service {
       mkdirSync(dirname(this.#file), { recursive: true });
       writeDurably(
         this.#file,
-        serviceUnit([...program, "--data-dir", this.#dataDirectory], this.#path),
+        serviceUnit(
+          [...program, "--data-dir", this.#dataDirectory],
+          this.#path,
+          setupPath(this.#dataDirectory),
+        ),
         0o644,
       );
     } catch (cause) {

@@ -22,7 +22,8 @@ it("makes a machine name of any host name", () => {
 });
 
 it("keeps paths literal in the service unit", () => {
-  const unit = serviceUnit(["/my node", '/a"b\\$HOME %H\nUser=x'], "/bin:/50%");
+  const unit = serviceUnit(["/my node", '/a"b\\$HOME %H\nUser=x'], "/bin:/50%", "/a\nUser=x");
+  expect(unit).not.toContain("\nUser=x");
   expect(unit).toContain('\nExecStart="/my node" "/a\\"b\\\\$$HOME %%H\\nUser=x"\n');
   expect(unit).toContain('\nEnvironment="PATH=/bin:/50%%"\n');
 });
@@ -50,4 +51,9 @@ it.each([
     "listen-peer": `${host}:2380`,
   });
   expect(write.mock.calls.map(([text]) => text)).toEqual(warnings);
+});
+
+it("does not start the service with an emptied data directory", () => {
+  const unit = serviceUnit(["/node"], "/bin", "/my 50%/setup.json");
+  expect(unit).toContain("\nConditionPathExists=/my 50%%/setup.json\n\n[Service]");
 });
