@@ -175,7 +175,7 @@ function ofGoneMember(name: string, gone: number, { store }: ClusterInfo): Findi
     severity: "warning",
     where: name,
     what: `this member of the store does not answer; ${left}`,
-    mend: "start flotillad there again; a machine that is lost for good: flotilla member remove, and member add for another",
+    mend: "start flotillad there. If the machine is lost, run flotilla machine remove (with your own certificates: flotilla member remove) and add another",
   };
 }
 
