@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { CliError } from "../errors.js";
 import { tells } from "../output/format-option.js";
-import { openStore } from "./open-store.js";
+import { fromAnyMember, openStore } from "./open-store.js";
 
 /** `flotilla kv`: the store behind the cluster. */
 export function addKv(program: Command, context: ContextOf): void {
@@ -79,7 +79,7 @@ async function kvDelete(context: Context, key: string, { prefix }: KvOptions): P
 async function kvSave(context: Context, file: string): Promise<void> {
   const { store } = await context.api.cluster();
   await using client = await openStore(context);
-  const saved = await client.maintenance.saveSnapshot(store.endpoints[0]!, file);
+  const saved = await fromAnyMember(store, (url) => client.maintenance.saveSnapshot(url, file));
   await context.output.show(saved, ({ bytes, file }) => `Saved ${bytes} bytes in ${file}\n`);
 }
 

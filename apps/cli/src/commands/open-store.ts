@@ -1,4 +1,5 @@
 import { existsSync } from "node:fs";
+import type { ClusterInfo } from "@flotilla/client";
 import type { KeyValueClient } from "@flotilla/kv/client";
 import type { Context } from "../context.js";
 
@@ -12,11 +13,33 @@ export async function openStore(
 ): Promise<KeyValueClient> {
   const { connect } = await import("@flotilla/kv/client");
   const { store } = await api.cluster();
-  const all = store.members.flatMap(({ clientUrls }) => clientUrls);
-  const endpoints = new Set([...store.endpoints, ...all]);
+  const endpoints = clientUrlsOf(store);
   for (const url of without) endpoints.delete(url);
   // On the unix socket, a caller without a certificate uses the machine's, unless it is on another host.
   const own = store.tlsFiles && existsSync(store.tlsFiles.keyFile) ? store.tlsFiles : undefined;
   const tls = files.certFile === undefined ? { ...own, ...files } : files;
   return connect({ endpoints: [...endpoints], tls });
+}
+
+type StoreAddresses = Pick<ClusterInfo["store"], "endpoints" | "members">;
+
+/** Calls one member of the store after another until a call succeeds. Throws the first error if none does. */
+export async function fromAnyMember<T>(
+  store: StoreAddresses,
+  call: (url: string) => Promise<T>,
+): Promise<T> {
+  let first: unknown;
+  for (const url of clientUrlsOf(store)) {
+    try {
+      return await call(url);
+    } catch (error) {
+      if (!(error instanceof Error) || error.name !== "KvError") throw error;
+      first ??= error;
+    }
+  }
+  throw first;
+}
+
+function clientUrlsOf({ endpoints, members }: StoreAddresses): Set<string> {
+  return new Set([...endpoints, ...members.flatMap(({ clientUrls }) => clientUrls)]);
 }
