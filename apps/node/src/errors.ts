@@ -15,6 +15,7 @@ export type NodeErrorCode =
   | "forbidden-origin"
   | "unauthenticated"
   | "not-allowed"
+  | "needs-manager"
   | "not-found"
   | "bad-request"
   | "compacted"

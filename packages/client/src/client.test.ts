@@ -32,6 +32,27 @@ it("goes on to the next endpoint when one cannot be reached", async () => {
   expect(await client("http://127.0.0.1:7001,http://127.0.0.1:7002").units()).toEqual([]);
 });
 
+it("goes on to the next endpoint when a worker refuses a request that needs a manager", async () => {
+  const [worker, manager, down] = [7001, 7002, 7003].map((port) => `http://127.0.0.1:${port}`);
+  const error = { code: "needs-manager", message: "this machine is a worker", hint: "ask n2" };
+  const deleted: string[] = [];
+  server.use(
+    http.all(`${down}/*`, () => HttpResponse.error()),
+    http.get("*/health", () => HttpResponse.json({ status: "ok" })),
+    http.delete(`${worker}/*`, () => HttpResponse.json({ error }, { status: 403 })),
+    http.delete(`${manager}/flotilla/v1/units/:name`, ({ params }) => {
+      deleted.push(String(params["name"]));
+      return new HttpResponse(null, { status: 204 });
+    }),
+  );
+  await client(`${worker},${manager}`).destroy("a.service");
+  expect(deleted).toEqual(["a.service"]);
+  expect(await failure(client(`${down},${worker}`).destroy("a.service"))).toMatchObject({
+    ...error,
+    details: [expect.stringContaining(down!)],
+  });
+});
+
 it("leaves a node that takes connections and says nothing, and asks it last from then on", async () => {
   server.close();
   onTestFinished(() => server.listen({ onUnhandledRequest: "error" }));

@@ -73,6 +73,7 @@ export class Connection {
     const { reach } = this.#options;
     const failures: string[] = [];
     const endpoints = this.#endpoints;
+    let workerRefusal: ClientError | undefined;
     for (const [i, endpoint] of endpoints.entries()) {
       const near = reach === undefined ? endpoint : await reach(endpoint);
       const isLast = i === endpoints.length - 1;
@@ -81,7 +82,7 @@ export class Connection {
         response = await (isLast ? this.#ask(near, request) : this.#askLiving(near, request));
       } catch (error) {
         request.signal?.throwIfAborted();
-        this.#endpoints = [...this.#endpoints.filter((each) => each !== endpoint), endpoint];
+        this.#askLast(endpoint);
         failures.push(`${endpoint.text}: ${reasonOf(error as Error)}`);
         if (request.method === "GET" || error instanceof NotSent) continue;
         const what = "the node took the request and did not answer: it may have been done";
@@ -92,12 +93,24 @@ export class Connection {
       }
       const status = response.statusCode ?? 0;
       if ((status >= 200 && status < 300) || status === request.accept) return response;
-      throw ClientError.ofAnswer(status, await readText(response));
+      const refusal = ClientError.ofAnswer(status, await readText(response));
+      if (refusal.code !== "needs-manager") throw refusal;
+      // The endpoint may be a manager that was demoted. It did nothing, so another may be asked.
+      workerRefusal = refusal;
+      this.#askLast(endpoint);
+    }
+    if (workerRefusal !== undefined) {
+      const { code, message, hint } = workerRefusal;
+      throw new ClientError(code, message, { status: 403, hint, details: failures });
     }
     throw new ClientError("unreachable", "no node of the cluster answers", {
       details: failures,
       hint: unreachableHint(failures.at(-1) ?? ""),
     });
+  }
+
+  #askLast(endpoint: Endpoint): void {
+    this.#endpoints = [...this.#endpoints.filter((each) => each !== endpoint), endpoint];
   }
 
   /**

@@ -191,7 +191,7 @@ describe("a worker", () => {
   it("refuses changes and names a manager, or forwards them under the caller's token", async () => {
     const unit = { content: "[Service]\nExecStart=/bin/true\n", desired: "inactive" } as const;
     await expect(worker.api.put("a.service", unit)).rejects.toMatchObject({
-      code: "not-allowed",
+      code: "needs-manager",
       hint: expect.stringContaining(`n1 at ${manager.apiUrl}`),
     });
     const as = async (role: "read" | "deploy") => {

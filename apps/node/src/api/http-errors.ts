@@ -16,6 +16,7 @@ const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "forbidden-origin": 403,
   unauthenticated: 401,
   "not-allowed": 403,
+  "needs-manager": 403,
   compacted: 410,
   "machine-unreachable": 502,
   "store-unavailable": 503,

@@ -32,6 +32,7 @@ async function answerOf(url: string): Promise<ReturnType<typeof describeError>> 
 it.each([
   ["bad-request", 400],
   ["not-allowed", 403],
+  ["needs-manager", 403],
   ["not-found", 404],
   ["not-launched", 409],
 ] as const)("what another node refuses as %s is refused so here", async (code, status) => {

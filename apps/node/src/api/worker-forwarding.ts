@@ -38,7 +38,7 @@ export function workerForwarding(options: WorkerForwardingOptions): Interceptor 
     }
     if (!needsManager && (method === "GET" || WITHOUT_WRITES.test(path))) return false;
     throw new NodeError(
-      "not-allowed",
+      "needs-manager",
       "this machine is a worker, and the request needs a manager",
       {
         hint: managerHint(options.view),

@@ -44,14 +44,14 @@ export class Authenticator {
     this.#view = view;
   }
 
-  /** Returns the caller, or throws `unauthenticated` or `not-allowed`. May be repeated for a request. */
+  /** Returns the caller, or throws an error with status 401 or 403. May be repeated for a request. */
   check(request: IncomingMessage, needed: Access): Caller {
     if (needed === "none") return ANONYMOUS;
     if (needed === "peer" || needed === "machine") {
       const caller = this.#machineOf(request);
       const isSelf = caller.machineId !== undefined && caller.machineId === this.#machineId;
       if (needed === "machine" || caller.role === "manager" || isSelf) return caller;
-      throw new NodeError("not-allowed", "only managers may make this request", {
+      throw new NodeError("needs-manager", "only managers may make this request", {
         hint: managerHint(this.#view),
       });
     }
