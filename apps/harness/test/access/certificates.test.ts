@@ -194,6 +194,11 @@ describe("a worker", () => {
       code: "needs-manager",
       hint: expect.stringContaining(`n1 at ${manager.apiUrl}`),
     });
+    const both = createClient({ endpoints: [worker.socket, manager.socket] });
+    expect(await both.put("b.service", unit)).toMatchObject({ created: true });
+    await expect(worker.api.membership.joinTokens()).rejects.toMatchObject({
+      code: "needs-manager",
+    });
     const as = async (role: "read" | "deploy") => {
       const { token } = await manager.api.createToken({ name: role, role });
       return createClient({ endpoints: [worker.socket], token });

@@ -32,17 +32,21 @@ const PostSchema = v.strictObject({
 export function joinTokenRoutes(router: Router, context: MembershipContext): void {
   const { store, keys, table } = context;
   router
-    .on("GET /flotilla/v1/join-tokens", async ({ response, signal }) => {
-      await context.authority();
-      const valid = (await listTokens(context, signal)).filter(
-        (each) => each.expiresAt > Date.now(),
-      );
-      sendJson(
-        response,
-        200,
-        valid.sort((a, b) => a.createdAt - b.createdAt),
-      );
-    })
+    .on(
+      "GET /flotilla/v1/join-tokens",
+      async ({ response, signal }) => {
+        await context.authority();
+        const valid = (await listTokens(context, signal)).filter(
+          (each) => each.expiresAt > Date.now(),
+        );
+        sendJson(
+          response,
+          200,
+          valid.sort((a, b) => a.createdAt - b.createdAt),
+        );
+      },
+      { manager: true },
+    )
     .on("POST /flotilla/v1/join-tokens", async ({ request, response, signal }) => {
       const { role, ttlMs } = checked(PostSchema, await readJson(request));
       const fingerprint = authorityFingerprint((await context.authority()).certificate);
