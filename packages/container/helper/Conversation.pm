@@ -130,6 +130,10 @@ sub attached { return defined $input }
 # The newest one there was.
 sub daemon_pid { return $daemon }
 
+my $socket_file;    # device and inode of the socket that this helper bound
+
+sub socket_file { return join ':', (lstat("$listening_in/" . SOCKET))[0, 1] }
+
 # Another daemon may connect here once this one has gone. Only the owner may: the mode says so.
 sub listen_in {
   my ($directory) = @_;
@@ -143,6 +147,7 @@ sub listen_in {
   chdir '/';
   return 0 unless $bound && listen $listener, 8;
   $listening_in = $directory;
+  $socket_file = socket_file();
   nonblock($listener);
   add_watch(fileno($listener), \&meet, 0);
   return 1;
@@ -166,9 +171,10 @@ sub refuse_client {
 sub end_conversation {
   return unless $listener;
   remove_watch(fileno $listener);
+  # If the directory was emptied meanwhile, the socket there belongs to another helper.
+  unlink "$listening_in/" . SOCKET if socket_file() eq $socket_file;
   close $listener;
   undef $listener;
-  unlink "$listening_in/" . SOCKET;
 }
 
 sub frame {

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { cp, readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { basename, dirname, join } from "node:path";
@@ -283,3 +283,23 @@ test.skipIf(skip)("while a daemon has the helper, another one is refused", async
     },
   );
 });
+
+test.skipIf(skip)(
+  "an exiting helper keeps the socket of the helper of a recreated directory",
+  async () => {
+    const directory = await temporaryDirectory();
+    const old = await startDaemon({ directory, adoptMs: 100, script: "echo ready; sleep 1000" });
+    const sockets = () =>
+      readdirSync(directory, { recursive: true, withFileTypes: true })
+        .filter((entry) => entry.isSocket() && entry.name === "helper")
+        .map((entry) => join(entry.parentPath, entry.name));
+    const [socket] = sockets();
+    rmSync(socket!);
+    const successor = createServer().listen(socket);
+    onTestFinished(() => void successor.close());
+    await once(successor, "listening");
+    await killed(old);
+    await until(() => !isAlive(old.helper));
+    expect(sockets()).toEqual([socket]);
+  },
+);
