@@ -56,7 +56,6 @@ export class Engine implements AsyncDisposable {
   #inVain = 0;
   /** Nothing is written before, by `performance.now()`. */
   #pausedUntil = 0;
-  #deposedAt = Number.NEGATIVE_INFINITY;
   readonly #duties = new Map<string, LeaderDuty>();
   readonly #attempts: Attempts;
   #alarm: NodeJS.Timeout | undefined;
@@ -108,8 +107,7 @@ export class Engine implements AsyncDisposable {
   async #pass(): Promise<void> {
     const { view, presence } = this.#options;
     if (!view.connected || presence.lease === undefined) return;
-    if (view.engine === undefined || (await this.#deposeOlder()))
-      await this.#campaign(presence.lease);
+    if (view.engine === undefined || this.#leaderIsOlder()) await this.#campaign(presence.lease);
     const leadership = this.leading ? view.engine?.createRevision : undefined;
     if (leadership === undefined) return;
     await this.carryOut(this.#options.planner.current().plan().actions, leadership);
@@ -121,26 +119,22 @@ export class Engine implements AsyncDisposable {
     this.#alarm = setTimeout(() => this.#loop.wake(), ms).unref();
   }
 
-  /** An engine of the first release cannot place containers, so a newer one takes over from it. */
-  async #deposeOlder(): Promise<boolean> {
-    const { store, keys, view, machineId, intervalMs } = this.#options;
+  /**
+   * An engine of the first release cannot place containers, so a newer one overwrites its key. Deleting the
+   * key instead would let the older engine win every campaign while its machine leads the store. Its plans are
+   * fenced by the key's revision; a last write of one of its controllers is guarded by the records it changes.
+   */
+  #leaderIsOlder(): boolean {
+    const { view, machineId } = this.#options;
     const leader = view.engine && view.machines.get(view.engine.value)?.value;
     const isNewer = view.machines.get(machineId)?.value.capabilities !== undefined;
-    if (!isNewer || leader === undefined || leader.capabilities !== undefined) return false;
-    // The older engine may win the next campaign too.
-    if (performance.now() < this.#deposedAt + intervalMs) return false;
-    this.#deposedAt = performance.now();
-    const { succeeded } = await store.txn({
-      compare: [sameCreation(keys.engine, view.engine?.createRevision ?? 0)],
-      success: [deleteOp(keys.engine)],
-    });
-    return succeeded;
+    return isNewer && leader !== undefined && leader.capabilities === undefined;
   }
 
   async #campaign(lease: bigint): Promise<void> {
     const { store, keys, machineId, view, log } = this.#options;
     const result = await store.txn({
-      compare: [unchanged(keys.engine, 0)],
+      compare: [unchanged(keys.engine, view.engine?.modRevision ?? 0)],
       success: [putOp(keys.engine, machineId, lease)],
     });
     if (!result.succeeded) return;
