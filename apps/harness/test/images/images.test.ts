@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -281,11 +282,33 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
   it("stops nothing if a rollout cannot pull its image", async () => {
     await api().images.login(registry.host, registry.login);
     const broken = `${registry.host}/broken:1`;
-    await buildVersion(broken, "broken");
-    await api().images.push({ reference: broken });
-    registry.deleteBlob((await api().images.inspect(broken)).layers.at(-1)!.digest);
-    await api().images.remove(broken);
-    await api().images.prune({ all: false });
+    // Published directly, so that no machine has a copy of the missing layer.
+    const { username, password } = registry.login;
+    const authorization = `Basic ${Buffer.from(`${username}:${password}`).toString("base64")}`;
+    const repository = `http://${registry.host}/v2/broken`;
+    const put = async (url, type, body) => {
+      const headers = { authorization, "content-type": type };
+      const response = await fetch(url, { method: "PUT", headers, body });
+      expect(response.status, await response.text()).toBe(201);
+    };
+    const upload = async (kind, body) => {
+      const digest = `sha256:${createHash("sha256").update(body).digest("hex")}`;
+      const request = { method: "POST", headers: { authorization } };
+      const { headers } = await fetch(`${repository}/blobs/uploads/`, request);
+      const url = new URL(headers.get("location"), repository);
+      url.searchParams.set("digest", digest);
+      await put(url, "application/octet-stream", body);
+      return { mediaType: `application/vnd.oci.image.${kind}`, digest, size: body.length };
+    };
+    const layer = await upload("layer.v1.tar", "a layer that the registry loses");
+    const [{ architecture }] = await api().machines();
+    const rootfs = { type: "layers", diff_ids: [layer.digest] };
+    const settings = { architecture, os: "linux", config: { Cmd: ["true"] }, rootfs };
+    const config = await upload("config.v1+json", JSON.stringify(settings));
+    const mediaType = "application/vnd.oci.image.manifest.v1+json";
+    const manifest = { schemaVersion: 2, mediaType, config, layers: [layer] };
+    await put(`${repository}/manifests/1`, mediaType, JSON.stringify(manifest));
+    registry.deleteBlob(layer.digest);
 
     await start("keep.service", unitFile(BASE, "Exec=sleep 1000"));
     const before = await running("keep.service");
