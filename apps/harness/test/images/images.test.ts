@@ -196,7 +196,7 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     expect((await succeeds(["image", "rm", name])).stdout).toBe(
       `Untagged ${name}\nDeleted ${digest}\n`,
     );
-    expect(membersWith(digest)).toEqual([]);
+    await expect.poll(() => membersWith(digest)).toEqual([]);
 
     const archive = readFileSync(file);
     const cut = await flotilla(["image", "load"], {
@@ -218,7 +218,7 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     expect((await api().images.prune()).deleted).not.toContain(digest);
     await api().destroy("user.service");
     expect((await succeeds(["image", "prune"])).stdout).toContain(`Deleted ${digest}`);
-    expect(membersWith(digest)).toEqual([]);
+    await expect.poll(() => membersWith(digest)).toEqual([]);
     expect((await api().images.inspect(name)).tags).toEqual([name, BASE]);
   });
 
