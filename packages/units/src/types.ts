@@ -1,6 +1,7 @@
 import type { CalendarSpec } from "./calendar/spec.js";
 import type { ContainerSection } from "./container/types.js";
 import type { SecretUse } from "./quadlet/types.js";
+import type { IngressRule } from "./values/ingress-rule.js";
 
 /** Where in a text: 1-based physical line and column (UTF-16 units), 0-based offset. */
 export interface Position {
@@ -410,6 +411,8 @@ export interface FlotillaSection {
   /** `Secret=` and `Config=`; `readSecretReference` interprets an entry. */
   readonly secrets?: readonly SecretUse[];
   readonly configs?: readonly SecretUse[];
+  /** `Ingress=`: the host names under which the cluster serves the unit. */
+  readonly ingress?: readonly IngressRule[];
 }
 
 /** A unit with everything typed; the section of its type is there for units of that type only. */

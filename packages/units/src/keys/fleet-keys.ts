@@ -3,6 +3,7 @@ import { UnitsError } from "../errors.js";
 import { isValidUnitName } from "../names/unit-name.js";
 import { compilePattern } from "../values/path-match.js";
 import { parseInteger } from "../values/scalars.js";
+import { ingressRules } from "./ingress-keys.js";
 import { oneOf, opaque } from "./scalar-types.js";
 import { configUses, secretUses } from "./secret-keys.js";
 import { type KeyTable, keys, renamed, type ValueContext, type ValueType } from "./value-type.js";
@@ -192,6 +193,7 @@ export const FLOTILLA_KEYS: KeyTable = {
   WhenCutOff: { type: whenCutOff },
   Secret: { type: secretUses },
   Config: { type: configUses },
+  Ingress: { type: ingressRules },
   ...PLACEMENT_KEYS,
 };
 

@@ -10,6 +10,7 @@ import {
   serviceName,
   whenCutOff,
 } from "../keys/fleet-keys.js";
+import { ingressRules } from "../keys/ingress-keys.js";
 import { configUses, secretUses } from "../keys/secret-keys.js";
 import type { FleetSection, FlotillaSection } from "../types.js";
 import { pathMatch } from "../values/path-match.js";
@@ -103,6 +104,7 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
   const number = settings.last(port, "X-Flotilla", "Port");
   const secrets = settings.list(secretUses, "X-Flotilla", "Secret");
   const configs = settings.list(configUses, "X-Flotilla", "Config");
+  const ingress = settings.list(ingressRules, "X-Flotilla", "Ingress");
   return {
     protocol: settings.last(protocol, "X-Flotilla", "Protocol") ?? "tcp",
     whenCutOff: settings.last(whenCutOff, "X-Flotilla", "WhenCutOff") ?? "keep",
@@ -110,5 +112,6 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
     ...(number === undefined ? {} : { port: number }),
     ...(secrets.length === 0 ? {} : { secrets }),
     ...(configs.length === 0 ? {} : { configs }),
+    ...(ingress.length === 0 ? {} : { ingress }),
   };
 }
