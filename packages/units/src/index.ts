@@ -18,6 +18,7 @@ export {
 export { healthTestCommand } from "./container/commands.js";
 export { checkContainerIntent } from "./container/detect.js";
 export { containerNameOf, serviceNameOf } from "./container/names.js";
+export { containerHostName, DEFAULT_NETWORK } from "./container/network.js";
 export type * from "./container/types.js";
 export { formatDiagnostic } from "./diagnostics.js";
 export { UnitsError, type UnitsErrorCode } from "./errors.js";

@@ -67,7 +67,19 @@ export interface PreparedFiles {
   readonly mounts?: readonly PreparedFile[] | undefined;
 }
 
-/** The result of a hook. It never appears in the journal, the status or the handover state. */
+/** A network namespace that a hook has set up for a container. */
+export interface PreparedNetwork {
+  /** A bind mount of the namespace, whose interfaces are up and have their addresses and routes. */
+  readonly namespacePath: string;
+  /** The container's IPv4 address. It appears in the unit's status and in its /etc/hosts. */
+  readonly address: string;
+  /** The host's address as the container sees it, for `AddHost=NAME:host-gateway`. */
+  readonly gateway: string;
+  /** The name servers for /etc/resolv.conf. */
+  readonly dnsServers: readonly string[];
+}
+
+/** The result of a hook. Its contents never appear in the journal or the handover state. */
 export interface Prepared {
   /** Overrides the unit's variables. In a container unit, only the container gets them. */
   readonly environment?: Readonly<Record<string, string>> | undefined;
@@ -75,6 +87,8 @@ export interface Prepared {
   readonly files?: PreparedFiles | undefined;
   /** Required if the model has a `container`. */
   readonly image?: PreparedImage | undefined;
+  /** Without it, a container that does not have Network=host gets only a loopback interface. */
+  readonly network?: PreparedNetwork | undefined;
   /** Existing files or FIFOs to which a container's main process appends, in place of the journal. */
   readonly output?: { readonly stdout: string; readonly stderr: string } | undefined;
 }

@@ -124,11 +124,17 @@ export function describeFailure(error: unknown): string {
 }
 
 function merge(results: ReadonlyMap<PreparationHook, Prepared>): Prepared {
-  const single = <Key extends "files" | "image" | "output">(key: Key): Prepared[Key] => {
+  const single = <Key extends keyof Prepared>(key: Key): Prepared[Key] => {
     const found = [...results].filter(([, result]) => result[key] !== undefined);
     if (found.length < 2) return found[0]?.[1][key];
     throw new Error(`more than one hook returned ${key}: ${found.map(([{ name }]) => name)}`);
   };
   const environment = Object.assign({}, ...[...results.values()].map((one) => one.environment));
-  return { environment, files: single("files"), image: single("image"), output: single("output") };
+  return {
+    environment,
+    files: single("files"),
+    image: single("image"),
+    network: single("network"),
+    output: single("output"),
+  };
 }

@@ -4,6 +4,7 @@ import type { ContainerSettings } from "../quadlet/types.js";
 import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
 import type { UnitName } from "../types.js";
 import { parseBoolean } from "../values/scalars.js";
+import { isNetworkMode, namesPort } from "./network.js";
 import { dependsOnInstance } from "./read.js";
 import { hostOnlyHint, type Refusal, SUPPORTED, unsupportedHint } from "./support.js";
 
@@ -109,8 +110,16 @@ function checkCombinations(settings: Settings, own: ContainerSettings, imageIsOp
   if (own.Group && own.User?.includes(":")) {
     conflict("Group", "User= names a group already.", "Keep one of the two.");
   }
-  if (new Set(own.Network).size > 1) {
-    conflict("Network", "Network=host and Network=none exclude each other.", "Keep one of them.");
+  const mode = own.Network?.find(isNetworkMode);
+  if (mode !== undefined && new Set(own.Network).size > 1) {
+    conflict("Network", `Network=${mode} excludes every other Network=.`, "Keep one of them.");
+  }
+  for (const key of mode === undefined ? [] : ["PublishPort", "NetworkAlias", "NetworkLink"]) {
+    if (!(own as Readonly<Record<string, readonly unknown[] | undefined>>)[key]?.length) continue;
+    conflict(key, `${key}= cannot be used with Network=${mode}.`, "Remove one of the two.");
+  }
+  if (mode === "none" && own.AddHost?.some(({ ip }) => ip === "host-gateway")) {
+    conflict("AddHost", "host-gateway cannot be used with Network=none.", "Remove one of the two.");
   }
   const sysctl = Object.keys(own.Sysctl ?? {}).find((key) => key.startsWith("net."));
   if (sysctl !== undefined && own.Network?.includes("host")) {
@@ -130,27 +139,18 @@ function checkService(settings: Settings, service: Readonly<Record<string, unkno
   }
 }
 
-/** Port probes and service records use the host's address. */
+/** The host connects to the ports of probes, service records and ingress routes. */
 function checkNetwork(
   settings: Settings,
   { Network }: ContainerSettings,
   files: readonly UnitFile[],
 ): void {
-  if (Network?.some((network) => network !== "none")) return;
-  const hint = "Add Network=host to [Container].";
-  let needsNetwork = false;
+  if (!Network?.includes("none")) return;
+  const hint = "Remove Network=none from [Container].";
   for (const file of files) {
-    for (const line of file.assignments) {
-      if (!/^(?:X-Health\.\w*(?:HTTP|TCP)|X-Flotilla\.Port)$/.test(`${line.section}.${line.key}`)) {
-        continue;
-      }
-      needsNetwork = true;
+    for (const line of file.assignments.filter((one) => !one.isEmpty && namesPort(one))) {
       const message = `${line.key}= names a port that cannot be reached: the container has no network.`;
       settings.complainAt({ code: "no-network", severity: "error", message, hint }, file, line);
     }
   }
-  if (Network !== undefined || needsNetwork) return;
-  const message = "Without Network=, the container has only a loopback interface.";
-  const both = "Add Network=host to use the host's network, or Network=none to confirm this.";
-  settings.complain({ code: "no-network", message, hint: both }, ["Container.Network"]);
 }

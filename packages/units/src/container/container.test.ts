@@ -116,15 +116,6 @@ Pin=image:localhost/web:1 sha256:00
     const template = load("[Container]\nImage=%i\nNetwork=none\n", "web@.service");
     expect(template.unit?.container?.imageDependsOnInstance).toBe(true);
   });
-
-  it("warns if it has no Network=, and refuses ports that nobody could reach", () => {
-    const text = "[Container]\nImage=web\n";
-    expect(load(text).unit?.container?.network).toBe("default");
-    expect(load(text).diagnostics).toMatchObject([{ code: "no-network", severity: "warning" }]);
-    expect(load(`${text}[X-Health]\nHTTP=80/\n`).diagnostics).toMatchObject([
-      { code: "no-network", severity: "error" },
-    ]);
-  });
 });
 
 describe("a service that systemd would run despite its [Container] section", () => {

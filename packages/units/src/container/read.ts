@@ -6,6 +6,7 @@ import type { UnitFile } from "../syntax/tree.js";
 import type { ServiceSection, UnitName } from "../types.js";
 import { parseBoolean } from "../values/scalars.js";
 import { entrypointOf, healthCommandOf } from "./commands.js";
+import { readAttachment } from "./network.js";
 import { mountTarget } from "./support.js";
 import type { ContainerBind, ContainerHealth, ContainerSection } from "./types.js";
 
@@ -42,6 +43,7 @@ export function readContainer(
     ...defined("name", own.ContainerName),
     ...readProcess(own),
     ...readNetwork(own),
+    ...readAttachment(own, name, files),
     ...readMounts(own),
     addedCapabilities: own.AddCapability ?? [],
     droppedCapabilities: own.DropCapability ?? [],
@@ -82,7 +84,6 @@ function readProcess(own: ContainerSettings) {
 function readNetwork(own: ContainerSettings) {
   return {
     ...defined("hostName", own.HostName),
-    network: (own.Network?.at(-1) ?? "default") as ContainerSection["network"],
     hosts: own.AddHost ?? [],
     dns: { servers: own.DNS ?? [], search: own.DNSSearch ?? [], options: own.DNSOption ?? [] },
   };

@@ -2,13 +2,20 @@ import { RESOURCE_LIMITS } from "../keys/resource-limit.js";
 import type { ContainerSettings, Mount } from "../quadlet/types.js";
 import { parseBoolean } from "../values/scalars.js";
 import { isJsonArray, parseJsonWords } from "./commands.js";
+import {
+  checkAlias,
+  checkLink,
+  checkNetworkValue,
+  checkPublishedPort,
+  type NetworkExtensions,
+} from "./network.js";
 
 /** The reason why a key or a value is refused, and the fix. */
 export type Refusal = readonly [reason: string, hint: string];
 
 type Check<T> = (value: T) => Refusal | undefined;
-type Checks = { readonly [Key in keyof ContainerSettings]?: Check<Value<Key>> };
-type Value<Key extends keyof ContainerSettings> = NonNullable<ContainerSettings[Key]>;
+type Keys = ContainerSettings & NetworkExtensions;
+type Checks = { readonly [Key in keyof Keys]?: Check<NonNullable<Keys[Key]>> };
 
 const any = (): undefined => undefined;
 
@@ -104,9 +111,7 @@ export const SUPPORTED: Checks = {
       ? undefined
       : ["only required, readable device nodes are supported", "Write it as in /dev/fuse."],
   ),
-  AddHost: each(({ ip }) =>
-    ip === "host-gateway" ? ["host-gateway is not supported", "Give an IP address."] : undefined,
-  ),
+  AddHost: any,
   ContainerName: any,
   DNS: each((server) =>
     server === "none" ? ["this value is not supported", "Give an IP address."] : undefined,
@@ -139,10 +144,13 @@ export const SUPPORTED: Checks = {
   LogDriver: only(["journald", "passthrough"], "Remove it: output goes to the unit's journal."),
   Memory: any,
   Mount: each(mount),
-  Network: each(only(["host", "none"], "Use Network=host or Network=none.")),
+  Network: each(checkNetworkValue),
+  NetworkAlias: each(checkAlias),
+  NetworkLink: each(checkLink),
   NoNewPrivileges: any,
   Notify: any,
   PidsLimit: any,
+  PublishPort: each(checkPublishedPort),
   Pull: any,
   ReadOnly: any,
   ReadOnlyTmpfs: any,
@@ -167,8 +175,8 @@ export const SUPPORTED: Checks = {
 };
 
 const HINTS: readonly (readonly [keys: RegExp, hint: string])[] = [
-  [/^(PublishPort|ExposeHostPort)$/, "Use Network=host: the container then uses the host's ports."],
-  [/^(IP6?|NetworkAlias)$/, "Use Network=host, and Service= and Port= in [X-Flotilla] for a name."],
+  [/^ExposeHostPort$/, "Remove it: containers on the same network can reach all ports."],
+  [/^IP6?$/, "Use NetworkAlias=: the name resolves to an address that does not change."],
   [/^(Pod|StartWithPod)$/, "Use MachineOf= in [X-Fleet] and Network=host to run units together."],
   [/^(PodmanArgs|GlobalArgs|ContainersConfModule)$/, "Podman is not used; set the matching key."],
   [/^AutoUpdate$/, "Run `flotilla deploy` to roll out a tag that has moved."],

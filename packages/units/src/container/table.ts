@@ -21,10 +21,15 @@ export function containerTable(): SectionTable {
   table ??= new SectionTable({
     ...SECTIONS,
     Unit: { keys: withContainerNames(SECTIONS["Unit"]?.keys ?? {}) },
-    Container: { keys: QUADLET_KEYS.container, isClosed: true },
+    Container: { keys: containerKeys(), isClosed: true },
     Quadlet: { keys: keys(boolean, "DefaultDependencies"), isClosed: true },
   });
   return table;
+}
+
+/** Quadlet's keys, and NetworkLink=, which is a list like NetworkAlias=. */
+function containerKeys(): KeyTable {
+  return { ...QUADLET_KEYS.container, NetworkLink: QUADLET_KEYS.container["NetworkAlias"]! };
 }
 
 function withContainerNames(unitKeys: KeyTable): KeyTable {

@@ -1,10 +1,31 @@
-import type { HostMapping, PullPolicy, SecretUse, TmpfsMount } from "../quadlet/types.js";
+import type {
+  HostMapping,
+  PortMapping,
+  PullPolicy,
+  SecretUse,
+  TmpfsMount,
+} from "../quadlet/types.js";
 
 /** A path of the host that is mounted in a container: Volume=, or Mount= of type bind. */
 export interface ContainerBind {
   readonly source: string;
   readonly destination: string;
   readonly readOnly: boolean;
+}
+
+/** A network that a container joins. */
+export interface ContainerNetwork {
+  readonly name: string;
+  /** The services on this network that the container is an instance of, in lower case. */
+  readonly aliases: readonly string[];
+  /** The network gives the container no access to addresses outside the cluster. */
+  readonly internal: boolean;
+}
+
+/** NetworkLink=: in this container only, `alias` resolves as `service` does. Both are in lower case. */
+export interface ContainerLink {
+  readonly service: string;
+  readonly alias: string;
 }
 
 /** The Health…= keys. An absent field is taken from the image. Times are milliseconds. */
@@ -45,8 +66,18 @@ export interface ContainerSection {
   readonly groups: readonly string[];
   readonly workingDirectory?: string;
   readonly hostName?: string;
-  /** `default` if there is no Network=: a network of its own, which has only loopback. */
-  readonly network: "default" | "host" | "none";
+  /** `bridge` if Network= names a network, and `default` if there is no Network=. */
+  readonly network: "default" | "bridge" | "host" | "none";
+  /** Empty for `host` and `none`. Without Network=, it holds the network `default`. */
+  readonly networks: readonly ContainerNetwork[];
+  /** PublishPort=, for TCP and UDP over IPv4. Without `host`, the machine chooses a free port. */
+  readonly publishedPorts: readonly PortMapping[];
+  readonly links: readonly ContainerLink[];
+  /** The host name and ContainerName=, in lower case. They resolve to this container's address. */
+  readonly instanceNames: readonly string[];
+  /** The unit can run only on a machine that has container networking turned on. */
+  readonly requiresNetwork: boolean;
+  /** AddHost=. An address can be `host-gateway`. */
   readonly hosts: readonly HostMapping[];
   readonly dns: {
     readonly servers: readonly string[];

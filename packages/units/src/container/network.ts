@@ -1,0 +1,154 @@
+import type { ContainerSettings, PortMapping } from "../quadlet/types.js";
+import type { UnitFile } from "../syntax/tree.js";
+import type { UnitName } from "../types.js";
+import { parseBoolean } from "../values/scalars.js";
+import type { Refusal } from "./support.js";
+import type { ContainerLink, ContainerNetwork, ContainerSection } from "./types.js";
+
+/** The network of a container that has no Network=. */
+export const DEFAULT_NETWORK = "default";
+
+/** The most ports that one PublishPort= can publish. */
+const PORT_RANGE_MAX = 16_384;
+
+/** A specifier remains in the value if the unit is loaded without a machine. */
+const NETWORK_NAME = /^[\w%][\w.%-]{0,127}$/;
+const DNS_NAME = /^(?=.{1,253}$)[\w%][\w%-]{0,62}(?:\.[\w%-]{1,63})*$/;
+
+/** Podman's modes other than `host`, `none` and `bridge`. */
+const OTHER_MODES = /^(?:(?:container|ns|slirp4netns|pasta|private)(?::|$)|[^:]*\.container$)/;
+
+/** The keys of [Container] that Quadlet does not have. */
+export interface NetworkExtensions {
+  readonly NetworkLink?: readonly string[];
+}
+
+/** Tells whether a value of Network= is `host` or `none`, rather than the name of a network. */
+export function isNetworkMode(value: string): value is "host" | "none" {
+  return value === "host" || value === "none";
+}
+
+function splitNetwork(value: string): { name: string; options: [string, string][] } {
+  const [given = "", rest] = value.split(/:(.*)/s);
+  const options = (rest?.split(",") ?? []).map((option): [string, string] => {
+    const [key = "", text = ""] = option.split(/=(.*)/s);
+    return [key, text];
+  });
+  return { name: given === "bridge" ? DEFAULT_NETWORK : given.replace(/\.network$/, ""), options };
+}
+
+/** Checks one value of Network=. */
+export function checkNetworkValue(value: string): Refusal | undefined {
+  if (isNetworkMode(value)) return undefined;
+  if (OTHER_MODES.test(value)) {
+    return ["this mode is not supported", "Use the name of a network, host or none."];
+  }
+  const { name, options } = splitNetwork(value);
+  if (isNetworkMode(name)) return [`${name} is not a named network`, `Write Network=${name}.`];
+  if (!NETWORK_NAME.test(name)) {
+    const hint = "Use at most 128 letters, digits, dots, dashes and underscores.";
+    return ["this is not a network name", hint];
+  }
+  return options.map(checkOption).find((refusal) => refusal !== undefined);
+}
+
+function checkOption([key, value]: readonly [string, string]): Refusal | undefined {
+  if (key === "alias") return checkAlias(value);
+  if (key !== "internal") {
+    return [`the option ${key} is not supported`, "The options are alias and internal."];
+  }
+  if (parseBoolean(value) !== undefined) return undefined;
+  return ["internal must be true or false", "Write internal=true."];
+}
+
+/** Checks a name that containers look up. */
+export function checkAlias(name: string): Refusal | undefined {
+  if (DNS_NAME.test(name)) return undefined;
+  const hint = "Use letters, digits, dashes and underscores, at most 63 between two dots.";
+  return [`${JSON.stringify(name)} is not a DNS name`, hint];
+}
+
+/** Checks one value of NetworkLink=. */
+export function checkLink(value: string): Refusal | undefined {
+  const { service, alias } = linkOf(value);
+  return checkAlias(service) ?? checkAlias(alias);
+}
+
+/** Checks one value of PublishPort=. */
+export function checkPublishedPort({ ip, container, protocol }: PortMapping): Refusal | undefined {
+  if (protocol === "sctp") return ["SCTP is not supported", "Use tcp or udp."];
+  if (ip?.includes(":")) return ["IPv6 is not supported", "Give an IPv4 address, or none."];
+  if (container.last - container.first < PORT_RANGE_MAX) return undefined;
+  return [`a range can have at most ${PORT_RANGE_MAX} ports`, "Use Network=host."];
+}
+
+function linkOf(value: string): ContainerLink {
+  const [service = "", alias = service] = value.toLowerCase().split(/:(.*)/s);
+  return { service, alias };
+}
+
+/** Tells whether a line outside [Container] names a port that the host connects to. */
+export function namesPort({ section, key }: { section: string; key: string }): boolean {
+  return /^(?:X-Health\.\w*(?:HTTP|TCP)|X-Flotilla\.(?:Port|Ingress))$/.test(`${section}.${key}`);
+}
+
+/** Returns a container's host name: HostName=, or else `web-1` for `web@1.service`. */
+export function containerHostName(
+  unit: UnitName,
+  {
+    hostName,
+    name,
+  }: { readonly hostName?: string | undefined; readonly name?: string | undefined },
+): string {
+  if (hostName !== undefined) return hostName;
+  const stem = name ?? unit.name.slice(0, -unit.type.length - 1);
+  const label = stem.replace(/[^A-Za-z0-9]+/g, "-").slice(0, 63);
+  return label.replace(/^-|-$/g, "") || "container";
+}
+
+type Attachment = Pick<
+  ContainerSection,
+  "network" | "networks" | "publishedPorts" | "links" | "instanceNames" | "requiresNetwork"
+>;
+
+/** Reads the keys that connect a container to networks. */
+export function readAttachment(
+  own: ContainerSettings & NetworkExtensions,
+  unit: UnitName,
+  files: readonly UnitFile[],
+): Attachment {
+  const { Network = [], NetworkAlias = [], NetworkLink = [], PublishPort = [] } = own;
+  const mode = Network.find(isNetworkMode);
+  const hostName = containerHostName(unit, { hostName: own.HostName, name: own.ContainerName });
+  const usesNetwork =
+    [Network, NetworkAlias, NetworkLink, PublishPort].some((list) => list.length > 0) ||
+    (own.AddHost ?? []).some(({ ip }) => ip === "host-gateway") ||
+    files.some((file) => file.assignments.some((line) => !line.isEmpty && namesPort(line)));
+  return {
+    network: mode ?? (Network.length > 0 ? "bridge" : "default"),
+    networks: mode ? [] : networksOf(Network, NetworkAlias),
+    publishedPorts: PublishPort,
+    links: NetworkLink.map(linkOf),
+    instanceNames: lowerCased([hostName, own.ContainerName ?? hostName]),
+    requiresNetwork: mode === undefined && usesNetwork,
+  };
+}
+
+/** Lines that name the same network are merged. */
+function networksOf(values: readonly string[], shared: readonly string[]): ContainerNetwork[] {
+  const lines = (values.length > 0 ? values : [DEFAULT_NETWORK]).map(splitNetwork);
+  return [...new Set(lines.map(({ name }) => name))].map((name) => {
+    const options = lines.filter((line) => line.name === name).flatMap((line) => line.options);
+    const valuesOf = (key: string): string[] =>
+      options.filter(([other]) => other === key).map(([, value]) => value);
+    return {
+      name,
+      aliases: lowerCased([...valuesOf("alias"), ...shared]),
+      internal: valuesOf("internal").some((value) => parseBoolean(value)),
+    };
+  });
+}
+
+function lowerCased(names: readonly string[]): string[] {
+  return [...new Set(names.map((name) => name.toLowerCase()))];
+}
