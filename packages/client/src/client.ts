@@ -1,4 +1,5 @@
 import type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
+import type { Diagnosis } from "./api/doctor.js";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
 import { EXEC_SILENCE_MS, type ExecInput, type ExecOutput, type PostExec } from "./api/exec.js";
 import type { MachineInfo, PostRebalance, PutAvailability, Rebalancing } from "./api/machines.js";
@@ -20,6 +21,7 @@ import type {
 } from "./api/units.js";
 import { type CallOptions, call, type Input } from "./call.js";
 import { Connection, type ConnectionOptions } from "./connection.js";
+import { diagnose } from "./doctor/diagnose.js";
 import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
 import { ImageClient } from "./images.js";
@@ -33,6 +35,8 @@ export type { CallOptions };
 
 /** A restart waits until the unit has stopped and started: as long as its own time-outs allow. */
 const RESTART_MS = 200_000;
+/** The node waits for machines that do not answer. */
+const DOCTOR_MS = 20_000;
 
 /**
  * A cluster's API. Every method rejects with {@link ClientError}; a change whose answer got lost with
@@ -234,6 +238,24 @@ export class Client {
   /** How each machine is, and what its units take of it. */
   reports(options?: CallOptions): Promise<Reports> {
     return this.#call("GET /flotilla/v1/reports", options);
+  }
+
+  /** Checks every machine and the cluster as a whole, and returns the problems found. */
+  async doctor(options?: CallOptions): Promise<Diagnosis> {
+    try {
+      return await this.#call("GET /flotilla/v1/doctor", { timeoutMs: DOCTOR_MS, ...options });
+    } catch (error) {
+      if (!ClientError.is(error) || error.code !== "not-found") throw error;
+    }
+    // An older node lacks the route, but has the input of the basic checks.
+    const [cluster, reports, units, states] = await Promise.all([
+      this.cluster(options),
+      this.reports(options),
+      this.units(options),
+      this.states(options),
+    ]);
+    const findings = diagnose({ ...reports, cluster, units, states, now: Date.now() });
+    return { findings, machinesChecked: reports.reports.length };
   }
 
   /** The tokens that hold, without their secrets. */

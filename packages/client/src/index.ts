@@ -1,4 +1,5 @@
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
+export type { Diagnosis, Finding } from "./api/doctor.js";
 export type { ErrorBody } from "./api/errors.js";
 export type * from "./api/events.js";
 export * from "./api/exec.js";
@@ -44,6 +45,7 @@ export {
   readText,
   type TlsOptions,
 } from "./connection.js";
+export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";
 export { type Endpoint, parseEndpoint } from "./endpoint.js";
 export { ClientError } from "./errors.js";
 export * from "./images.js";

@@ -14,6 +14,8 @@ import type { UnitModels } from "../state/unit-models.js";
 import type { UnitResolver } from "../state/unit-resolver.js";
 import { storeClientFiles } from "../store/store-tls.js";
 import { clusterRoutes } from "./cluster-routes.js";
+import type { Checks } from "./doctor/checks.js";
+import { doctorRoute } from "./doctor/doctor-route.js";
 import { eventRoutes } from "./events/event-routes.js";
 import { execRoutes } from "./exec/exec-routes.js";
 import { FLEET_PREFIXES, fleetApi } from "./fleet/fleet-api.js";
@@ -45,6 +47,7 @@ export interface NodeRoutesOptions {
   readonly peers: Peers;
   readonly misspelt?: readonly MisspeltVariable[];
   readonly resolvers?: readonly UnitResolver[];
+  readonly checks?: readonly Checks[];
 }
 
 /** What there is to tell once the node is up. */
@@ -110,7 +113,9 @@ export class NodeRoutes {
     planRoutes(router, { view, models, strategy: config.strategy });
     rolloutRoutes(router, { view, registry, resolvers });
     tokenRoutes(router, { view, registry });
-    reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt });
+    const { checks = [] } = this.#options;
+    reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt, checks });
+    doctorRoute(router, { view, peers, reader, cluster, checks });
     rebalanceRoute(router, { store, keys, view, planner });
     eventRoutes(router, { store, keys, view });
     machineRoutes(router, {

@@ -17,6 +17,7 @@ import type { Config } from "../config/options.js";
 import { messageOf } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { certificateDates } from "./certificate-dates.js";
+import { type Checks, runChecks } from "./doctor/checks.js";
 import { sendJson } from "./http-errors.js";
 import type { Peers } from "./peers.js";
 import type { Router } from "./router.js";
@@ -29,6 +30,7 @@ export interface ReportRoutesOptions {
   readonly cluster: () => ClusterInfo;
   readonly config: Config;
   readonly misspelt: readonly MisspeltVariable[];
+  readonly checks: readonly Checks[];
 }
 
 /** What a machine says of itself; how far its clock is off is for the one to tell who asks. */
@@ -44,33 +46,50 @@ const CONNECT_MS = 1_000;
 
 /** How all machines are, and what their units take: each is asked, and tells of itself. */
 export function reportRoutes(router: Router, options: ReportRoutesOptions): void {
-  const { view, peers } = options;
+  const checks = options.checks.flatMap(({ machine }) => machine ?? []);
   router
-    .on(LOCAL, async ({ response }) => sendJson(response, 200, await ownReport(options)), {
-      workers: true,
-    })
+    .on(
+      LOCAL,
+      async ({ response, query, signal }) => {
+        const [report, findings] = await Promise.all([
+          ownReport(options),
+          query.has("findings") ? runChecks(checks, options.config.name, signal) : undefined,
+        ]);
+        sendJson(response, 200, { ...report, findings, ended: Date.now() });
+      },
+      { workers: true },
+    )
     .on("GET /flotilla/v1/reports", async ({ response, signal }) => {
-      const reports: MachineReport[] = [];
-      const silent: Reports["silent"][number][] = [];
-      const ask = async (machine: string, name: string): Promise<void> => {
-        const asked = Date.now();
-        try {
-          const text = await readText(await peers.open(machine, { route: LOCAL, signal }));
-          const { began, ended, ...rest } = JSON.parse(text) as OwnReport;
-          // As NTP: a report takes a second where a member does not answer, and that is no clock's fault.
-          const clockAheadMs = Math.round((began - asked + ended - Date.now()) / 2);
-          reports.push({ ...rest, clockAheadMs });
-        } catch (error) {
-          silent.push({ machine, name, reason: messageOf(error) });
-        }
-      };
-      await Promise.all([...view.machines].map(([id, { value }]) => ask(id, value.name)));
-      reports.sort((a, b) => (a.machine < b.machine ? -1 : 1));
-      sendJson(response, 200, { reports, silent } satisfies Reports);
+      sendJson(response, 200, await collectReports(options, { signal }));
     });
 }
 
-async function ownReport(options: ReportRoutesOptions): Promise<OwnReport> {
+/** Asks every live machine for its report. */
+export async function collectReports(
+  { view, peers }: Pick<ReportRoutesOptions, "view" | "peers">,
+  { signal, withFindings }: { readonly signal: AbortSignal; readonly withFindings?: boolean },
+): Promise<Reports> {
+  const route = withFindings ? (`${LOCAL}?findings` as const) : LOCAL;
+  const reports: MachineReport[] = [];
+  const silent: Reports["silent"][number][] = [];
+  const ask = async (machine: string, name: string): Promise<void> => {
+    const asked = Date.now();
+    try {
+      const text = await readText(await peers.open(machine, { route, signal }));
+      const { began, ended, ...rest } = JSON.parse(text) as OwnReport;
+      // As in NTP, the time that the machine took to answer does not count as clock skew.
+      const clockAheadMs = Math.round((began - asked + ended - Date.now()) / 2);
+      reports.push({ ...rest, clockAheadMs });
+    } catch (error) {
+      silent.push({ machine, name, reason: messageOf(error) });
+    }
+  };
+  await Promise.all([...view.machines].map(([id, { value }]) => ask(id, value.name)));
+  reports.sort((a, b) => (a.machine < b.machine ? -1 : 1));
+  return { reports, silent };
+}
+
+async function ownReport(options: ReportRoutesOptions): Promise<Omit<OwnReport, "ended">> {
   const began = Date.now();
   const { supervisor, config, health, cluster } = options;
   const dataDirectory = config["data-dir"];
@@ -108,7 +127,6 @@ async function ownReport(options: ReportRoutesOptions): Promise<OwnReport> {
     })),
     unknownVariables: options.misspelt,
     began,
-    ended: Date.now(),
   };
 }
 

@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 import type { MachinePresence } from "../agent/machine-presence.js";
 import type { MachineUnits } from "../agent/machine-units.js";
 import type { ApiServer } from "../api/api-server.js";
+import type { Checks } from "../api/doctor/checks.js";
 import type { Peers } from "../api/peers.js";
 import type { Router } from "../api/router.js";
 import type { DataDirectory } from "../config/data-directory.js";
@@ -51,6 +52,8 @@ export interface Feature {
   readonly capabilities?: readonly string[];
   readonly hooks?: readonly PreparationHook[];
   readonly resolver?: UnitResolver;
+  /** Findings for `flotilla doctor`. The checks run only after `start`. */
+  readonly checks?: Checks;
   /** Adds routes, controllers and background tasks. */
   start?(parts: RunningParts): void;
   /** Called after the units were stopped or handed over, while the store is still open. */

@@ -110,6 +110,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     peers,
     misspelt,
     resolvers: features.flatMap(({ resolver }) => resolver ?? []),
+    checks: features.flatMap(({ checks }) => checks ?? []),
   });
   if (isWorker) routes.router.intercept(workerForwarding({ view, tls: () => access.tls }));
   const api = await ApiServer.start({

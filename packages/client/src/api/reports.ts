@@ -1,3 +1,5 @@
+import type { Finding } from "./doctor.js";
+
 /** What a unit takes of its machine; amounts that the machine cannot tell are absent. */
 export interface UnitUsage {
   readonly unit: string;
@@ -50,6 +52,8 @@ export interface MachineReport {
   }[];
   /** The daemon's `FLOTILLA_*` variables that set nothing. Absent on older machines. */
   readonly unknownVariables?: readonly { readonly name: string; readonly suggestion?: string }[];
+  /** Results of the machine's own checks. Present only in the reports that `doctor` collects. */
+  readonly findings?: readonly Finding[];
 }
 
 /** What the cluster's machines say of themselves. */

@@ -1,4 +1,5 @@
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
+import type { Diagnosis } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
 import type { ImageRoutes } from "./images.js";
@@ -132,6 +133,8 @@ export interface Routes extends ImageRoutes, MembershipRoutes, SecretRoutes {
   };
   /** How each machine is, and what its units take of it. */
   "GET /flotilla/v1/reports": { role: "read"; gives: Reports };
+  /** Checks every machine and the cluster as a whole, and returns the problems found. */
+  "GET /flotilla/v1/doctor": { role: "read"; gives: Diagnosis };
   /** The tokens that hold, oldest first. */
   "GET /flotilla/v1/tokens": { role: "admin"; gives: TokenInfo[] };
   /** Makes a token; its secret is told this once. */

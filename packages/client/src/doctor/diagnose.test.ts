@@ -1,7 +1,8 @@
-import type { ClusterInfo, MachineReport } from "@flotilla/client";
 import { expect, it } from "vitest";
-import { diagnose } from "./doctor.js";
-import { usage } from "./top.js";
+import { type ClusterInfo, diagnose as diagnoseAll, type MachineReport } from "../index.js";
+
+const diagnose = (cluster, reports, units = {}) =>
+  diagnoseAll({ cluster, ...reports, ...units, now: Date.now() });
 
 const cluster: ClusterInfo = {
   version: "1",
@@ -38,7 +39,7 @@ it("finds nothing wrong with a cluster that is well", () => {
   expect(diagnose(cluster, { reports: [report("n1"), report("n2")], silent: [] })).toEqual([]);
 });
 
-it("names each fault with its place and mend, errors first", () => {
+it("names each fault with its place and hint, errors first", () => {
   const { leader: _, ...leaderless } = cluster.store;
   const findings = diagnose(
     { ...cluster, store: { ...leaderless, members: cluster.store.members.slice(1) } },
@@ -69,7 +70,7 @@ it("names each fault with its place and mend, errors first", () => {
     "warning ports",
     "warning cluster",
   ]);
-  expect(findings.every(({ mend }) => mend.length > 0)).toBe(true);
+  expect(findings.every(({ hint }) => hint.length > 0)).toBe(true);
 });
 
 it("tells of a dead member once, and of units that fail or wait", () => {
@@ -96,21 +97,21 @@ it("tells of a dead member once, and of units that fail or wait", () => {
     },
   );
   expect(findings.map(({ where, what }) => `${where}: ${what}`)).toEqual([
-    "n3: this member of the store does not answer; one more stops the store",
-    "a.service: waits for a machine: there are no machines",
+    "n3: this store member does not answer; one more failure stops the store",
+    "a.service: is waiting for a machine: there are no machines",
     "b.service: failed on n2",
-    "c.service: failed on n1, and is started again: 0 times so far",
+    "c.service: failed on n1 and is restarting (0 restarts so far)",
     "d.service: could not be started on n1",
     "f.service: is unhealthy on n1",
   ]);
-  expect(findings[0]?.mend).toContain("flotilla machine remove");
+  expect(findings[0]?.hint).toContain("flotilla machine remove");
 });
 
 it("knows why a machine refuses to report", () => {
   const reasons = ["its clock and the asking machine's differ by 60 min", "no answer in 5 s"];
   const silent = reasons.map((reason) => ({ machine: "m", name: "n3", reason }));
-  const mends = diagnose(cluster, { reports: [], silent }).map(({ mend }) => mend);
-  expect(mends).toEqual([expect.stringContaining("set-ntp"), expect.stringContaining("running")]);
+  const hints = diagnose(cluster, { reports: [], silent }).map(({ hint }) => hint);
+  expect(hints).toEqual([expect.stringContaining("set-ntp"), expect.stringContaining("running")]);
 });
 
 it("tells of a member that has not started yet, which has no name", () => {
@@ -121,7 +122,7 @@ it("tells of a member that has not started yet, which has no name", () => {
     { reports, silent: [] },
   );
   expect(findings.map(({ what }) => what)).toEqual([
-    "a member of the store has not started yet; one more stops the store",
+    "a store member has not started yet; one more failure stops the store",
   ]);
 });
 
@@ -132,26 +133,6 @@ it("tells of a member whose flotillad hangs: its port still takes connections", 
   expect(diagnose(hanging, { reports, silent: [] }).map(({ where }) => where)).toEqual(["n3"]);
   const external = { ...cluster, store: { ...hanging.store, kind: "external" } as const };
   expect(diagnose(external, { reports, silent: [] })).toEqual([]);
-});
-
-it("tells what units took between two looks, also after a restart", () => {
-  const look = (at: number, cpuUsec: number, restarted: number) => ({
-    at,
-    silent: [],
-    reports: [
-      report("n1", {
-        units: [
-          { unit: "a.service", active: "active", cpuUsec },
-          { unit: "b.service", active: "active", cpuUsec: restarted },
-        ],
-      }),
-    ],
-  });
-  const rows = usage(look(0, 1_000_000, 9_000_000), look(1_000, 1_500_000, 250_000));
-  expect(rows).toMatchObject([
-    { unit: "a.service", cpuPercent: 50 },
-    { unit: "b.service", cpuPercent: 25 },
-  ]);
 });
 
 const findingsOf = (change: Partial<MachineReport>, members = cluster.store.members) => {

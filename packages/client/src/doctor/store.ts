@@ -1,0 +1,98 @@
+import type { ClusterInfo } from "../api/cluster.js";
+import type { Finding } from "../api/doctor.js";
+import type { Reports } from "../api/reports.js";
+import { counted } from "./counted.js";
+
+type StoreMember = ClusterInfo["store"]["members"][number];
+
+const isVoter = ({ learner }: StoreMember): boolean => learner !== true;
+
+/**
+ * Returns the store members that are down, as opposed to unreachable from a single machine. A member
+ * is down if no machine reaches it, or if its flotillad hangs: the port then accepts connections, but
+ * the machine has lost its lease. A member that has never started has no name.
+ */
+export function downMembers({ store }: ClusterInfo, { reports, silent }: Reports): StoreMember[] {
+  const machines = [...reports, ...silent].map(({ name }) => name);
+  return store.members.filter(({ name, clientUrls }) => {
+    if (name === "") return true;
+    if (clientUrls.length === 0 || reports.length === 0) return false;
+    const hangs = store.kind === "embedded" && !machines.includes(name);
+    return (
+      hangs ||
+      reports.every(({ unreachable }) => clientUrls.every((url) => unreachable.includes(url)))
+    );
+  });
+}
+
+/** Checks the store's leader and members, and the engine. */
+export function storeFindings(
+  { store, engine }: ClusterInfo,
+  down: readonly StoreMember[],
+): Finding[] {
+  const findings: Finding[] = [];
+  const where = "cluster";
+  if (store.kind === "embedded" && store.leader === undefined) {
+    findings.push({
+      severity: "error",
+      code: "store-no-leader",
+      where,
+      what: "the store has no leader, so nothing can be changed",
+      hint: "bring a majority of its members back; if they are lost permanently, use --force-new-cluster",
+    });
+  }
+  if (engine === undefined) {
+    findings.push({
+      severity: "error",
+      code: "no-engine",
+      where,
+      what: "no engine is leading, so units are not placed",
+      hint: "check that a manager runs without --engine=false and can write to the store",
+    });
+  }
+  const voters = store.members.filter(isVoter).length;
+  if (voters === 2) {
+    findings.push({
+      severity: "warning",
+      code: "store-even-voters",
+      where,
+      what: "the store has 2 members that vote, so it stops if either one fails",
+      hint: "add a third manager, or go back to one with flotilla machine demote",
+    });
+  } else if (voters > 0 && voters % 2 === 0) {
+    findings.push({
+      severity: "warning",
+      code: "store-even-voters",
+      where,
+      what: `the store has ${voters} members that vote, which tolerate no more failures than ${voters - 1}`,
+      hint: "run 3 or 5 managers",
+    });
+  }
+  const spare = voters - down.filter(isVoter).length - (Math.floor(voters / 2) + 1);
+  return [...findings, ...down.map(({ name }) => downMember(name, spare))];
+}
+
+function downMember(name: string, spare: number): Finding {
+  const margin =
+    spare < 0
+      ? "the store has lost its quorum"
+      : spare === 0
+        ? "one more failure stops the store"
+        : `the store tolerates ${counted(spare, "more failure")}`;
+  if (name === "") {
+    return {
+      severity: "warning",
+      code: "store-member-not-started",
+      where: "cluster",
+      what: `a store member has not started yet; ${margin}`,
+      hint: "find its address with flotilla member list, then start flotillad there or read its log",
+    };
+  }
+  return {
+    severity: "warning",
+    code: "store-member-down",
+    where: name,
+    what: `this store member does not answer; ${margin}`,
+    hint: "start flotillad there. If the machine is lost, run flotilla machine remove (with your own certificates: flotilla member remove) and add another",
+  };
+}

@@ -1,0 +1,67 @@
+import type { Finding } from "../api/doctor.js";
+import type { MachineReport } from "../api/reports.js";
+import type { UnitInfo, UnitStateInfo } from "../api/units.js";
+import { counted } from "./counted.js";
+
+/** At most this many findings name a unit. The rest are counted. */
+const UNITS_MAX = 10;
+
+/** Finds units that have no machine, have failed or are unhealthy. */
+export function unitFindings(
+  units: readonly UnitInfo[],
+  states: readonly UnitStateInfo[],
+  reports: readonly MachineReport[],
+): Finding[] {
+  const names = new Map(reports.map(({ machine, name }) => [machine, name]));
+  const findings: Finding[] = [];
+  const severity = "warning";
+  for (const { name: where, unplaced } of units) {
+    if (unplaced === undefined) continue;
+    const what = `is waiting for a machine: ${unplaced}`;
+    findings.push({
+      severity,
+      code: "unit-unplaced",
+      where,
+      what,
+      hint: `flotilla explain ${where}`,
+    });
+  }
+  for (const state of states) {
+    const problem = problemOf(state, names.get(state.machine) ?? state.machine.slice(0, 8));
+    if (problem === undefined) continue;
+    findings.push({
+      severity,
+      where: state.name,
+      ...problem,
+      hint: `flotilla status ${state.name}`,
+    });
+  }
+  const more = findings.length - UNITS_MAX;
+  if (more <= 0) return findings;
+  const rest: Finding = {
+    severity,
+    code: "more-units",
+    where: "cluster",
+    what: `${counted(more, "more unit")} failed, unhealthy or waiting for a machine`,
+    hint: "see flotilla list-units and flotilla list-unit-files",
+  };
+  return [...findings.slice(0, UNITS_MAX), rest];
+}
+
+function problemOf(
+  { active, sub, restarts, notStarted, health }: UnitStateInfo,
+  machine: string,
+): Pick<Finding, "code" | "what"> | undefined {
+  if (sub === "auto-restart") {
+    const what = `failed on ${machine} and is restarting (${counted(restarts, "restart")} so far)`;
+    return { code: "unit-restarting", what };
+  }
+  if (active === "failed") return { code: "unit-failed", what: `failed on ${machine}` };
+  if (active === "inactive" && notStarted !== undefined) {
+    return { code: "unit-not-started", what: `could not be started on ${machine}` };
+  }
+  if (active === "active" && health === "unhealthy") {
+    return { code: "unit-unhealthy", what: `is unhealthy on ${machine}` };
+  }
+  return undefined;
+}
