@@ -8,7 +8,7 @@ const LAYERS = [
   ["api"],
   ["controllers"],
   ["agent"],
-  ["images", "secrets"],
+  ["images", "network", "secrets"],
   ["state"],
   ["store", "pki", "config"],
   ["."],

@@ -3,18 +3,24 @@ import { CORE_KINDS } from "./kinds/core.js";
 import { IMAGE_KINDS } from "./kinds/images.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
+import { NETWORK_KINDS } from "./kinds/network.js";
 import { SECRET_KINDS } from "./kinds/secrets.js";
 import { withFacts, withoutFacts } from "./machine-facts.js";
 
 export type { Availability, Desired } from "./kinds/core.js";
 
-type Kinds = typeof CORE_KINDS & typeof IMAGE_KINDS & typeof MEMBERSHIP_KINDS & typeof SECRET_KINDS;
+type Kinds = typeof CORE_KINDS &
+  typeof IMAGE_KINDS &
+  typeof MEMBERSHIP_KINDS &
+  typeof NETWORK_KINDS &
+  typeof SECRET_KINDS;
 
 /** Every kind of record in the cluster state. */
 export const RECORD_KINDS: Kinds = {
   ...CORE_KINDS,
   ...IMAGE_KINDS,
   ...MEMBERSHIP_KINDS,
+  ...NETWORK_KINDS,
   ...SECRET_KINDS,
 } satisfies Record<string, RecordKind>;
 

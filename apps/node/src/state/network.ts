@@ -1,0 +1,47 @@
+import type { ClusterView } from "./cluster-view.js";
+import type { Records } from "./records.js";
+
+/** The part of the view that the network's readers need. */
+export type NetworkView = Pick<ClusterView, "records" | "machines">;
+
+/** The name of the only `networkSettings` record. */
+export const SETTINGS_NAME = "cluster";
+
+/** A running container's place on the network. */
+export type Attachment = Records["attachment"] & {
+  readonly unit: string;
+  readonly machine: string;
+};
+
+/** Returns the attachments on machines that are up, except those outside their machine's subnet. */
+export function liveAttachments(view: NetworkView): Attachment[] {
+  const found: Attachment[] = [];
+  for (const [key, { value }] of view.records.attachment) {
+    const [unit = "", machine = ""] = key.split("/");
+    const prefix = subnetPrefix(view, machine);
+    if (prefix === undefined || !view.machines.has(machine)) continue;
+    const isOwn = value.address.startsWith(prefix) && value.address !== `${prefix}1`;
+    if (isOwn) found.push({ ...value, unit, machine });
+  }
+  return found;
+}
+
+/** Returns the virtual address of an alias on a network. */
+export function serviceAddress(
+  view: NetworkView,
+  network: string,
+  alias: string,
+): string | undefined {
+  return view.records.serviceAddress.get(`${network}/${alias}`)?.value.address;
+}
+
+/** Returns a machine's own address on the container network: the first of its subnet. */
+export function gatewayOf(view: NetworkView, machine: string): string | undefined {
+  const prefix = subnetPrefix(view, machine);
+  return prefix && `${prefix}1`;
+}
+
+/** Subnets are always /24. */
+function subnetPrefix(view: NetworkView, machine: string): string | undefined {
+  return view.records.subnet.get(machine)?.value.subnet.replace(/\d+\/\d+$/, "");
+}
