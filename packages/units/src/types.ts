@@ -413,6 +413,18 @@ export interface FlotillaSection {
   readonly configs?: readonly SecretUse[];
   /** `Ingress=`: the host names under which the cluster serves the unit. */
   readonly ingress?: readonly IngressRule[];
+  /** `WaitFor=`: conditions that must be met before the cluster starts the unit. */
+  readonly waitFor?: readonly StartCondition[];
+}
+
+/** One `WaitFor=` line of [X-Flotilla]. It delays a start, and never stops the unit. */
+export interface StartCondition {
+  /** A unit, or a template that stands for its instances. */
+  readonly unit: string;
+  /** `started` and `healthy` need one instance in that state. `completed` needs all. */
+  readonly state: "started" | "healthy" | "completed";
+  /** The condition is also met if the unit is absent, stopped or has failed. */
+  readonly optional: boolean;
 }
 
 /** A unit with everything typed; the section of its type is there for units of that type only. */

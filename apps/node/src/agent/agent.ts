@@ -16,6 +16,7 @@ import {
 import { fileOn } from "../state/file-on.js";
 import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../state/launch.js";
 import { unitHash } from "../state/registry.js";
+import { unmetConditions } from "../state/start-conditions.js";
 import { TrackedNames } from "../state/tracked-names.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { unreadableOfUnit } from "../state/unreadable.js";
@@ -69,6 +70,8 @@ export class Agent implements AsyncDisposable {
   readonly #scheduled: TrackedNames;
   /** The registration that the view was listed after. */
   #currentFor: bigint | undefined;
+  /** When that was, by `performance.now()`. */
+  #registeredAt = 0;
   /** Units loaded since the start. */
   #loads = 0;
   /** Units that wait for others of other machines, and since when they do. */
@@ -222,6 +225,7 @@ export class Agent implements AsyncDisposable {
     if (this.#currentFor !== lease) {
       await view.refresh({ signal: AbortSignal.timeout(ttlSeconds * 1_000) });
       this.#currentFor = lease;
+      this.#registeredAt = performance.now();
     }
     if (!this.#mayAct(lease)) return;
     const targets = this.#targets();
@@ -306,6 +310,7 @@ export class Agent implements AsyncDisposable {
       this.#heldSince.delete(name);
       return false;
     }
+    if (unmetConditions(model, view, this.#trustedRevision()).length > 0) return true;
     const holder = model.socket?.service;
     const isLeaving = (one: string): boolean =>
       this.#workers.get(one)?.isLeaving ?? this.#templates.isLeaving(one);
@@ -321,6 +326,16 @@ export class Agent implements AsyncDisposable {
       log.info({ unit: name, needed, earlier }, "waits for units of other machines");
     }
     return needed.length > 0 || now - (since ?? now) < EARLIER_MS;
+  }
+
+  /**
+   * After a power loss the store still has the states from before it, until their leases expire. So
+   * for one TTL, only states that are newer than this machine's registration satisfy WaitFor=.
+   */
+  #trustedRevision(): number {
+    const { view, machineId, ttlSeconds } = this.#options;
+    const isRecent = performance.now() - this.#registeredAt < (ttlSeconds + 1) * 1_000;
+    return isRecent ? (view.machines.get(machineId)?.modRevision ?? 0) : 0;
   }
 
   /**

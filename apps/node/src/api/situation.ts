@@ -6,6 +6,7 @@ import type { ClusterView } from "../state/cluster-view.js";
 import { heldBackBy } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import { isBatch, isClusterTimer, isFinished, launchOf } from "../state/launch.js";
+import { describeConditions, unmetConditions } from "../state/start-conditions.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { describeUnreadable, unreadableOfUnit } from "../state/unreadable.js";
 
@@ -52,9 +53,12 @@ export function awaitedBy(name: string, view: ClusterView, models: UnitModels): 
   if (needed.length > 0) return `it needs ${needed.join(", ")}, active on no other machine`;
   if (earlier.length > 0) return `it waits until ${earlier.join(", ")} is active`;
   for (const [machine, { value }] of view.states.get(name) ?? []) {
-    if (value.notStarted !== "missing") continue;
     const file = fileOn(view, name, machine);
     const model = file && models.get(name, file).model;
+    const isHeld = model !== undefined && !value.launched && launchOf(view, name) !== undefined;
+    const unmet = isHeld ? unmetConditions(model, view) : [];
+    if (unmet.length > 0) return `it waits for ${describeConditions(unmet)}`;
+    if (value.notStarted !== "missing") continue;
     const required = model === undefined ? [] : namedBy(model, NEEDS);
     const missing = required.filter((other) => view.states.get(other)?.has(machine) !== true);
     return `it requires ${missing.join(", ") || "a unit"}, which its machine does not have`;

@@ -23,7 +23,7 @@ export class UnitReader {
   info(name: string): UnitInfo | undefined {
     const unit = this.#view.units.get(name)?.value;
     if (unit === undefined) return undefined;
-    const { model } = this.#models.get(name, unit);
+    const { model, compose } = this.#models.get(name, unit);
     const desired = this.#view.desired.get(name)?.value.state ?? "inactive";
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);
@@ -38,6 +38,7 @@ export class UnitReader {
       ...(target === undefined ? {} : { target }),
       ...(unplaced === undefined ? {} : { unplaced }),
       ...(isFinished(this.#view, name) && { finished: true }),
+      ...(compose && { compose }),
     };
   }
 

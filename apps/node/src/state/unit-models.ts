@@ -21,6 +21,8 @@ export interface ParsedUnit {
   /** How to find out whether it is well. */
   readonly health: HealthSettings | undefined;
   readonly diagnostics: readonly Diagnostic[];
+  /** The [X-Compose] section of a unit that `flotilla compose` generated. */
+  readonly compose?: { readonly project: string; readonly service: string };
 }
 
 interface CachedUnit {
@@ -64,5 +66,14 @@ export function parseUnit(name: string, content: string): ParsedUnit {
   const own = [...read.diagnostics, ...checks.diagnostics];
   const model = own.length > 0 ? undefined : unit;
   const { placement } = read;
-  return { model, placement, health: checks.health, diagnostics: [...diagnostics, ...own] };
+  const [project, service] = ["Project", "Service"].map((key) =>
+    file.values("X-Compose", key).at(-1),
+  );
+  return {
+    model,
+    placement,
+    health: checks.health,
+    diagnostics: [...diagnostics, ...own],
+    ...(project && service ? { compose: { project, service } } : {}),
+  };
 }

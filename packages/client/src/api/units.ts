@@ -17,6 +17,8 @@ export interface UnitInfo {
   readonly unplaced?: string;
   /** A batch unit that did its work, and is not to do it again; absent otherwise. */
   readonly finished?: boolean;
+  /** The Compose project and service that the unit belongs to. */
+  readonly compose?: { readonly project: string; readonly service: string };
 }
 
 /** A unit with its file and its states on machines. */

@@ -445,6 +445,7 @@ WhenCutOff keep lets the unit run on a machine that the cluster does not hear; s
 X-Flotilla.Secret A secret of the cluster that the unit receives: NAME[,type=credential|mount|env][,target=…][,uid=…][,gid=…][,mode=…].
 X-Flotilla.Config A config file of the cluster that the unit receives, with the options of Secret=.
 X-Flotilla.Ingress Serves the unit on ports 80 and 443: HOST[/PATH] PORT [tls=auto|acme|internal|off] [cert=SECRET] [key=SECRET] [strip=yes].
+X-Flotilla.WaitFor Delays the start until another unit, on any machine, meets a condition: UNIT [started|healthy|completed] [optional].
 X-Health.HTTP PORT/PATH that answers below 400 while the unit is well; it is restarted when it does not.
 X-Health.TCP A port that takes connections while the unit is well; it is restarted when it does not.
 X-Health.Exec A command that succeeds while the unit is well; it is restarted when it does not.

@@ -7,6 +7,7 @@ import { ingressRules } from "./ingress-keys.js";
 import { oneOf, opaque } from "./scalar-types.js";
 import { configUses, secretUses } from "./secret-keys.js";
 import { type KeyTable, keys, renamed, type ValueContext, type ValueType } from "./value-type.js";
+import { startConditions } from "./wait-for-keys.js";
 
 /** The specifiers that fleet replaces. */
 const FLEET_SPECIFIERS = "nNpi";
@@ -193,6 +194,7 @@ export const FLOTILLA_KEYS: KeyTable = {
   WhenCutOff: { type: whenCutOff },
   Secret: { type: secretUses },
   Config: { type: configUses },
+  WaitFor: { type: startConditions },
   Ingress: { type: ingressRules },
   ...PLACEMENT_KEYS,
 };

@@ -12,6 +12,7 @@ import {
 } from "../keys/fleet-keys.js";
 import { ingressRules } from "../keys/ingress-keys.js";
 import { configUses, secretUses } from "../keys/secret-keys.js";
+import { startConditions } from "../keys/wait-for-keys.js";
 import type { FleetSection, FlotillaSection } from "../types.js";
 import { pathMatch } from "../values/path-match.js";
 import type { Settings } from "./settings.js";
@@ -105,6 +106,7 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
   const secrets = settings.list(secretUses, "X-Flotilla", "Secret");
   const configs = settings.list(configUses, "X-Flotilla", "Config");
   const ingress = settings.list(ingressRules, "X-Flotilla", "Ingress");
+  const waitFor = settings.list(startConditions, "X-Flotilla", "WaitFor");
   return {
     protocol: settings.last(protocol, "X-Flotilla", "Protocol") ?? "tcp",
     whenCutOff: settings.last(whenCutOff, "X-Flotilla", "WhenCutOff") ?? "keep",
@@ -113,5 +115,6 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
     ...(secrets.length === 0 ? {} : { secrets }),
     ...(configs.length === 0 ? {} : { configs }),
     ...(ingress.length === 0 ? {} : { ingress }),
+    ...(waitFor.length === 0 ? {} : { waitFor }),
   };
 }

@@ -1,0 +1,68 @@
+import type { StartCondition, UnitModel } from "@flotilla/units";
+import type { ClusterView } from "./cluster-view.js";
+import { isFinished, launchOf } from "./launch.js";
+import type { StateRecord } from "./records.js";
+
+/**
+ * Returns the WaitFor= conditions of a unit that are not met. States of other machines that were
+ * written before `sinceRevision` are disregarded.
+ */
+export function unmetConditions(
+  { flotilla }: UnitModel,
+  view: ClusterView,
+  sinceRevision = 0,
+): readonly StartCondition[] {
+  return (flotilla.waitFor ?? []).filter((condition) => !isMet(condition, view, sinceRevision));
+}
+
+/** Describes conditions, as in "db@.service to be healthy". */
+export function describeConditions(conditions: readonly StartCondition[]): string {
+  const verbs = { started: "start", healthy: "be healthy", completed: "complete" };
+  return conditions.map(({ unit, state }) => `${unit} to ${verbs[state]}`).join(", ");
+}
+
+function isMet(
+  { unit, state, optional }: StartCondition,
+  view: ClusterView,
+  sinceRevision: number,
+): boolean {
+  const names = namesOf(unit, view);
+  const launched = names.filter((name) => launchOf(view, name) !== undefined);
+  const statesOf = (name: string): StateRecord[] =>
+    [...(view.states.get(name)?.values() ?? [])]
+      .filter(({ modRevision }) => modRevision >= sinceRevision)
+      .map(({ value }) => value);
+  if (optional && launched.every((name) => statesOf(name).some(hasFailed))) return true;
+  if (state === "completed") {
+    const isDone = (name: string): boolean =>
+      isFinished(view, name) ||
+      statesOf(name).some(({ done, ended }) => done === true && ended === launchOf(view, name));
+    return launched.length > 0 && launched.every(isDone);
+  }
+  if (state === "healthy") return launched.some((name) => statesOf(name).some(isHealthy));
+  return launched.some((name) => isFinished(view, name) || statesOf(name).some(hasStarted));
+}
+
+/** This runs at every change of the cluster while a unit waits, so it parses no names. */
+function namesOf(unit: string, view: ClusterView): readonly string[] {
+  const [prefix, type] = unit.split("@.");
+  if (type === undefined) return [unit];
+  return [...view.units.keys()].filter(
+    (name) => name.startsWith(`${prefix}@`) && name.endsWith(`.${type}`),
+  );
+}
+
+function isHealthy({ active, health = "healthy" }: StateRecord): boolean {
+  return (active === "active" || active === "reloading") && health === "healthy";
+}
+
+/** As in Docker, a unit that started and then exited still counts. */
+function hasStarted({ active, sub, mainPid, ended, notStarted }: StateRecord): boolean {
+  if (active === "active" || sub === "auto-restart" || (sub === "start" && mainPid > 0))
+    return true;
+  return ended !== undefined && notStarted === undefined;
+}
+
+function hasFailed({ active, health, ended }: StateRecord): boolean {
+  return active === "failed" || health === "unhealthy" || ended !== undefined;
+}
