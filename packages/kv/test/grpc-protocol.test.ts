@@ -8,6 +8,8 @@ import {
   type IncomingHttpHeaders,
   type OutgoingHttpHeaders,
 } from "node:http2";
+import { gzipSync } from "node:zlib";
+import { Client, compressionAlgorithms, credentials } from "@grpc/grpc-js";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { StoreMember } from "../src/index.js";
 import { startStore } from "../src/index.js";
@@ -105,8 +107,8 @@ test("services, methods and encodings that are not known are named", async () =>
     ["/x", {}, 'malformed method name: "/x"'],
     [
       PUT,
-      { "grpc-encoding": "gzip" },
-      'grpc: Decompressor is not installed for grpc-encoding "gzip"',
+      { "grpc-encoding": "snappy" },
+      'grpc: Decompressor is not installed for grpc-encoding "snappy"',
     ],
   ];
   for (const [path, headers, message] of cases) {
@@ -150,4 +152,79 @@ test("a stream that the caller leaves is given up, the connection goes on", asyn
   stream.close(constants.NGHTTP2_CANCEL);
   await once(stream, "close");
   expect((await call(PUT, request)).status).toBe("0");
+});
+
+const GZIP = { "grpc-encoding": "gzip" };
+const compressed = (message: Uint8Array): Buffer => framed(gzipSync(message)).fill(1, 0, 1);
+
+test("grpc-js can compress its requests with gzip", async () => {
+  const client = new Client(new URL(url()).host, credentials.createInsecure(), {
+    "grpc.default_compression_algorithm": compressionAlgorithms.gzip,
+  });
+  const put = Buffer.from([0x0a, 1, 0x7a, 0x12, 100, ...Buffer.alloc(100, "z")]);
+  const same = (bytes: Buffer): Buffer => bytes;
+  const error = await new Promise((resolve) =>
+    client.makeUnaryRequest(PUT, same, same, put, resolve),
+  );
+  client.close();
+  expect(error).toBeNull();
+  expect((await store.local.get("z"))?.value).toHaveLength(100);
+});
+
+test("gzip is optional per message, and its output is bounded", async () => {
+  expect((await call(PUT, request, GZIP)).status).toBe("0");
+  expect(await call(PUT, compressed(Buffer.alloc(8 * 2 ** 20)), GZIP)).toMatchObject({
+    status: "8",
+    message: expect.stringContaining("after decompression larger than max"),
+  });
+  expect(await call(PUT, Buffer.from([1, 0, 0, 0, 2, 7, 7]), GZIP)).toMatchObject({
+    status: "13",
+    message: expect.stringContaining("failed to decompress"),
+  });
+});
+
+test("a stream serves every compressed message, also across turns", async () => {
+  // A keep-alive of lease 7, and an unknown field of 1 MiB.
+  const padded = Buffer.concat([Buffer.of(8, 7, 0x7a, 0x80, 0x80, 0x40), Buffer.alloc(2 ** 20)]);
+  const messages = Buffer.concat(Array<Buffer>(5).fill(compressed(padded)));
+  const { status, body } = await call("/etcdserverpb.Lease/LeaseKeepAlive", messages, GZIP);
+  expect(status).toBe("0");
+  expect(body.length / (5 + body.readUInt32BE(1))).toBe(5);
+});
+
+test("status routes answer over HTTP/2", async () => {
+  const get = (path: string, method = "GET") =>
+    answerOf(session.request({ ":method": method, ":path": path }));
+  const health = await get("/health");
+  expect(health.headers).toMatchObject({ ":status": 200, "content-type": "application/json" });
+  expect(JSON.parse(health.body.toString())).toEqual({ health: "true" });
+  expect((await get("/metrics")).body.toString()).toContain("etcd_server_has_leader 1");
+  expect(await get("/readyz", "HEAD")).toMatchObject({
+    headers: { ":status": 200 },
+    body: { length: 0 },
+  });
+  expect((await get("/nothing")).headers[":status"]).toBe(404);
+});
+
+test("status routes over HTTP/2 follow the caller's policy", async () => {
+  const never = (): boolean => false;
+  const policy = {
+    reason: "closed",
+    features: [],
+    mayRead: never,
+    mayPut: never,
+    mayDelete: never,
+  };
+  await using closed = await startStore({
+    authorizer: {
+      identify:
+        async ({ listener }) =>
+        () =>
+          listener === "peer" ? "full" : policy,
+    },
+  });
+  const other = connect(closed.clientUrls[0] ?? "");
+  const { headers } = await answerOf(other.request({ ":path": "/metrics" }));
+  other.destroy();
+  expect(headers[":status"]).toBe(403);
 });

@@ -61,6 +61,7 @@ export class AuditTrail {
       return {
         ...method,
         handle: async (bytes, call) => {
+          await guard.verify(call);
           const end = begin(bytes, call);
           try {
             const answer = await method.handle(bytes, call);
@@ -76,6 +77,7 @@ export class AuditTrail {
     return {
       ...method,
       handle: async function* (bytes, call) {
+        await guard.verify(call);
         const end = begin(bytes, call);
         try {
           yield* method.handle(bytes, call);

@@ -63,9 +63,17 @@ export class AuthGuard {
     if (token === undefined) return this.#byCertificate(caller);
     const index = this.#tokens.indexOf(token);
     if (index > this.#store.appliedIndex) await this.#catchUp(signal);
+    const verifying = this.#tokens.verify?.(token);
+    if (verifying !== undefined) await verifying;
     const owner = this.#tokens.owner(token, this.#store.auth.revision);
     if (owner === null) throw new KvError("invalid-auth-token");
     return { ...owner, trusted: false };
+  }
+
+  /** Verifies the caller's token, so that {@link nameOf} knows its user. */
+  async verify(caller: Caller): Promise<void> {
+    const token = tokenOf(caller);
+    if (token !== undefined) await this.#tokens.verify?.(token);
   }
 
   /** Who makes a call, as far as that is known here; empty for nobody. Lets nobody in. */

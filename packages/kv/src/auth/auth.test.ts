@@ -1,5 +1,5 @@
 import { createHmac, generateKeyPairSync } from "node:crypto";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { KvError } from "../api/errors.js";
 import type { AuthAction, Author, Command, PlainCommand } from "../api/types.js";
 import { commandCodec } from "../codec/command.js";
@@ -123,31 +123,49 @@ describe("signed tokens", () => {
   const ec = pem(generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey);
   const ed = pem(generateKeyPairSync("ed25519").privateKey);
 
+  const ownerOf = async (tokens: JwtTokens, token: string) => {
+    await tokens.verify(token);
+    return tokens.owner(token);
+  };
+
+  test("a verified token still expires", async () => {
+    const tokens = new JwtTokens({ signMethod: "RS256", privateKey: rsa });
+    const token = await tokens.issue("ann", "", 4);
+    expect(await ownerOf(tokens, token)).not.toBeNull();
+    using _clock = vi.spyOn(Date, "now").mockReturnValue(Date.now() + 301_000);
+    expect(await ownerOf(tokens, token)).toBeNull();
+  });
+
+  test("a short RSA key is refused at startup", () => {
+    const privateKey = pem(generateKeyPairSync("rsa", { modulusLength: 1024 }).privateKey);
+    expect(() => new JwtTokens({ signMethod: "RS256", privateKey })).toThrow("at least 2048");
+  });
+
   test.each([
     ["RS256", rsa],
     ["PS512", rsa],
     ["ES256", ec],
     ["EdDSA", ed],
     ["HS384", Buffer.from("shared")],
-  ])("%s: of the right key, whole and in time", (signMethod, privateKey) => {
+  ])("%s: of the right key, whole and in time", async (signMethod, privateKey) => {
     const tokens = new JwtTokens({ signMethod, privateKey });
-    const token = tokens.issue("ann", "", 4);
-    expect(tokens.owner(token)).toEqual({ user: "ann", revision: 4 });
-    expect(tokens.owner(`${token.slice(0, -4)}AAAA`)).toBeNull();
+    const token = await tokens.issue("ann", "", 4);
+    expect(await ownerOf(tokens, token)).toEqual({ user: "ann", revision: 4 });
+    expect(await ownerOf(tokens, `${token.slice(0, -4)}AAAA`)).toBeNull();
     const old = new JwtTokens({ signMethod, privateKey, ttlSeconds: 0 });
-    expect(tokens.owner(old.issue("ann", "", 4))).toBeNull();
+    expect(await ownerOf(tokens, await old.issue("ann", "", 4))).toBeNull();
   });
 
-  test("the method is the configured one, whatever a token says", () => {
+  test("the method is the configured one, whatever a token says", async () => {
     const tokens = new JwtTokens({ signMethod: "RS256", privateKey: rsa });
-    const [, body] = tokens.issue("ann", "", 4).split(".");
+    const [, body] = (await tokens.issue("ann", "", 4)).split(".");
     const head = Buffer.from(JSON.stringify({ alg: "none" })).toString("base64url");
-    expect(tokens.owner(`${head}.${body}.`)).toBeNull();
+    expect(await ownerOf(tokens, `${head}.${body}.`)).toBeNull();
     expect(() => new JwtTokens({ signMethod: "none" })).toThrow(KvError);
     expect(() => new JwtTokens({ signMethod: "RS256" })).toThrow("neither");
   });
 
-  test("tokens that somebody else has signed hold from when to when they say, if they do", () => {
+  test("tokens that somebody else has signed hold from when to when they say, if they do", async () => {
     const tokens = new JwtTokens({ signMethod: "HS256", privateKey: Buffer.from("secret") });
     const signed = (times: object): string => {
       const parts = [{ alg: "HS256" }, { username: "ann", revision: 4, ...times }];
@@ -157,10 +175,10 @@ describe("signed tokens", () => {
     };
     const now = Math.floor(Date.now() / 1000);
     const ann = { user: "ann", revision: 4 };
-    expect(tokens.owner(signed({}))).toEqual(ann);
-    expect(tokens.owner(signed({ nbf: now - 9, exp: now + 9 }))).toEqual(ann);
-    expect(tokens.owner(signed({ nbf: now + 9, exp: now + 99 }))).toBeNull();
-    expect(tokens.owner(signed({ exp: now - 9 }))).toBeNull();
-    expect(tokens.owner(signed({ exp: "tomorrow" }))).toBeNull();
+    expect(await ownerOf(tokens, signed({}))).toEqual(ann);
+    expect(await ownerOf(tokens, signed({ nbf: now - 9, exp: now + 9 }))).toEqual(ann);
+    expect(await ownerOf(tokens, signed({ nbf: now + 9, exp: now + 99 }))).toBeNull();
+    expect(await ownerOf(tokens, signed({ exp: now - 9 }))).toBeNull();
+    expect(await ownerOf(tokens, signed({ exp: "tomorrow" }))).toBeNull();
   });
 });

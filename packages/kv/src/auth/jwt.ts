@@ -1,20 +1,20 @@
 import { Buffer } from "node:buffer";
-import {
-  constants,
-  createHmac,
-  createPrivateKey,
-  createPublicKey,
-  createSecretKey,
-  type KeyObject,
-  sign,
-  timingSafeEqual,
-  verify,
-} from "node:crypto";
+import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { KvError } from "../api/errors.js";
 import type { TokenOwner, TokenProvider } from "./token-provider.js";
 
 /** RFC 7518 §3.1 and RFC 8037: the methods that etcd takes. */
 const METHOD = /^(?:(RS|PS|ES|HS)(256|384|512)|EdDSA)$/;
+/** RFC 7518 §3.3. */
+const RSA_BITS_MIN = 2048;
+/** Verified tokens that are remembered; the oldest is verified again on its next use. */
+const VERIFIED_MAX = 10_000;
+
+interface VerifiedToken {
+  readonly owner: TokenOwner;
+  /** Milliseconds since 1970. */
+  readonly expiresAt: number;
+}
 
 /** etcd's `--auth-token=jwt,…`. Keys are PEM, but for HMAC's, which are any bytes. */
 export interface JwtOptions {
@@ -33,6 +33,9 @@ export class JwtTokens implements TokenProvider {
   readonly #signer: KeyObject | null;
   readonly #verifier: KeyObject;
   readonly #ttlSeconds: number;
+  readonly #verified = new Map<string, VerifiedToken>();
+  /** Concurrent calls with one token share a verification, which also keeps them in order. */
+  readonly #verifying = new Map<string, Promise<void>>();
 
   /** Throws KvError `invalid-options`. */
   constructor(options: JwtOptions) {
@@ -46,6 +49,10 @@ export class JwtTokens implements TokenProvider {
     } catch (error) {
       throw KvError.is(error) ? error : invalidKeys("the keys cannot be read", error);
     }
+    const bits = this.#verifier.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN;
+    if (bits < RSA_BITS_MIN) {
+      throw invalidKeys(`the RSA key has ${bits} bits; use one with at least ${RSA_BITS_MIN}`);
+    }
   }
 
   /** The log's entry needs none: whoever applies it signs nothing. */
@@ -53,26 +60,27 @@ export class JwtTokens implements TokenProvider {
     return "";
   }
 
-  /** Throws KvError `auth-failed` on a member that can only verify. */
-  issue(user: string, _token: string, revision: number): string {
+  /** Rejects with KvError `auth-failed` on a member that can only verify. */
+  async issue(user: string, _token: string, revision: number): Promise<string> {
     if (this.#signer === null) throw new KvError("auth-failed");
+    const { SignJWT } = await import("jose/jwt/sign");
     const exp = Math.floor(Date.now() / 1000) + this.#ttlSeconds;
-    const claims = encode({ exp, revision, username: user });
-    const body = `${encode({ alg: this.#method, typ: "JWT" })}.${claims}`;
-    return `${body}.${this.#sign(body, this.#signer).toString("base64url")}`;
+    return await new SignJWT({ exp, revision, username: user })
+      .setProtectedHeader({ alg: this.#method, typ: "JWT" })
+      .sign(this.#signer);
+  }
+
+  verify(token: string): Promise<void> | undefined {
+    if (this.#verified.has(token)) return undefined;
+    const pending =
+      this.#verifying.get(token) ?? this.#check(token).finally(() => this.#verifying.delete(token));
+    this.#verifying.set(token, pending);
+    return pending;
   }
 
   owner(token: string): TokenOwner | null {
-    const [head = "", body = "", signature = "", ...rest] = token.split(".");
-    if (rest.length > 0 || decode(head)?.["alg"] !== this.#method) return null;
-    if (!this.#verify(`${head}.${body}`, Buffer.from(signature, "base64url"))) return null;
-    const { username, revision, exp, nbf } = decode(body) ?? {};
-    if (typeof username !== "string" || typeof revision !== "number") return null;
-    // Who signs elsewhere may leave both out (RFC 7519 §4.1).
-    const now = Date.now() / 1000;
-    if (exp !== undefined && !(typeof exp === "number" && exp > now)) return null;
-    if (nbf !== undefined && !(typeof nbf === "number" && nbf <= now)) return null;
-    return { user: username, revision };
+    const known = this.#verified.get(token);
+    return known !== undefined && known.expiresAt > Date.now() ? known.owner : null;
   }
 
   indexOf(): number {
@@ -83,35 +91,18 @@ export class JwtTokens implements TokenProvider {
     // A change makes the revision of every token old.
   }
 
-  #sign(text: string, key: KeyObject): Buffer {
-    const data = Buffer.from(text);
-    if (this.#method.startsWith("HS")) {
-      return createHmac(this.#digest ?? "", key)
-        .update(data)
-        .digest();
-    }
-    return sign(this.#digest, data, { key, ...this.#padding });
-  }
-
-  #verify(text: string, signature: Buffer): boolean {
-    const key = this.#verifier;
-    if (this.#method.startsWith("HS")) {
-      const expected = this.#sign(text, key);
-      return expected.length === signature.length && timingSafeEqual(expected, signature);
-    }
-    return verify(this.#digest, Buffer.from(text), { key, ...this.#padding }, signature);
-  }
-
-  get #digest(): string | null {
-    const bits = METHOD.exec(this.#method)?.[2];
-    return bits === undefined ? null : `sha${bits}`;
-  }
-
-  get #padding(): object {
-    if (this.#method.startsWith("ES")) return { dsaEncoding: "ieee-p1363" };
-    if (!this.#method.startsWith("PS")) return {};
-    const saltLength = constants.RSA_PSS_SALTLEN_DIGEST;
-    return { padding: constants.RSA_PKCS1_PSS_PADDING, saltLength };
+  async #check(token: string): Promise<void> {
+    const { jwtVerify } = await import("jose/jwt/verify");
+    const result = await jwtVerify(token, this.#verifier, { algorithms: [this.#method] }).catch(
+      () => null,
+    );
+    if (result === null) return;
+    // Another issuer may omit the expiry (RFC 7519 §4.1).
+    const { username, revision, exp = Number.POSITIVE_INFINITY } = result.payload;
+    if (typeof username !== "string" || typeof revision !== "number") return;
+    this.#verified.set(token, { owner: { user: username, revision }, expiresAt: exp * 1000 });
+    const [oldest = ""] = this.#verified.keys();
+    if (this.#verified.size > VERIFIED_MAX) this.#verified.delete(oldest);
   }
 }
 
@@ -130,17 +121,4 @@ function readKeys(options: JwtOptions): [KeyObject | null, KeyObject] {
 
 function invalidKeys(why: string, cause?: unknown): KvError {
   return new KvError("invalid-options", `JWT tokens cannot be made: ${why}`, { cause });
-}
-
-function encode(value: object): string {
-  return Buffer.from(JSON.stringify(value)).toString("base64url");
-}
-
-function decode(part: string): Record<string, unknown> | null {
-  try {
-    const value: unknown = JSON.parse(Buffer.from(part, "base64url").toString());
-    return typeof value === "object" && value !== null ? (value as Record<string, unknown>) : null;
-  } catch {
-    return null;
-  }
 }

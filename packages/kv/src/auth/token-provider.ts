@@ -14,7 +14,9 @@ export interface TokenProvider {
   /** A change was applied at this place of the log: tokens begin, or those whom it concerns end. */
   changed(change: AuthAction, index: number): void;
   /** What a user who has authenticated gets; `token` is what the log made of the prefix. */
-  issue(user: string, token: string, revision: number): string;
+  issue(user: string, token: string, revision: number): string | Promise<string>;
+  /** Checks a signature, which {@link owner} needs first. Returns undefined if no check is needed. */
+  verify?(token: string): Promise<void> | undefined;
   /** Null for one that does not hold (any more). `revision` is the newest of users and roles. */
   owner(token: string, revision: number): TokenOwner | null;
   /** The entry of the log that a token is of; 0 when it is of none. */

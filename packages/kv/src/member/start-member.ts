@@ -241,7 +241,7 @@ async function openMember(
   const connected = (): readonly number[] => transport.connected;
   const health = statusRoutes(backend, { rpc: counts, raft: metrics, connected });
   const routes = httpRoutes(new Gateway(methods, limits), health);
-  binding.serve(methods, withBrowserRules(routes, settings.browserRules), gate);
+  binding.serve(methods, withBrowserRules(routes, settings.browserRules), { gate, status: health });
   status.serve(health);
   peers.route(peerRoutes(backend, services));
   const removalCheck = new RemovalCheck(backend, peerTls);

@@ -92,7 +92,7 @@ export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
     const counts = new RpcCounts();
     const all = [...methods, watches.method].map((method) => counts.counted(method));
     const routes = proxyStatusRoutes(kv, counts, endpoints, tls);
-    binding.serve(all, httpRoutes(new Gateway(all, limits), routes));
+    binding.serve(all, httpRoutes(new Gateway(all, limits), routes), { status: routes });
     status.serve(routes);
     const address = options.advertiseClientUrl ?? url;
     const registration =

@@ -1,10 +1,13 @@
-import type { RequestListener, ServerResponse } from "node:http";
-import { pipeline } from "node:stream";
+import { text } from "node:stream/consumers";
 import { KvError } from "../api/errors.js";
 import type { KeyValueClient } from "../client/connect.js";
 import { type ConnectionTls, TlsSource } from "../client/connection-tls.js";
-import { requestUrl } from "../server/client-port/request-url.js";
-import { METRICS_TYPE } from "../server/metrics/format.js";
+import {
+  jsonResponse,
+  type PlainResponse,
+  type StatusHandler,
+} from "../server/client-port/status-handler.js";
+import { exposition, METRICS_TYPE } from "../server/metrics/format.js";
 import { processMetrics } from "../server/metrics/process.js";
 import { rpcMetrics } from "../server/metrics/rpc.js";
 import type { RpcCounts } from "../server/metrics/rpc-counts.js";
@@ -24,52 +27,43 @@ export function proxyStatusRoutes(
   counts: RpcCounts,
   endpoints: readonly string[],
   tls: ConnectionTls | undefined,
-): RequestListener {
+): StatusHandler {
   const files = tls === undefined ? null : new TlsSource(tls);
   const scheme = tls === undefined ? "http" : "https";
   const urls = endpoints.map((one) => (one.includes("://") ? one : `${scheme}://${one}`));
-  return (request, response) => {
-    const { pathname } = requestUrl(request);
-    if (HEALTH_PATHS.has(pathname)) void tellHealth(kv, response);
-    else if (pathname === "/metrics") void passMetrics(urls, httpTls(files), response);
-    else if (pathname === "/proxy/metrics") {
-      response.writeHead(200, { "content-type": METRICS_TYPE });
-      response.end([...rpcMetrics(counts), ...processMetrics()].join(""));
-    } else response.writeHead(404).end();
+  return async (_method, { pathname }) => {
+    if (HEALTH_PATHS.has(pathname)) return await clusterHealth(kv);
+    if (pathname === "/metrics") return await memberMetrics(urls, httpTls(files));
+    if (pathname !== "/proxy/metrics") return { status: 404, headers: {}, body: "" };
+    const body = await exposition([...rpcMetrics(counts), ...processMetrics()]);
+    return { status: 200, headers: { "content-type": METRICS_TYPE }, body };
   };
 }
 
 /** Whether the cluster answers, as a member's `/health` tells. */
-async function tellHealth(kv: KeyValueClient, response: ServerResponse): Promise<void> {
+async function clusterHealth(kv: KeyValueClient): Promise<PlainResponse> {
   const isHealthy = await kv.range("health", { countOnly: true }).then(
     () => true,
     // Whoever is refused has been answered by a leader.
     (error: unknown) => KvError.is(error) && error.status !== "Unavailable",
   );
-  response.writeHead(isHealthy ? 200 : 503, { "content-type": "application/json" });
-  response.end(`${JSON.stringify({ health: String(isHealthy) })}\n`);
+  return jsonResponse(isHealthy ? 200 : 503, { health: String(isHealthy) });
 }
 
 /** Those of the first member that answers. */
-async function passMetrics(
-  urls: readonly string[],
-  tls: HttpTls,
-  response: ServerResponse,
-): Promise<void> {
+async function memberMetrics(urls: readonly string[], tls: HttpTls): Promise<PlainResponse> {
   const whys: string[] = [];
   for (const url of urls) {
     try {
       const answer = await httpAsk(url, "/metrics", { tls, timeoutMs: METRICS_MS });
       const type = answer.headers["content-type"] ?? "text/plain";
-      response.writeHead(answer.statusCode ?? 502, { "content-type": type });
-      // Whichever side ends early ends the other; the caller sees that the text is cut.
-      pipeline(answer, response, () => {});
-      return;
+      const body = await text(answer);
+      return { status: answer.statusCode ?? 502, headers: { "content-type": type }, body };
     } catch (error) {
       whys.push(`${url}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
-  response.writeHead(502, { "content-type": "text/plain" }).end(`${whys.join("\n")}\n`);
+  return { status: 502, headers: { "content-type": "text/plain" }, body: `${whys.join("\n")}\n` };
 }
 
 function httpTls(files: TlsSource | null): HttpTls {

@@ -1,5 +1,4 @@
-import type { RequestListener, ServerResponse } from "node:http";
-import { policyOf } from "../../access/connection-gate.js";
+import type { RequestListener } from "node:http";
 import { clusterVersion } from "../../api/version.js";
 import type { Backend } from "../backend.js";
 import type { Gateway } from "../gateway/gateway.js";
@@ -7,47 +6,37 @@ import { METRICS_TYPE } from "../metrics/format.js";
 import { type Meters, metricsText } from "../metrics/metrics.js";
 import { healthAnswer } from "./health.js";
 import { requestUrl } from "./request-url.js";
+import { jsonResponse, type StatusHandler, statusListener } from "./status-handler.js";
 
 /** etcd's plain HTTP on the client port: the JSON gateway at `/v3/…`, and {@link statusRoutes}. */
-export function httpRoutes(gateway: Gateway, status: RequestListener): RequestListener {
+export function httpRoutes(gateway: Gateway, handler: StatusHandler): RequestListener {
+  const status = statusListener(handler);
   return (request, response) => {
     const path = requestUrl(request).pathname;
-    if (gateway.handle(request, response, path)) return;
-    const policy = policyOf(request.socket);
-    if (policy?.features.includes("status") === false)
-      answer(response, 403, { error: policy.reason });
-    else status(request, response);
+    if (!gateway.handle(request, response, path)) status(request, response);
   };
 }
 
 /** How the member is: `/metrics`, `/health`, `/livez`, `/readyz`, `/version`. */
-export function statusRoutes(backend: Backend, meters: Meters): RequestListener {
+export function statusRoutes(backend: Backend, meters: Meters): StatusHandler {
   const { version } = backend;
-  return (request, response) => {
-    const url = requestUrl(request);
+  return async (method, url) => {
     const path = url.pathname;
-    if (request.method !== "GET" && request.method !== "HEAD") {
-      response.setHeader("allow", "GET");
-      answer(response, 405, { error: `${request.method} is not for ${path}` });
-    } else if (path === "/version") {
-      answer(response, 200, { etcdserver: version, etcdcluster: clusterVersion(version) });
-    } else if (path === "/metrics") {
-      response.writeHead(200, { "content-type": METRICS_TYPE });
-      response.end(metricsText(backend, meters, version));
-    } else {
-      void healthAnswer(backend, url).then((health) => {
-        if (health === null) answer(response, 404, { error: `nothing at ${path}` });
-        else {
-          if (path === "/health") backend.health[health.isHealthy ? "passed" : "failed"]++;
-          response.writeHead(health.isHealthy ? 200 : 503, { "content-type": health.type });
-          response.end(health.body);
-        }
-      });
+    if (method !== "GET" && method !== "HEAD") {
+      const refusal = jsonResponse(405, { error: `${method} is not for ${path}` });
+      return { ...refusal, headers: { ...refusal.headers, allow: "GET" } };
     }
+    if (path === "/version") {
+      return jsonResponse(200, { etcdserver: version, etcdcluster: clusterVersion(version) });
+    }
+    if (path === "/metrics") {
+      const body = await metricsText(backend, meters, version);
+      return { status: 200, headers: { "content-type": METRICS_TYPE }, body };
+    }
+    const health = await healthAnswer(backend, url);
+    if (health === null) return jsonResponse(404, { error: `nothing at ${path}` });
+    const { isHealthy, type, body } = health;
+    if (path === "/health") backend.health[isHealthy ? "passed" : "failed"]++;
+    return { status: isHealthy ? 200 : 503, headers: { "content-type": type }, body };
   };
-}
-
-function answer(response: ServerResponse, status: number, body: unknown): void {
-  response.writeHead(status, { "content-type": "application/json" });
-  response.end(`${JSON.stringify(body)}\n`);
 }

@@ -3,6 +3,7 @@ import { createServer as createHttpsServer } from "node:https";
 import type { ServerIdentity } from "../../tls/server-identity.js";
 import { connectionsMax } from "./connections-max.js";
 import { listenOn, type Place } from "./listen.js";
+import { type StatusHandler, statusListener } from "./status-handler.js";
 
 /**
  * etcd's `--listen-metrics-urls`: `/metrics` and the health of the member, on addresses that need no
@@ -24,8 +25,8 @@ export class StatusPort {
     return await listenOn(server, place);
   }
 
-  serve(routes: RequestListener): void {
-    this.#routes = routes;
+  serve(handler: StatusHandler): void {
+    this.#routes = statusListener(handler);
   }
 
   close(): void {

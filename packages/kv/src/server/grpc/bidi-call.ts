@@ -4,6 +4,7 @@ import type { ServerStream } from "../http2/server-stream.js";
 import type { BidiMethod, RpcStream, RpcStreamHandler } from "../rpc/rpc.js";
 import { type CallOrigin, GrpcCall } from "./call.js";
 import { framed, MessageReader, type SharedFrames } from "./messages.js";
+import { usesGzip } from "./request.js";
 import { CallError } from "./status.js";
 
 /** Bytes that a stream keeps for a caller that does not read; then it says that it is full. */
@@ -30,6 +31,8 @@ export class BidiCall extends GrpcCall implements RpcStream {
   readonly #reader: MessageReader;
   #handler: RpcStreamHandler | null = null;
   #isPaused = false;
+  /** Set until the next turn of the event loop, after a turn's worth of decompression. */
+  #isYielding = false;
   /** Bytes of the request that came while it was not read. */
   #unread = 0;
   #isHalfClosed = false;
@@ -43,7 +46,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
     super(stream, origin);
     this.#method = method;
     this.#frames = frames;
-    this.#reader = new MessageReader(maxBytes);
+    this.#reader = new MessageReader(maxBytes, usesGzip(stream.headers));
   }
 
   protected override serve(): void {
@@ -116,7 +119,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
 
   /** Whoever does not take answers is not read either: these would pile up. */
   get #isHeld(): boolean {
-    return this.#isPaused || this.#isFull;
+    return this.#isPaused || this.#isFull || this.#isYielding;
   }
 
   #goOn(): void {
@@ -154,12 +157,23 @@ export class BidiCall extends GrpcCall implements RpcStream {
         const message = this.#reader.next();
         if (message === null) break;
         this.#handler.message(message);
+        if (this.#reader.inflatedBytes >= TURN_BYTES) this.#yield();
       }
       this.stream.keptBytes = this.#reader.bytes + this.#keptBytes;
       if (this.#isHalfClosed && !this.#isHeld && !this.over) this.#endOfInput();
     } catch (error) {
       this.fail(error);
     }
+  }
+
+  /** A few frames can inflate to hundreds of MiB, which must not block other clients. */
+  #yield(): void {
+    this.#reader.inflatedBytes = 0;
+    this.#isYielding = true;
+    setImmediate(() => {
+      this.#isYielding = false;
+      this.#goOn();
+    });
   }
 
   #endOfInput(): void {

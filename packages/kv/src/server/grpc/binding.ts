@@ -9,8 +9,10 @@ import type { Limits } from "../backend.js";
 import { ClientPort } from "../client-port/client-port.js";
 import { connectionsMax } from "../client-port/connections-max.js";
 import { callerAddress, type Place } from "../client-port/listen.js";
+import type { StatusHandler } from "../client-port/status-handler.js";
 import { encodeHeaders } from "../http2/hpack/encoder.js";
 import { KEEP_ALIVE, type KeepAlive } from "../http2/keep-alive.js";
+import { serveStatus } from "../http2/plain-request.js";
 import { ServerConnection } from "../http2/server-connection.js";
 import type { ServerStream } from "../http2/server-stream.js";
 import type { RpcMethod } from "../rpc/rpc.js";
@@ -26,6 +28,12 @@ const OVERHEAD_BYTES = 512 * 1024;
 /** How long calls under way may take to end when the server stops, in milliseconds. */
 const SHUTDOWN_MS = 500;
 
+interface ServeOptions {
+  readonly gate?: ConnectionGate | undefined;
+  /** Answers GET and HEAD over HTTP/2. */
+  readonly status?: StatusHandler;
+}
+
 /**
  * A gRPC server for {@link RpcMethod}s, straight on HTTP/2: a call is its stream and little else. Specified by grpc/grpc, doc/PROTOCOL-HTTP2.md; where that leaves a choice it does as grpc-go.
  */
@@ -38,6 +46,7 @@ export class GrpcBinding {
   readonly #services = new Set<string>();
   readonly #frames = new SharedFrames();
   readonly #kept = { bytes: 0 };
+  #status: StatusHandler | undefined;
   #stopping = false;
   #onLastClosed: (() => void) | null = null;
 
@@ -58,7 +67,12 @@ export class GrpcBinding {
     }
   }
 
-  serve(methods: readonly RpcMethod[], http1: RequestListener, gate?: ConnectionGate): void {
+  serve(
+    methods: readonly RpcMethod[],
+    http1: RequestListener,
+    { gate, status }: ServeOptions = {},
+  ): void {
+    this.#status = status;
     for (const method of methods) {
       this.#methods.set(method.path, method);
       this.#services.add(method.path.slice(1, method.path.lastIndexOf("/")));
@@ -117,6 +131,11 @@ export class GrpcBinding {
 
   #call(stream: ServerStream, origin: CallOrigin): void {
     const { headers } = stream;
+    const isRead = headers.method === "GET" || headers.method === "HEAD";
+    if (isRead && this.#status !== undefined && !this.#methods.has(headers.path)) {
+      void serveStatus(stream, this.#status, origin.policy);
+      return;
+    }
     const refusal = httpRefusal(headers);
     if (refusal !== null) {
       stream.respondOnly(encodeHeaders({ ":status": String(refusal) }));

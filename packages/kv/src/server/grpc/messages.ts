@@ -1,4 +1,5 @@
 import { Buffer } from "node:buffer";
+import { gunzipSync } from "node:zlib";
 import { CallError } from "./status.js";
 
 /** gRPC's prefix of a message: a flag for compression, and the length. */
@@ -18,8 +19,14 @@ export class MessageReader {
   /** Whether the buffer was made here, and has room behind its end that nobody else writes to. */
   #isOwn = false;
 
-  constructor(maxBytes: number) {
+  readonly #usesGzip: boolean;
+  /** Bytes of all messages that were decompressed since the caller reset this. */
+  inflatedBytes = 0;
+
+  /** `maxBytes` limits a message both before and after decompression. */
+  constructor(maxBytes: number, usesGzip = false) {
     this.#maxBytes = maxBytes;
+    this.#usesGzip = usesGzip;
   }
 
   /** Bytes that are kept. */
@@ -40,7 +47,7 @@ export class MessageReader {
     this.#end += chunk.length;
   }
 
-  /** The next whole message, or null. @throws CallError for one that is too large or compressed */
+  /** The next whole message, or null. @throws CallError for one that is too large or cannot be decompressed */
   next(): Buffer | null {
     if (this.bytes === 0) return null;
     const length = this.bytes < PREFIX_BYTES ? null : this.#length();
@@ -49,16 +56,38 @@ export class MessageReader {
       this.#makeRoom(0);
       return null;
     }
+    const isCompressed = this.#buffer[this.#start] === 1;
     const from = this.#start + PREFIX_BYTES;
     const message = this.#buffer.subarray(from, from + length);
     this.#start = from + length;
     // A stream that is silent from now on keeps nothing of what came.
     if (this.bytes === 0) this.#buffer = NOTHING;
-    return message;
+    return isCompressed ? this.#inflate(message) : message;
+  }
+
+  #inflate(compressed: Buffer): Buffer {
+    try {
+      const message = gunzipSync(compressed, { maxOutputLength: this.#maxBytes });
+      this.inflatedBytes += message.length;
+      return message;
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (code !== "ERR_BUFFER_TOO_LARGE") {
+        throw new CallError(
+          "Internal",
+          `grpc: failed to decompress the received message: ${message}`,
+        );
+      }
+      const tooLarge = `grpc: received message after decompression larger than max ${this.#maxBytes}`;
+      throw new CallError("ResourceExhausted", tooLarge);
+    }
   }
 
   #length(): number {
-    if (this.#buffer[this.#start] !== 0) {
+    const flag = this.#buffer[this.#start] as number;
+    if (flag > 1)
+      throw new CallError("Internal", `grpc: received unexpected payload format ${flag}`);
+    if (flag === 1 && !this.#usesGzip) {
       throw new CallError("Internal", "grpc: compressed flag set with identity or empty encoding");
     }
     const length = this.#buffer.readUInt32BE(this.#start + 1);

@@ -22,9 +22,14 @@ export function httpRefusal(headers: RequestHeaders): number | null {
 /** What is asked for that a call cannot have. @throws CallError */
 export function checkEncoding(headers: RequestHeaders): void {
   const encoding = headers.get("grpc-encoding");
-  if (encoding === undefined || encoding === "identity") return;
+  if (encoding === undefined || encoding === "identity" || encoding === "gzip") return;
   const message = `grpc: Decompressor is not installed for grpc-encoding "${encoding}"`;
   throw new CallError("Unimplemented", message);
+}
+
+/** Whether the caller may compress its messages. */
+export function usesGzip(headers: RequestHeaders): boolean {
+  return headers.get("grpc-encoding") === "gzip";
 }
 
 /** How long the caller waits, in milliseconds; null for as long as it takes. @throws CallError */

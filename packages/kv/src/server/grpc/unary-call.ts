@@ -3,6 +3,7 @@ import type { ServerStream } from "../http2/server-stream.js";
 import type { RpcMessage, ServerStreamMethod, UnaryMethod } from "../rpc/rpc.js";
 import { type CallOrigin, GrpcCall } from "./call.js";
 import { framed, framePrefix, MessageReader } from "./messages.js";
+import { usesGzip } from "./request.js";
 import { CallError } from "./status.js";
 
 /** A call with one request: its answer is one message, or many. */
@@ -21,7 +22,7 @@ export class UnaryCall extends GrpcCall {
   ) {
     super(stream, origin);
     this.#method = method;
-    this.#reader = new MessageReader(maxBytes);
+    this.#reader = new MessageReader(maxBytes, usesGzip(stream.headers));
   }
 
   data(chunk: Buffer): void {

@@ -58,8 +58,15 @@ export class Pings {
   }
 
   #next(): NodeJS.Timeout {
+    // After a stall, timers run before the socket is read. The answer may be waiting there.
+    const expired = (): void => {
+      const timer = this.#timer;
+      setImmediate(() => {
+        if (this.#timer === timer) this.#dead();
+      });
+    };
     const ping = (): void => {
-      this.#timer = setTimeout(this.#dead, this.#keepAlive.timeoutMs).unref();
+      this.#timer = setTimeout(expired, this.#keepAlive.timeoutMs).unref();
       this.#ping();
     };
     return setTimeout(ping, this.#keepAlive.intervalMs).unref();

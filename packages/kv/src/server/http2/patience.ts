@@ -1,8 +1,11 @@
 import { Allowance } from "./allowance.js";
 import { ConnectionError, ErrorCode } from "./protocol.js";
 
-/** Streams that a client breaks off, or makes the server break off: at once, and a second (CVE-2023-44487). */
-const RESETS = { most: 1_000, perSecond: 33 } as const;
+/**
+ * Streams that are reset right after they were opened: at once, and a second (CVE-2023-44487). Calls that
+ * time out while the server stalls look the same, because it then reads each request and its reset together.
+ */
+const RESETS = { most: 10_000, perSecond: 100 } as const;
 /** Frames that are allowed and mean nothing: at once, and a second (CVE-2019-9518). */
 const IDLE_FRAMES = { most: 100, perSecond: 10 } as const;
 

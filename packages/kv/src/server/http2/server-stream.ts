@@ -16,6 +16,9 @@ import type { RequestHeaders } from "./request-headers.js";
 /** Bytes of a request that may be on their way unread. */
 export const STREAM_WINDOW_BYTES: number = 256 * 1024;
 
+/** Ends a response with its body; see {@link ServerStream.end}. */
+export const NO_TRAILERS: Uint8Array = new Uint8Array(0);
+
 /** Who serves a stream. None of these throw. */
 export interface StreamHandler {
   /** Part of the body; {@link ServerStream.consumed} makes room for more. */
@@ -51,6 +54,8 @@ export interface StreamHost {
 export class ServerStream {
   readonly id: number;
   readonly headers: RequestHeaders;
+  /** When the request began, by `performance.now()`. */
+  readonly openedAt: number = performance.now();
   readonly #host: StreamHost;
   #handler: StreamHandler | null = null;
   /** Bytes that the peer takes of this stream; below zero where it took back what it allowed. */
@@ -271,7 +276,9 @@ export class ServerStream {
   }
 
   #sendTrailers(trailers: Uint8Array): void {
-    this.#sendHeaders(trailers, Flag.EndHeaders | Flag.EndStream);
+    if (trailers === NO_TRAILERS)
+      this.#host.output.add(frame(FrameType.Data, Flag.EndStream, this.id));
+    else this.#sendHeaders(trailers, Flag.EndHeaders | Flag.EndStream);
     this.#sentAll();
   }
 

@@ -25,7 +25,9 @@ export const CONNECTION_WINDOW_BYTES: number = 1024 * 1024;
 /** What a stream costs in memory beside its headers. */
 const STREAM_BYTES = 2 * 1024;
 /** Streams that were cut off while their client was sending; of more the oldest are forgotten. */
-const CUT_MAX = 1_000;
+const CUT_MAX = 10_000;
+/** A reset after so many milliseconds is a caller's timeout, not a rapid reset. */
+const RAPID_RESET_MS = 250;
 
 const HEADERS_TOO_LARGE = encodeHeaders({ ":status": "431" });
 
@@ -54,6 +56,8 @@ export class Streams implements StreamHost {
   readonly #waiting = new Set<ServerStream>();
   readonly #receiveWindow = new ReceiveWindow(CONNECTION_WINDOW_BYTES);
   #last = 0;
+  /** Streams that the server ended, at most {@link CUT_MAX}. A reset may cross each response. */
+  #crossable = 0;
   #isFirstBlock = true;
   #isClosed = false;
 
@@ -121,8 +125,8 @@ export class Streams implements StreamHost {
     this.#checkBegun(id);
     if (size !== 4) throw new ConnectionError(ErrorCode.FrameSizeError, "RST_STREAM of that size");
     const stream = this.#open.get(id);
-    // Watches and renewals end like this, after an answer: it is no way to have work done for nothing.
-    if (stream?.hasBegun !== true) this.#patience.reset();
+    if (stream === undefined && this.#crossable > 0) this.#crossable--;
+    else if (stream === undefined || isRapidReset(stream)) this.#patience.reset();
     stream?.close();
     this.#cut.delete(id);
   }
@@ -206,6 +210,7 @@ export class Streams implements StreamHost {
     this.#waiting.delete(stream);
     this.#open.delete(stream.id);
     this.kept(-costOf(stream));
+    if (stream.hasBegun && this.#crossable < CUT_MAX) this.#crossable++;
     if (!stream.hasReceivedAll) this.#cut.add(stream.id);
     if (this.#cut.size > CUT_MAX) {
       const [oldest = 0] = this.#cut;
@@ -263,6 +268,11 @@ export class Streams implements StreamHost {
     const hasBegun = id % 2 === 1 && (id <= this.#last || this.#isClosed);
     if (!hasBegun) throw protocolError(`stream ${id} has not begun`);
   }
+}
+
+/** Watches and renewals end with a reset after a response, and slow calls after a timeout. */
+function isRapidReset({ hasBegun, openedAt }: ServerStream): boolean {
+  return !hasBegun && performance.now() - openedAt < RAPID_RESET_MS;
 }
 
 function costOf({ headers }: ServerStream): number {

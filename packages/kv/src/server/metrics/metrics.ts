@@ -1,7 +1,7 @@
 import type { RaftCounter } from "@flotilla/raft/node";
 import type { Backend } from "../backend.js";
 import { publicId } from "../member-record.js";
-import { counter, gauge, histogram, one, type Sample } from "./format.js";
+import { counter, exposition, type Family, gauge, histogram, one, type Sample } from "./format.js";
 import { processMetrics } from "./process.js";
 import type { RaftMeters } from "./raft-meters.js";
 import { rpcMetrics } from "./rpc.js";
@@ -16,11 +16,11 @@ export interface Meters {
 }
 
 /** A member's metrics under etcd's names, as far as there is what they count. */
-export function metricsText(
+export async function metricsText(
   backend: Backend,
   { rpc, raft, connected }: Meters,
   version: string,
-): string {
+): Promise<string> {
   const { store, log, hub, limits, lessor, learner, health } = backend;
   const { leader, commit, applied, pendingProposals = 0 } = log.status();
   const { ranges, puts, deletes, txns, keys, leasesGranted, leasesRevoked } = store.stats;
@@ -86,11 +86,11 @@ export function metricsText(
     ...rpcMetrics(rpc),
     ...processMetrics(),
   ];
-  return families.join("");
+  return await exposition(families);
 }
 
 /** As etcd: of each other member a line. */
-function peers({ log, memberId }: Backend, connected: readonly number[]): string[] {
+function peers({ log, memberId }: Backend, connected: readonly number[]): Family[] {
   const others = log.members().filter(({ id }) => publicId(id) !== memberId);
   const byPeer = (value: (id: number) => number): Sample[] =>
     others.map(({ id }): Sample => {
@@ -111,8 +111,8 @@ function peers({ log, memberId }: Backend, connected: readonly number[]): string
   ];
 }
 
-function consensus(raft: RaftMeters, pending: number): string[] {
-  const total = (name: string, help: string, ...counters: RaftCounter[]): string =>
+function consensus(raft: RaftMeters, pending: number): Family[] {
+  const total = (name: string, help: string, ...counters: RaftCounter[]): Family =>
     counter(name, help, one(raft.total(...counters)));
   const byPeer = (label: string, counts: ReadonlyMap<string, number>): Sample[] =>
     Array.from(counts, ([peer, count]): Sample => [{ [label]: peer }, count]);

@@ -1,9 +1,9 @@
 import { readdirSync } from "node:fs";
 import { openFilesMax } from "../client-port/connections-max.js";
-import { counter, gauge, one } from "./format.js";
+import { counter, type Family, gauge, one } from "./format.js";
 
 /** What Prometheus' clients tell of any process, under their names. */
-export function processMetrics(): string[] {
+export function processMetrics(): Family[] {
   const { heapUsed, rss } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
   const open = openFiles().map((n) => [{}, n] as const);

@@ -1,4 +1,4 @@
-import { counter, histogram, type Labels, one, type Sample } from "./format.js";
+import { counter, type Family, histogram, type Labels, one, type Sample } from "./format.js";
 import type { Histogram } from "./histogram.js";
 import type { RpcCounts } from "./rpc-counts.js";
 
@@ -6,7 +6,7 @@ import type { RpcCounts } from "./rpc-counts.js";
 const CODES: Readonly<Record<string, string>> = { Cancelled: "Canceled" };
 
 /** What clients asked, of a member and of a proxy. */
-export function rpcMetrics(rpc: RpcCounts): string[] {
+export function rpcMetrics(rpc: RpcCounts): Family[] {
   return [
     counter(
       "etcd_network_client_grpc_received_bytes_total",

@@ -73,7 +73,7 @@ export class AuthService {
       const change = { action: "authenticate", user, token: this.#tokens.prefix() } as const;
       const { token } = await this.#backend.propose({ type: "auth", change }, options?.signal);
       if (this.#backend.store.auth.revision === checked) {
-        return this.#tokens.issue(user, token, checked);
+        return await this.#tokens.issue(user, token, checked);
       }
     }
     throw new KvError(auth.enabled ? "auth-old-revision" : "auth-not-enabled");
