@@ -31,6 +31,8 @@ my %step = (
   bind        => [3, \&bind_mount],
   link        => [2, sub { symlink $_[0], $_[1] or die "cannot link $_[1]: $!\n" }],
   overlay     => [2, \&mount_overlay],
+  network     => [1, \&enter_network],
+  sysctl      => [2, \&set_sysctl],
   sysfs       => [1, \&mount_sysfs],
   device      => [5, \&create_device],
   detach      => [1, sub { call('umount2', $_[0], 2) == 0 or die "cannot unmount $_[0]: $!\n" }],
@@ -155,6 +157,24 @@ sub mount_overlay {
     or die "cannot mount the overlay file system: $!\n";
   call($_, 0) for qw(setfsuid setfsgid);
   call('prctl', $set_bits, $bits, 0, 0, 0);
+}
+
+# The steps that follow change the namespace's settings, so it must not be the host's.
+sub enter_network {
+  my ($path) = @_;
+  my $network_only = 0x40000000;
+  open(my $namespace, '<', $path) or die "cannot open the network namespace $path: $!\n";
+  die "$path is the host's network namespace\n"
+    if join(':', (stat $namespace)[0, 1]) eq join(':', (stat '/proc/self/ns/net')[0, 1]);
+  call('setns', fileno $namespace, $network_only) == 0
+    or die "cannot enter the network namespace $path: $!\n";
+}
+
+sub set_sysctl {
+  my ($name, $value) = @_;
+  my $file;
+  open($file, '+<', '/proc/sys/' . $name =~ tr{.}{/}r) && syswrite $file, "$value\n"
+    or die "cannot set the sysctl $name to $value: $!\n";
 }
 
 sub mount_sysfs {

@@ -13,7 +13,7 @@ export interface ContainerSpec {
   /** Default: derived from the sandbox's id. */
   readonly hostname?: string;
   /** `none` is a private network namespace with a loopback interface. */
-  readonly network: "host" | "none";
+  readonly network: "host" | "none" | ContainerNetworkNamespace;
   /**
    * `private` maps the container's users to an unprivileged range of host IDs; files keep their
    * unshifted owners on disk. `host` uses no user namespace. The default, `auto`, is `private`, or
@@ -45,6 +45,17 @@ export interface ContainerSpec {
     readonly search?: readonly string[];
     readonly options?: readonly string[];
   };
+}
+
+/**
+ * A network namespace that the caller has configured. It belongs to the host's user namespace, so
+ * a container with its own cannot change it, even with CAP_NET_ADMIN.
+ */
+export interface ContainerNetworkNamespace {
+  /** An absolute path, such as a bind mount of /proc/PID/ns/net. */
+  readonly namespacePath: string;
+  /** The address of the container's host name in /etc/hosts. */
+  readonly address: string;
 }
 
 /**

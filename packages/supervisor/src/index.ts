@@ -1,4 +1,5 @@
 export { type Clock, systemClock } from "./clock.js";
+export { shellExitCode } from "./container/shell-exit-code.js";
 export { healthCommand } from "./container/until-healthy.js";
 export { createSupervisor } from "./create-supervisor.js";
 export type { EmergencyAction } from "./emergency-actions.js";

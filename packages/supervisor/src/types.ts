@@ -178,6 +178,8 @@ export interface UnitStatus {
   readonly diagnostics: readonly Diagnostic[];
   /** The digest of the image of a container unit's latest run. */
   readonly imageDigest?: string;
+  /** The address of that run on the container network, if it has one. */
+  readonly address?: string;
   /** The health check of that run. The supervisor's owner runs it, with `exec`. */
   readonly healthCheck?: ContainerHealthCheck;
   /** See `LocalSupervisor.reportUnhealthy`. */

@@ -234,6 +234,7 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     ...(state.statusErrno && { statusErrno: state.statusErrno }),
     ...(state.nextTriggerAt !== undefined && { nextTriggerAt: state.nextTriggerAt }),
     ...(state.container && { imageDigest: state.container.digest }),
+    ...(state.container?.address && { address: state.container.address }),
     ...(state.container?.healthCheck && { healthCheck: state.container.healthCheck }),
     ...(entry.healthFailure && { healthFailure: entry.healthFailure }),
     ...(state.willRestart && { willRestart: true }),

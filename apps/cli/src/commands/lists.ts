@@ -88,6 +88,7 @@ async function listUnits(context: Context, { fields, units }: ListOptions): Prom
     load: ({ load }) => load,
     active: ({ active }) => active,
     sub: ({ sub, progress }) => (progress ? `${sub} (${progress})` : sub),
+    health: ({ health }) => health ?? "",
     hash: (state, full) => hash(full, state.hash),
   };
   await show(context, ofUnits(context, states, units), columns, fields);

@@ -173,7 +173,7 @@ describe.skipIf(!containers)("a .container file", () => {
       refusal("start.container", unit("busybox:1", "[Service]\nExecStart=/bin/true")),
       refusal("bare.container", "[Service]\nExecStart=/bin/true\n"),
     ]);
-    expect(port).toMatch(/:4:1.*PublishPort= is not supported.*Network=host/s);
+    expect(port).toMatch(/:4:1.*PublishPort= cannot be used with Network=/s);
     expect(start).toMatch(/:5:1.*ExecStart= cannot be used with \[Container\]/s);
     expect(bare).toContain("has no [Container] section");
   });

@@ -12,15 +12,17 @@ import { isElsewhere } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { unchanged } from "../state/registry.js";
-import type { ParsedUnit, UnitModels } from "../state/unit-models.js";
+import { type ParsedUnit, parseUnit, type UnitModels } from "../state/unit-models.js";
 import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
+import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
 import { HealthMonitor } from "./health/health-monitor.js";
 import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
 import type { MachinePresence } from "./machine-presence.js";
-import { type ServiceEndpoint, ServiceRegistrar } from "./service-registrar.js";
+import { ServiceRegistrar } from "./service-registrar.js";
+import { ServingUnits } from "./serving-units.js";
 import { Sidekicks } from "./sidekicks.js";
 import { StatePublisher } from "./state-publisher.js";
 import { startUnitHost } from "./unit-host.js";
@@ -46,6 +48,7 @@ const HANDOVER_SECONDS = 60;
 /** This machine's units: what runs them, asks after their health, and tells the cluster of them. */
 export interface MachineUnits {
   readonly supervisor: LocalSupervisor;
+  readonly serving: ServingUnits;
   /** Restarts a unit, once nobody is sent to it any more. */
   restart(name: string): Promise<JobResult>;
   /** Resolves once the cluster was told of everything that was adopted. */
@@ -83,10 +86,24 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     wasWell: (name) => view.states.get(name)?.get(machineId)?.value.health === "healthy",
     onChange(name) {
       publisher.changed(name);
-      registrar.refresh(name);
+      refresh(name);
     },
     log: log.child({ part: "health" }),
   });
+  const isHealthy = (name: string): boolean => (health.state(name) ?? "healthy") === "healthy";
+  const serving = new ServingUnits({
+    supervisor,
+    isReady: isHealthy,
+    // The file in the cluster may be the next version already.
+    isRouted: (name) => isRouted(parseUnit(name, supervisor.content(name) ?? "").model),
+  });
+  const refresh = (name: string): void => {
+    serving.refresh(name);
+    registrar.refresh(name);
+  };
+  const withdraw = async (name: string): Promise<void> => {
+    await Promise.all([serving.withdraw(name), registrar.withdraw(name)]);
+  };
   const sidekicks = new Sidekicks({
     supervisor,
     wantedBy: (name) => wantedBy(parsed(name)?.model),
@@ -105,10 +122,10 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       if (loaded === undefined) health.forget(name);
       else if (loaded.launch === undefined) health.forgive(name);
       publisher.changed(name);
-      registrar.refresh(name);
+      refresh(name);
     },
     hasClaimed: (name) => publisher.hasClaimed(name),
-    beforeStop: (name) => registrar.withdraw(name),
+    beforeStop: withdraw,
     ttlSeconds: config["machine-ttl"],
     intervalMs: 2_000,
     log: log.child({ part: "agent" }),
@@ -141,20 +158,24 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     machineId,
     domain: config.domain,
     ttlSeconds: config["machine-ttl"],
-    endpointOf: (name) => endpointOf(parsed(name)?.model),
-    isReady: (name) => (health.state(name) ?? "healthy") === "healthy",
+    endpointOf(name) {
+      const { address } = supervisor.list().find((status) => status.name === name) ?? {};
+      return endpointOf(parsed(name)?.model, address);
+    },
+    isReady: (name) => isHealthy(name) && !serving.isWithdrawn(name),
     log,
   });
 
   return {
     supervisor,
+    serving,
     async restart(name) {
-      await registrar.withdraw(name);
+      await withdraw(name);
       try {
         return await supervisor.restart(name);
       } finally {
         // One that was not restarted is up still.
-        registrar.refresh(name);
+        refresh(name);
       }
     },
     async told() {
@@ -162,6 +183,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     },
     closers: [
       { what: "discovery", close: () => registrar[Symbol.asyncDispose](), farewell: true },
+      { what: "serving", close: async () => serving[Symbol.dispose]() },
       { what: "states", close: () => publisher[Symbol.asyncDispose]() },
       { what: "units", close: () => host.shutdown() },
       { what: "sidekicks", close: async () => sidekicks[Symbol.dispose]() },
@@ -170,6 +192,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     ],
     async handOver() {
       health[Symbol.dispose]();
+      serving[Symbol.dispose]();
       sidekicks[Symbol.dispose]();
       await agent[Symbol.asyncDispose]();
       await publisher[Symbol.asyncDispose]();
@@ -195,8 +218,7 @@ function wantedBy(model: UnitModel | undefined): readonly string[] {
   return install === undefined ? [] : [...install.wantedBy, ...install.requiredBy];
 }
 
-/** What [X-Flotilla] says of the unit's place in discovery. */
-function endpointOf(model: UnitModel | undefined): ServiceEndpoint | undefined {
-  const { service, port, protocol = "tcp" } = model?.flotilla ?? {};
-  return service === undefined || port === undefined ? undefined : { service, port, protocol };
+function isRouted(model: UnitModel | undefined): boolean {
+  const hasAlias = model?.container?.networks.some(({ aliases }) => aliases.length > 0) ?? false;
+  return hasAlias || (model?.flotilla.ingress?.length ?? 0) > 0;
 }

@@ -6,7 +6,10 @@ import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
 
 /** Which service a unit is, and where on its machine. */
-export type ServiceEndpoint = Required<Pick<FlotillaSection, "service" | "port" | "protocol">>;
+export type ServiceEndpoint = Required<Pick<FlotillaSection, "service" | "port" | "protocol">> & {
+  /** The machine's address by default. */
+  readonly host?: string;
+};
 
 export interface ServiceRegistrarOptions {
   readonly store: DiscoveryStore;
@@ -119,8 +122,8 @@ export class ServiceRegistrar implements AsyncDisposable {
       const endpoint = endpointOf(unit);
       if (registration !== undefined || endpoint === undefined) return registration;
       const id = `${unit}@${machineId.slice(0, 8)}`;
-      const made = await register(store, { ...endpoint, id, host, domain, ttlSeconds });
-      log.info({ unit, ...endpoint, host }, "registered in discovery");
+      const made = await register(store, { host, ...endpoint, id, domain, ttlSeconds });
+      log.info({ unit, host, ...endpoint }, "registered in discovery");
       return made;
     } catch (error) {
       log.warn({ unit, reason: messageOf(error) }, "discovery registration failed");

@@ -22,7 +22,9 @@ it("takes what machines decide as it is", () => {
 it("names the .container file in a container's errors and warnings", () => {
   const checkContainer = (line: string) =>
     checkUnit(parseUnitName("web@.service"), `[Container]\nImage=localhost/web\n${line}\n`);
-  expect(checkContainer("")).toEqual([expect.stringMatching(/^web@\.container:1:1: warning/)]);
-  expect(() => checkContainer("PublishPort=80")).toThrow("web@.container cannot be used");
+  expect(checkContainer("[Service]\nTypo=1")).toEqual([
+    expect.stringMatching(/^web@\.container:4:1: warning/),
+  ]);
+  expect(() => checkContainer("Pod=web.pod")).toThrow("web@.container cannot be used");
   expect(check("a.service", "Typo=1")).toEqual([expect.stringMatching(/^a\.service:3:1/)]);
 });

@@ -29,10 +29,11 @@ export function runUnitFile(image: string, run: PostRun): string {
     "[Container]",
     `Image=${image}`,
     "Pull=never",
-    `Network=${run.network ?? "none"}`,
     // As PID 1, most commands ignore SIGTERM.
     "StopTimeout=2",
   ];
+  if (run.network !== undefined) lines.push(`Network=${plain("network", run.network)}`);
+  for (const port of run.publish ?? []) lines.push(`PublishPort=${plain("port", port)}`);
   if (entrypoint !== undefined) {
     const json = JSON.stringify(entrypoint === "" ? [] : [entrypoint]);
     lines.push(`Entrypoint=${json.replaceAll(/[%$]/g, "$&$&")}`);

@@ -27,5 +27,6 @@ export async function resolveUnit(
   const resolved = await Promise.all(
     resolvers.map((resolve) => resolve({ name, model, content, pins })),
   );
-  return withPins(content, Object.assign({}, ...resolved));
+  const network = model.container?.requiresNetwork ? { "network:container": "required" } : {};
+  return withPins(content, Object.assign(network, ...resolved));
 }

@@ -121,8 +121,10 @@ export interface PostRun {
   /** `NAME|UID[:GROUP]`. */
   readonly user?: string;
   readonly workingDirectory?: string;
-  /** Default: `none`. */
-  readonly network?: "host" | "none";
+  /** A value of `Network=`: the name of a network, `host` or `none`. */
+  readonly network?: string;
+  /** Values of `PublishPort=`. */
+  readonly publish?: readonly string[];
   /** The name of its unit. Default: `run-` and random digits. */
   readonly name?: string;
   /** Destroy the unit afterwards. Otherwise it stays, stopped, for `diff` and `commit`. */

@@ -13,6 +13,8 @@ export interface ContainerState {
   /** Without the variables that the runtime adds. */
   readonly environment: Readonly<Record<string, string>>;
   readonly hostname: string;
+  /** It is in a network namespace that the container runtime does not know of. */
+  readonly hasJoinedNetwork?: boolean;
   readonly workingDirectory: string;
   readonly capabilities: Capabilities;
   readonly noNewPrivileges: boolean;

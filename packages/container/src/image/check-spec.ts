@@ -18,14 +18,17 @@ const WORD = /^[!-~]+$/;
 export function checkContainerSpec(spec: ContainerSpec): void {
   const { hostname, hosts = [], dns = {}, mounts = [], devices = [], shmSizeBytes } = spec;
   checkRoot(spec.root);
-  if (spec.network !== "host" && spec.network !== "none") {
+  if (typeof spec.network === "object") {
+    checkPath("network namespace", spec.network.namespacePath);
+    checkAddress(spec.network.address);
+  } else if (spec.network !== "host" && spec.network !== "none") {
     refuse(`network ${JSON.stringify(spec.network)} is not supported; use host or none`);
   }
   if (hostname !== undefined && !/^\w[\w.-]{0,63}$/.test(hostname)) {
     refuse(`host name ${JSON.stringify(hostname)} must be 1 to 64 letters, digits, dots or dashes`);
   }
   for (const address of [...hosts.map((host) => host.address), ...(dns.servers ?? [])]) {
-    if (isIP(address) === 0) refuse(`${JSON.stringify(address)} is not an IP address`);
+    checkAddress(address);
   }
   for (const word of [
     ...hosts.map(({ name }) => name),
@@ -46,6 +49,10 @@ export function checkContainerSpec(spec: ContainerSpec): void {
   const targets = mounts.map(({ path }) => resolve(path));
   const twice = targets.find((path, index) => targets.indexOf(path) !== index);
   if (twice !== undefined) refuse(`more than one mount has the target ${twice}`);
+}
+
+function checkAddress(address: string): void {
+  if (isIP(address) === 0) refuse(`${JSON.stringify(address)} is not an IP address`);
 }
 
 function checkRoot({ layers, upper, work }: ContainerRoot): void {

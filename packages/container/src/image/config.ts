@@ -14,6 +14,7 @@ import type { ContainerSpec, ProcessSpec } from "../runtime.js";
 import type { ContainerState } from "./bundle.js";
 import { capabilitySets } from "./capabilities.js";
 import { ID_COUNT } from "./id-ranges.js";
+import { runtimeSysctls } from "./network.js";
 import { seccompConfig } from "./seccomp.js";
 
 /** The `process` object of the OCI runtime specification, for the first and for entering processes. */
@@ -52,7 +53,8 @@ export interface ConfigInput {
 /** The `config.json` of an image container. It names no cgroup: the container stays in the sandbox's. */
 export function containerConfig(input: ConfigInput): object {
   const { container, state, mounts } = input;
-  const isPrivate = container.network !== "host";
+  // A prepared network namespace is inherited from the set-up steps.
+  const isPrivate = container.network === "none";
   const namespaces = ["pid", "mount", "ipc", "uts", "cgroup"];
   if (isPrivate) namespaces.push("network");
   if (state.firstId > 0) namespaces.push("user");
@@ -75,10 +77,7 @@ export function containerConfig(input: ConfigInput): object {
     linux: {
       namespaces: namespaces.map((type) => ({ type })),
       ...(state.firstId > 0 && { uidMappings: mappings, gidMappings: mappings }),
-      sysctl: {
-        ...(isPrivate && { "net.ipv4.ip_unprivileged_port_start": "0" }),
-        ...container.sysctls,
-      },
+      sysctl: runtimeSysctls(container),
       seccomp: filter?.seccomp,
       maskedPaths: MASKED_PATHS.filter((path) => !isProvided(path)),
       readonlyPaths: READONLY_PATHS,

@@ -45,8 +45,11 @@ export async function enterContainer(
     state,
     container: container.bundle,
     bundle,
-    // runc changes to the path that the container's root had when it started.
-    steps: [["link", ".", "root"]],
+    steps: [
+      ...(inherited.hasJoinedNetwork ? [["network", `/proc/${container.pid}/ns/net`]] : []),
+      // runc changes to the path that the container's root had when it started.
+      ["link", ".", "root"],
+    ],
     processFile: file,
   });
 }

@@ -8,14 +8,14 @@ export async function etcFiles(
   spec: ContainerSpec,
   hostname: string,
 ): Promise<ReadonlyMap<string, string>> {
-  const linesOfHost = async (path: string): Promise<string[]> => {
-    const text = spec.network === "host" ? await readFile(path, "utf8").catch(() => "") : "";
+  const linesOfHost = async (path: string, isInherited: boolean): Promise<string[]> => {
+    const text = isInherited ? await readFile(path, "utf8").catch(() => "") : "";
     const lines = text.split("\n").map((line) => line.trim());
     return lines.filter((line) => line !== "" && !/^[#;]/.test(line));
   };
   const [hosts, resolver] = await Promise.all([
-    linesOfHost("/etc/hosts"),
-    linesOfHost("/etc/resolv.conf"),
+    linesOfHost("/etc/hosts", spec.network === "host"),
+    linesOfHost("/etc/resolv.conf", spec.network !== "none"),
   ]);
   const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
   return new Map([
@@ -30,7 +30,8 @@ function hostsLines(spec: ContainerSpec, hostname: string, host: readonly string
   const own = (spec.hosts ?? []).map(({ address, name }) => `${address}\t${name}`);
   const lines = [...new Set([...LOOPBACK, ...own, ...host])];
   const isListed = lines.some((line) => line.split(/\s+/).includes(hostname));
-  return isListed ? lines : [...lines, `127.0.1.1\t${hostname}`];
+  const address = typeof spec.network === "object" ? spec.network.address : "127.0.1.1";
+  return isListed ? lines : [...lines, `${address}\t${hostname}`];
 }
 
 function resolverLines({ dns = {} }: ContainerSpec, host: readonly string[]): string[] {

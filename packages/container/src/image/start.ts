@@ -20,6 +20,7 @@ import { checkInterpreter } from "./interpreter.js";
 import { lowPortsProgram } from "./low-ports.js";
 import { MountPlan } from "./mount-plan.js";
 import { createInRoot, createKernelDirectories } from "./mount-points.js";
+import { joinSteps, warnOfIdleCapabilities } from "./network.js";
 import { overlaySteps } from "./overlay.js";
 import { populateVolume } from "./populate.js";
 import { identityIn, limitsOf, runtimeLaunch, terminalOf, withTerminal } from "./process.js";
@@ -83,7 +84,10 @@ export async function prepareContainer(
     bundle.write("config.json", config);
     bundle.saveState(state);
     const isMapped = state.firstId > 0;
+    if (isMapped) warnOfIdleCapabilities(container, state.capabilities, start.sandbox);
     const steps = [
+      // First, because sysfs shows the interfaces of the namespace in which it is mounted.
+      ...joinSteps(container),
       ...(isMapped ? [["users", String(state.firstId), String(ID_COUNT)]] : []),
       ...overlaySteps(containerOverlay(container.root, isMapped)),
       // Not left to the container runtime, which would clear `nodev` when it remounts the root.
@@ -141,6 +145,7 @@ async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {
     identity: await identityIn(view.root, spec, firstId),
     environment: spec.environment,
     hostname: container.hostname ?? defaultHostname(sandbox.id),
+    hasJoinedNetwork: typeof container.network === "object",
     workingDirectory: resolve("/", spec.workingDirectory ?? "/"),
     capabilities: capabilitiesOf(container),
     noNewPrivileges: container.noNewPrivileges ?? true,
@@ -168,7 +173,7 @@ async function planMounts(
     .addGenerated(files)
     .catch(failing("cannot create /etc/hosts, hostname and resolv.conf"));
   if (!plan.covers(CGROUP_MOUNT)) addCgroups(plan, start);
-  if (container.network === "host" && !plan.covers("/sys")) plan.addHostSysfs();
+  if (container.network !== "none" && !plan.covers("/sys")) plan.addHostSysfs();
   if (sandbox.notify !== undefined) plan.addHostPath(sandbox.notify, NOTIFY_SOCKET, "");
   if (container.init) plan.addHostPath(initProgram(), INIT_MOUNT, "r");
   // Always there, because a process with a terminal may enter later.

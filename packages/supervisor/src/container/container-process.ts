@@ -14,7 +14,11 @@ export async function containerProcess(
   context: CommandContext,
   sandbox: Sandbox,
   container: ContainerSection,
-  { image, output }: Pick<Prepared, "output"> & { readonly image: PreparedImage },
+  {
+    image,
+    output,
+    network,
+  }: Pick<Prepared, "output" | "network"> & { readonly image: PreparedImage },
 ): Promise<ProcessSpec> {
   const { service, settings } = context;
   const { config } = image;
@@ -37,7 +41,7 @@ export async function containerProcess(
       ...(service.watchdogMs > 0 && { WATCHDOG_USEC: `${Math.round(service.watchdogMs * 1000)}` }),
       ...context.preparedEnvironment,
     },
-    container: containerSpec(settings.name, container, image, mounts),
+    container: containerSpec(settings.name, container, image, mounts, network),
     workingDirectory: container.workingDirectory ?? (config.WorkingDir || "/"),
     ...userOf(container, config),
     limits: service.limits,

@@ -1,7 +1,8 @@
 import { join } from "node:path";
-import type { ContainerSection, UnitName } from "@flotilla/units";
-import type { PreparedImage } from "../preparation/hook.js";
+import { type ContainerSection, containerHostName, type UnitName } from "@flotilla/units";
+import type { PreparedImage, PreparedNetwork } from "../preparation/hook.js";
 import type { ContainerMount, ContainerSpec } from "../runtime.js";
+import { networkSpec } from "./network-spec.js";
 
 /** Writable in a read-only container, as in podman. */
 const SCRATCH_DIRECTORIES = ["/run", "/tmp", "/var/tmp"];
@@ -12,16 +13,17 @@ export function containerSpec(
   container: ContainerSection,
   image: PreparedImage,
   files: readonly ContainerMount[],
+  network: PreparedNetwork | undefined,
 ): ContainerSpec {
-  const { network, userNamespace, shmBytes, dns } = container;
+  const { userNamespace, shmBytes } = container;
   return {
     root: {
       layers: image.lowerDirectories.toReversed(),
       upper: join(image.writableDirectory, "upper"),
       work: join(image.writableDirectory, "work"),
     },
-    hostname: container.hostName ?? hostNameOf(container.name ?? stemOf(name)),
-    network: network === "host" ? "host" : "none",
+    hostname: containerHostName(name, container),
+    ...networkSpec(container, network),
     ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),
     capabilities: {
       add: container.addedCapabilities.map((one) => one.toUpperCase()),
@@ -37,8 +39,6 @@ export function containerSpec(
     ...(shmBytes && { shmSizeBytes: shmBytes }),
     init: container.init,
     sysctls: container.sysctls,
-    hosts: container.hosts.flatMap(({ names, ip }) => names.map((name) => ({ name, address: ip }))),
-    dns: Object.fromEntries(Object.entries(dns).filter(([, list]) => list.length > 0)),
   };
 }
 
@@ -65,10 +65,4 @@ function mountsOf(container: ContainerSection): readonly ContainerMount[] {
 /** Returns a unit's name without `.service`. */
 export function stemOf({ name, type }: UnitName): string {
   return name.slice(0, -type.length - 1);
-}
-
-/** `web@1` becomes `web-1`. */
-function hostNameOf(name: string): string {
-  const label = name.replace(/[^A-Za-z0-9]+/g, "-").slice(0, 63);
-  return label.replace(/^-|-$/g, "") || "container";
 }

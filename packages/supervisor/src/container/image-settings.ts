@@ -18,9 +18,11 @@ export const CONTAINER_COMMAND: ExecCommand = {
   privileges: "default",
 };
 
-/** The settings of a run that depend on the image. They are part of the handover state. */
+/** The settings of a run that come from its preparation. They are part of the handover state. */
 export interface ImageSettings {
   readonly digest: string;
+  /** The address on the container network, if the container has one. */
+  readonly address?: string;
   readonly stopSignal?: string;
   readonly healthCheck?: ContainerHealthCheck;
 }

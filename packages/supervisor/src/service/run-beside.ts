@@ -1,3 +1,4 @@
+import { shellExitCode } from "../container/shell-exit-code.js";
 import type { ProcessExit, ProcessSpec, Sandbox } from "../runtime.js";
 import type { ExecOptions } from "../types.js";
 
@@ -21,7 +22,11 @@ export async function runBeside(
     const failure = await running.executed;
     if (failure) {
       onFailed?.(failure.message);
-      return { type: "exited", code: failure.exitCode };
+      const isShellLike = spec.container === "enter" && failure.step === "EXEC";
+      return {
+        type: "exited",
+        code: isShellLike ? shellExitCode(failure.message) : failure.exitCode,
+      };
     }
     onStarted?.(send);
     return await running.exited;

@@ -43,10 +43,17 @@ export class ServicePreparation {
     this.#current = preparation;
     const isBatch = model.service?.type === "oneshot";
     void preparation.result
-      .then(({ image }): PreparationNews => {
+      .then(({ image, network }): PreparationNews => {
         if (model.container === undefined) return { type: "prepared", image: undefined };
         if (image === undefined) throw new Error("this machine cannot provide container images");
-        return { type: "prepared", image: imageSettings(model.container, image, isBatch) };
+        if (network === undefined && model.container.requiresNetwork) {
+          throw new Error("the unit needs container networking, which is off on this machine");
+        }
+        const settings = imageSettings(model.container, image, isBatch);
+        return {
+          type: "prepared",
+          image: { ...settings, ...(network && { address: network.address }) },
+        };
       })
       .catch(
         (error): PreparationNews => ({ type: "prepare-failed", message: describeFailure(error) }),

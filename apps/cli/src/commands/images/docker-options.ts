@@ -8,7 +8,6 @@ const REPLACEMENTS: Readonly<Record<string, string>> = {
   "-d, --detach": "write a .container file and run flotilla start FILE",
   "-i, --interactive": USE_EXEC,
   "-t, --tty": USE_EXEC,
-  "-p, --publish <ports>": "use --network host; the container then uses the machine's ports",
   "-v, --volume <mount>": "write a .container file with Volume=, and Type=oneshot in [Service]",
 };
 

@@ -15,7 +15,6 @@ it("exits with 125 if the image cannot be pulled", async () => {
 it.each([
   ["-it", "flotilla exec -it"],
   ["-d", "flotilla start"],
-  ["-p 80:80", "--network host"],
   ["--volume=/a:/b", "Volume="],
 ])("names the replacement for docker run %s", async (option, hint) => {
   const words = ["run", ...option.split(" "), "localhost/web"];

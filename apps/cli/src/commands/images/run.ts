@@ -12,7 +12,8 @@ import { assignments, credentialsFor, toCliError } from "./shared.js";
 export interface RunOptions {
   readonly rm?: boolean;
   readonly name?: string;
-  readonly network?: "host" | "none";
+  readonly network?: string;
+  readonly publish?: readonly string[];
   readonly env?: readonly string[];
   readonly entrypoint?: string;
   readonly user?: string;
@@ -32,7 +33,7 @@ export async function run(
   [image = "", ...command]: readonly string[],
   options: RunOptions,
 ): Promise<void> {
-  const { rm: remove = false, name, network, entrypoint, user, workdir } = options;
+  const { rm: remove = false, name, network, publish, entrypoint, user, workdir } = options;
   const body: PostRun = {
     image,
     command,
@@ -41,6 +42,7 @@ export async function run(
     credentials: await credentialsFor([image], environment, context),
     ...(name !== undefined && { name }),
     ...(network !== undefined && { network }),
+    ...(publish !== undefined && { publish }),
     ...(entrypoint !== undefined && { entrypoint }),
     ...(user !== undefined && { user }),
     ...(workdir !== undefined && { workingDirectory: workdir }),

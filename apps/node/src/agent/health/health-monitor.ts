@@ -15,7 +15,7 @@ export interface HealthMonitorOptions {
     LocalSupervisor,
     "list" | "onChange" | "restart" | "exec" | "reportUnhealthy"
   >;
-  /** Where the units' services are asked. */
+  /** The address at which units are probed, except containers that have their own. */
   readonly host: string;
   readonly settingsOf: (unit: string, status: UnitStatus) => MonitoredHealth | undefined;
   /** Whether a unit that is up from the beginning was well for the flotillad before this one: it goes on as such. */
@@ -30,6 +30,7 @@ export interface HealthMonitorOptions {
 /** A unit that is active, and what its checks have said since it is. */
 interface Watched {
   readonly unit: string;
+  readonly host: string;
   readonly settings: MonitoredHealth;
   readonly signal: AbortSignal;
   isLive: boolean;
@@ -118,7 +119,8 @@ export class HealthMonitor implements Disposable {
     else if (this.#states.get(name) !== "unhealthy") this.#states.set(name, "starting");
     const { signal } = abort;
     const known = { isLive: isWell, isReady: isWell, wasWell: isWell };
-    void this.#watch({ unit: name, settings, signal, ...known });
+    const host = status.address ?? this.#options.host;
+    void this.#watch({ unit: name, host, settings, signal, ...known });
   }
 
   async #watch(watched: Watched): Promise<void> {
@@ -200,8 +202,8 @@ export class HealthMonitor implements Disposable {
   /** Asks all at once; gives what is wrong with one of them, or undefined. */
   async #ask(checks: readonly HealthCheck[], watched: Watched): Promise<string | undefined> {
     if (checks.length === 0) return undefined;
-    const { host, supervisor } = this.#options;
-    const { unit, signal, settings } = watched;
+    const { supervisor } = this.#options;
+    const { unit, host, signal, settings } = watched;
     const run: RunBeside = (command, limit) => supervisor.exec(unit, command, { signal: limit });
     const limit = limited(signal, settings.timeoutMs);
     const answers = await Promise.all(checks.map((check) => ask(check, { host, run }, limit)));

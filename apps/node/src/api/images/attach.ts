@@ -2,6 +2,7 @@ import { chmod } from "node:fs/promises";
 import { constants } from "node:os";
 import type { RunResult } from "@flotilla/client";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
+import { shellExitCode } from "@flotilla/supervisor";
 import type { Containers } from "../../images/containers.js";
 import type { MachineHandlers } from "../../images/machine-jobs.js";
 import { OutputPipe } from "../exec/pipes.js";
@@ -15,9 +16,8 @@ export interface AttachOptions {
   readonly directory: string;
 }
 
-/** Docker's exit codes for a container, and for a command, that could not be started. */
+/** Docker's exit code for a container that could not be started. */
 const NOT_STARTED = 125;
-const NOT_EXECUTED = 127;
 
 /**
  * Returns the handler that streams a unit's next run. The output passes through pipes, because the
@@ -96,7 +96,7 @@ async function resultOf(
   if (exitCode !== undefined && failure === undefined) return { unit, exitCode };
   return {
     unit,
-    exitCode: failure?.startsWith("Failed at step EXEC ") ? NOT_EXECUTED : NOT_STARTED,
+    exitCode: failure?.startsWith("Failed at step EXEC ") ? shellExitCode(failure) : NOT_STARTED,
     reason: failure ?? (statusText || `the container did not start: ${notes.join("; ")}`),
   };
 }

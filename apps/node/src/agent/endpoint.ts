@@ -1,0 +1,24 @@
+import type { UnitModel } from "@flotilla/units";
+import type { ServiceEndpoint } from "./service-registrar.js";
+
+/**
+ * Returns a unit's entry in service discovery. `address` is its address on the container network.
+ * A port that is published on the machine is preferred, because clients outside the cluster can
+ * reach it. The entry has no `host` if it is the machine's.
+ */
+export function endpointOf(
+  model: UnitModel | undefined,
+  address: string | undefined,
+): ServiceEndpoint | undefined {
+  const { service, port, protocol = "tcp" } = model?.flotilla ?? {};
+  if (service === undefined || port === undefined) return undefined;
+  if (address === undefined) return { service, port, protocol };
+  for (const { ip = "0.0.0.0", host, container, ...rest } of model?.container?.publishedPorts ??
+    []) {
+    const matches = rest.protocol === protocol && container.first <= port && port <= container.last;
+    if (!matches || host === undefined || ip.startsWith("127.")) continue;
+    const published = host.first + port - container.first;
+    return { service, port: published, protocol, ...(ip !== "0.0.0.0" && { host: ip }) };
+  }
+  return { service, port, protocol, host: address };
+}
