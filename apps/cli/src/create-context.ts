@@ -73,6 +73,7 @@ export function createOutput(command: Command): Output {
   }>();
   return new Output({
     ...rest,
+    terminal: process.stdout.isTTY === true,
     format: json === true ? "json" : formatOf(output),
     write: (text) =>
       new Promise((resolve, reject) => {

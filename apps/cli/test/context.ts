@@ -7,11 +7,16 @@ import type { UnitContext } from "../src/units/outcome.js";
 export function contextOf(
   api: { readonly [K in keyof Client]?: unknown },
   format: Format = "table",
+  terminal = false,
 ): { readonly context: UnitContext; readonly said: string[] } {
   const said: string[] = [];
-  const output = new Output({ format, write: async (text) => void said.push(text.trimEnd()) });
+  const output = new Output({
+    format,
+    terminal,
+    write: async (text) => void said.push(text.trimEnd()),
+  });
   const context = {
-    api,
+    api: { downMachines: async () => [], ...api },
     output,
     outcomes: output.outcomes(),
     failures: [],

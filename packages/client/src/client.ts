@@ -2,7 +2,13 @@ import type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 import type { Diagnosis } from "./api/doctor.js";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
 import { EXEC_SILENCE_MS, type ExecInput, type ExecOutput, type PostExec } from "./api/exec.js";
-import type { MachineInfo, PostRebalance, PutAvailability, Rebalancing } from "./api/machines.js";
+import type {
+  DownMachine,
+  MachineInfo,
+  PostRebalance,
+  PutAvailability,
+  Rebalancing,
+} from "./api/machines.js";
 import type { PlanRequest, PlanResult } from "./api/plan.js";
 import type { Reports } from "./api/reports.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
@@ -78,6 +84,21 @@ export class Client {
   /** The machines that are alive, by ID. */
   machines(options?: CallOptions): Promise<MachineInfo[]> {
     return this.#call("GET /flotilla/v1/machines", options);
+  }
+
+  /** Lists the machines that are down and have not been removed, by name. An older node lists none. */
+  async downMachines(options?: CallOptions): Promise<DownMachine[]> {
+    try {
+      return await this.#call("GET /flotilla/v1/machines/down", options);
+    } catch (error) {
+      if (ClientError.is(error) && error.code === "not-found") return [];
+      throw error;
+    }
+  }
+
+  /** Stops listing a machine that is down. For one that ran `flotillad join`, use `membership.remove`. */
+  async forgetMachine(id: string, options?: CallOptions): Promise<void> {
+    await this.#call("DELETE /flotilla/v1/machines/down/:id", { ...options, parameters: { id } });
   }
 
   /** Cordons or drains a machine, or lets it take units again. */

@@ -6,6 +6,9 @@ export * from "./api/exec.js";
 export * from "./api/images.js";
 export type {
   Availability,
+  Departure,
+  DepartureCause,
+  DownMachine,
   MachineCapacity,
   MachineInfo,
   PostRebalance,

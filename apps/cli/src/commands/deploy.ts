@@ -4,7 +4,7 @@ import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { numberOption } from "../number-option.js";
 import { formatOption, tells } from "../output/format-option.js";
-import { machineId } from "../output/machine-names.js";
+import { machineLegends } from "../output/machine-names.js";
 import { table } from "../output/table.js";
 import { spanOption } from "../span-option.js";
 import { readUnitFile, unitArgument } from "../units/unit-source.js";
@@ -44,7 +44,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
       const isTurned = rollout.phase === "reverting";
       if (options.wait)
         await follow(own, rollout, { backwards: isTurned, ...waitOptions(options) });
-      else await own.output.show(rollout, progressText);
+      else await own.output.show(rollout, () => progressText(own, rollout));
     });
   blocking(program.command("promote <unit>"))
     .description("let a rollout go on after its canaries")
@@ -182,10 +182,11 @@ async function follow(
 }
 
 /** Each unit, and whether it has the new file; a global one machine by machine. */
-function progressText(rollout: RolloutInfo): string {
+async function progressText(context: Context, rollout: RolloutInfo): Promise<string> {
+  const legend = await machineLegends(context, false);
   const rows = rollout.units.map(({ name, machine, updated }) => [
     name,
-    ...(machine === undefined ? [] : [machineId(machine, false)]),
+    ...(machine === undefined ? [] : [legend(machine)]),
     updated ? "new" : "old",
   ]);
   return `${table(rows)}${endText(rollout)}`;

@@ -230,7 +230,7 @@ async function tellReached(
   const outcome: UnitOutcome = { unit: unit.name, result, ...(await placeOf(context, unit)) };
   await context.outcomes.add(
     outcome,
-    `Unit ${unit.name} ${result}${placeText(context, outcome)}\n`,
+    `Unit ${unit.name} ${result}${await placeText(context, outcome)}\n`,
   );
 }
 

@@ -9,6 +9,7 @@ import {
   hostNames,
   machineLegend,
   machineNames,
+  nameText,
   type SayMachine,
 } from "../output/machine-names.js";
 import { ago, bytes, longTime } from "../output/times.js";
@@ -99,7 +100,7 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
     `${paint(colour, sign)} ${name}${description ? ` - ${printable(description)}` : ""}`,
     `     Loaded: ${load}`,
     `     Active: ${paint(colour, `${state}${why}`)} since ${longTime(report.changedAt)}; ${ago(Date.now() - report.changedAt)} ago`,
-    `    Machine: ${machineLegend(report.machine, report.ip, output.wide)}`,
+    `    Machine: ${output.terminal ? `${nameText(report.machine, host, output)}, ${report.ip}` : machineLegend(report.machine, report.ip, output.wide)}`,
   ];
   if (report.imageDigest) lines.push(`      Image: ${report.imageDigest}`);
   if (report.mainPid > 0) lines.push(`   Main PID: ${report.mainPid}`);
@@ -138,7 +139,10 @@ async function explain(context: Context, arg: string): Promise<void> {
         : reasons.join("; ");
       return `  ${names[i]?.padEnd(width)}  ${verdict}`;
     });
-    return `${[headline(explanation, nameOf), ...lines].join("\n")}\n`;
+    const departures = (explanation.departures ?? []).map(
+      ({ name, at, reason }) => `It left ${name} on ${longTime(at)} because ${reason}`,
+    );
+    return `${[headline(explanation, nameOf), ...lines, ...departures].join("\n")}\n`;
   });
 }
 

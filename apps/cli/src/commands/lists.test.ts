@@ -31,3 +31,29 @@ it("has a word on units that are named and not there", async () => {
     expect.stringMatching(/\nweb@1\.service\t[^\n]*$/),
   ]);
 });
+
+it.each([
+  ["list-units", /\sn1\s/, /\s113f16a7\.\.\.\/10\.0\.0\.1\s/],
+  ["list-unit-files", /\sn1$/, /\s113f16a7\.\.\.\/10\.0\.0\.1$/],
+  ["list-machines", /\nn1\s+up\s.*\nn2\s+down\s/, /^MACHINE\s+IP\s+METADATA\n113f16a7\.\.\..*$/],
+])(
+  "%s names machines on a terminal, and keeps fleetctl's format in a pipe",
+  async (verb, named, fleet) => {
+    const id = "113f16a7cafe";
+    const api = {
+      machines: async () => [
+        { id, name: "n1", ip: "10.0.0.1", metadata: {}, availability: "active" },
+      ],
+      downMachines: async () => [{ id: "6be9f157cafe", name: "n2", ip: "10.0.0.2" }],
+      states: async () => [{ name: "a.service", machine: id, active: "active", sub: "running" }],
+      units: async () => [{ name: "a.service", hash: "", desired: "launched", target: id }],
+    };
+    for (const terminal of [true, false]) {
+      const { context, said } = contextOf(api, "table", terminal);
+      const program = new Command();
+      addLists(program, () => context);
+      await program.parseAsync([verb], { from: "user" });
+      expect(said.join("\n")).toMatch(terminal ? named : fleet);
+    }
+  },
+);

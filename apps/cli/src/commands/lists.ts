@@ -2,7 +2,7 @@ import type { MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { formatOption } from "../output/format-option.js";
-import { machineId, machineLegend } from "../output/machine-names.js";
+import { machineId, machineLegends } from "../output/machine-names.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { bytes } from "../output/times.js";
 import { Selection } from "../units/selection.js";
@@ -28,7 +28,12 @@ export function addLists(program: Command, context: ContextOf): void {
         const command = given.at(-1) as Command;
         const { fields: chosen, output } = command.opts<{ fields: string; output: string }>();
         const isWide = output === "wide" && command.getOptionValueSource("fields") !== "cli";
-        return show(context(command), { fields: isWide ? wide : chosen, units: command.args });
+        const isDefault = !isWide && command.getOptionValueSource("fields") !== "cli";
+        return show(context(command), {
+          fields: isWide ? wide : chosen,
+          isDefault,
+          units: command.args,
+        });
       });
   };
   list(
@@ -47,7 +52,7 @@ export function addLists(program: Command, context: ContextOf): void {
   );
   list(
     "list-machines",
-    "the machines that are alive",
+    "list live machines; on a terminal, also those that are down",
     "machine,ip,metadata",
     "machine,name,ip,availability,cpus,memory,version,api,metadata",
     listMachines,
@@ -58,6 +63,8 @@ export function addLists(program: Command, context: ContextOf): void {
 
 interface ListOptions {
   readonly fields: string;
+  /** Neither `--fields` nor `-o wide` was given. */
+  readonly isDefault: boolean;
   /** Of these alone; of all where there is none. */
   readonly units: readonly string[];
 }
@@ -81,10 +88,10 @@ const hash = (full: boolean, text: string): string => (full ? text : text.slice(
 
 /** list-units: the state of every unit on every machine that has it. */
 async function listUnits(context: Context, { fields, units }: ListOptions): Promise<void> {
-  const [states, ips] = await Promise.all([context.api.states(), machineIps(context)]);
+  const [states, legend] = await Promise.all([context.api.states(), legends(context)]);
   const columns: Columns<UnitStateInfo> = {
     unit: ({ name }) => name,
-    machine: ({ machine }, full) => machineLegend(machine, ips.get(machine), full),
+    machine: ({ machine }) => legend(machine),
     load: ({ load }) => load,
     active: ({ active }) => active,
     sub: ({ sub, progress }) => (progress ? `${sub} (${progress})` : sub),
@@ -96,10 +103,10 @@ async function listUnits(context: Context, { fields, units }: ListOptions): Prom
 
 /** list-unit-files: every unit of the cluster, what is wanted of it and where it has got to. */
 async function listUnitFiles(context: Context, options: ListOptions): Promise<void> {
-  const [units, ips] = await Promise.all([context.api.units(), machineIps(context)]);
-  const target = ({ target, global }: UnitInfo, full: boolean): string => {
+  const [units, legend] = await Promise.all([context.api.units(), legends(context)]);
+  const target = ({ target, global }: UnitInfo): string => {
     if (global) return "global";
-    return target === undefined ? "" : machineLegend(target, ips.get(target), full);
+    return target === undefined ? "" : legend(target);
   };
   const columns: Columns<UnitInfo> = {
     unit: ({ name }) => name,
@@ -118,9 +125,17 @@ async function listUnitFiles(context: Context, options: ListOptions): Promise<vo
 /** Nodes of an older version tell of no capacity. */
 type AnyMachine = Partial<Pick<MachineInfo, "capacity">>;
 
-/** list-machines: the machines that are alive. */
-async function listMachines(context: Context, { fields }: ListOptions): Promise<void> {
-  const columns: Columns<MachineInfo> = {
+type MachineRow = MachineInfo & { readonly down?: true };
+
+/** The default columns of list-machines on a terminal. */
+const TERMINAL_FIELDS = "name,state,machine,ip,metadata";
+
+/** list-machines: scripts get the live machines, as from fleetctl. A terminal also shows those that are down. */
+async function listMachines(context: Context, { fields, isDefault }: ListOptions): Promise<void> {
+  const { api, output } = context;
+  const columns: Columns<MachineRow> = {
+    state: ({ down, availability }) =>
+      down ? "down" : availability === "active" ? "up" : availability,
     machine: ({ id }, full) => machineId(id, full),
     ip: ({ ip }) => ip,
     metadata: ({ metadata }) =>
@@ -136,7 +151,13 @@ async function listMachines(context: Context, { fields }: ListOptions): Promise<
     memory: ({ capacity }: AnyMachine) =>
       capacity?.memoryBytes === undefined ? "" : bytes(capacity.memoryBytes),
   };
-  await show(context, await context.api.machines(), columns, fields);
+  const live = await api.machines();
+  if (!output.terminal || output.isData || !isDefault) return show(context, live, columns, fields);
+  const down = (await api.downMachines()).map(
+    (machine) => ({ ...machine, metadata: {}, down: true }) as MachineRow,
+  );
+  const rows = [...live, ...down].sort((a, b) => a.name.localeCompare(b.name));
+  await show(context, rows, columns, TERMINAL_FIELDS);
 }
 
 /** services: what is registered in discovery, an endpoint a line. */
@@ -163,8 +184,10 @@ async function show<Row>(
   await output.show(rows, (all) => rowsText(all, columns, split(fields), output));
 }
 
-async function machineIps({ api }: Context): Promise<ReadonlyMap<string, string>> {
-  return new Map((await api.machines()).map(({ id, ip }) => [id, ip]));
+async function legends(context: Context): Promise<(id: string) => string> {
+  const [machines, legend] = await Promise.all([context.api.machines(), machineLegends(context)]);
+  const ips = new Map(machines.map(({ id, ip }) => [id, ip]));
+  return (id) => legend(id, ips.get(id));
 }
 
 function split(fields: string): string[] {

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { numberOption } from "../number-option.js";
 import { tells } from "../output/format-option.js";
-import { machineLegend, machineNames } from "../output/machine-names.js";
+import { machineLegend, machineNames, nameText } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
 import { poll, type WaitOptions } from "../units/wait.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "./wait-options.js";
@@ -227,6 +227,6 @@ async function untilMoved(
   });
 }
 
-function legend({ output }: Context, { id, ip }: MachineInfo): string {
-  return machineLegend(id, ip, output.full);
+function legend({ output }: Context, { id, name, ip }: MachineInfo): string {
+  return output.terminal ? nameText(id, name, output) : machineLegend(id, ip, output.full);
 }

@@ -38,7 +38,7 @@ export async function reportStarts(
       );
       continue;
     }
-    const text = `Unit ${name} launched${placeText(context, where)}\n`;
+    const text = `Unit ${name} launched${await placeText(context, where)}\n`;
     await context.outcomes.add({ unit: name, result: "launched", ...where }, text);
     if (state?.sub === "auto-restart" || (state?.sub === "preparing" && state.restarts > 0)) {
       const report = await reportOf(context, name, state.machine);
@@ -67,7 +67,7 @@ async function failure(
   const { unit } = outcome;
   const report = await reportOf(context, unit, machine);
   const how = report === undefined ? "its machine does not answer" : howItFailed(report);
-  const where = placeText(context, outcome);
+  const where = await placeText(context, outcome);
   const [what, reason] =
     active === "failed" ? [`failed${where}`, how] : [`was not started${where}`, notStarted ?? how];
   await context.outcomes.add({ ...outcome, reason });

@@ -63,7 +63,7 @@ async function restartOne(
   const unit = await api.unit(name);
   if (unit.target !== undefined) return unit;
   const where = addressOf(await api.machines(), machine);
-  const text = `Unit ${name} launched${placeText(context, where)}\n`;
+  const text = `Unit ${name} launched${await placeText(context, where)}\n`;
   await outcomes.add({ unit: name, result: "launched", ...where }, text);
   return undefined;
 }

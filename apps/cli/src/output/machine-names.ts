@@ -14,19 +14,29 @@ export function machineLegend(id: string, ip: string | undefined, full: boolean)
 /** Says a machine as people call it, by the ID that the API has. */
 export type SayMachine = (id: string) => string;
 
-/**
- * Machines by their names where fleetctl has nothing to go by: `n2`, with `-o wide` `n2 (113f16a7…)`. One that
- * is gone has no name any more.
- */
-export async function machineNames({
-  api,
-  output,
-}: {
+interface NamingContext {
   readonly api: Client;
   readonly output: Output;
-}): Promise<SayMachine> {
-  const names = new Map((await api.machines()).map(({ id, name }) => [id, name]));
+}
+
+/** Shows machines by name: `n2`, or `n2 (113f16a7…)` with `-o wide`. A removed machine shows its ID. */
+export async function machineNames({ api, output }: NamingContext): Promise<SayMachine> {
+  const names = await namesById(api);
   return (id) => nameText(id, names.get(id), output);
+}
+
+/** Shows machines by name on a terminal, and as {@link machineLegend} in a pipe, where scripts expect it. */
+export async function machineLegends(
+  context: NamingContext,
+  full: boolean = context.output.full,
+): Promise<(id: string, ip?: string) => string> {
+  const { terminal, isData } = context.output;
+  return terminal && !isData ? machineNames(context) : (id, ip) => machineLegend(id, ip, full);
+}
+
+async function namesById(api: Client): Promise<Map<string, string>> {
+  const machines = await Promise.all([api.downMachines(), api.machines()]);
+  return new Map(machines.flat().map(({ id, name }) => [id, name]));
 }
 
 /** Machines as a journal names them: the cluster is asked again where a line comes from a new one. */

@@ -7,6 +7,8 @@ export interface OutputOptions {
   readonly legend?: boolean;
   /** IDs and hashes in full. */
   readonly full?: boolean;
+  /** Standard output is a terminal. */
+  readonly terminal?: boolean;
   /** To standard output; resolves when it is taken, so that a slow reader is waited for. */
   readonly write: (text: string) => Promise<void>;
 }
@@ -21,12 +23,15 @@ export class Output {
   readonly full: boolean;
   /** All columns, and machines by their IDs, too. */
   readonly wide: boolean;
+  /** Standard output is a terminal, so text need not keep fleetctl's format. */
+  readonly terminal: boolean;
   readonly #format: Format;
   /** Text as it is, in any format: bytes of a unit file, say. */
   readonly write: (text: string) => Promise<void>;
 
-  constructor({ format, legend = true, full = false, write }: OutputOptions) {
+  constructor({ format, legend = true, full = false, terminal = false, write }: OutputOptions) {
     this.legend = legend;
+    this.terminal = terminal;
     this.wide = format === "wide";
     this.full = full || this.wide;
     this.#format = format;
@@ -35,7 +40,8 @@ export class Output {
 
   /** The same, whose text goes another way. */
   writingBy(write: OutputOptions["write"]): Output {
-    return new Output({ format: this.#format, legend: this.legend, full: this.full, write });
+    const { legend, full, terminal } = this;
+    return new Output({ format: this.#format, legend, full, terminal, write });
   }
 
   /** A program reads it. */

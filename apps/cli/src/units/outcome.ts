@@ -1,7 +1,7 @@
 import { ClientError, type DesiredState, type MachineInfo, type UnitInfo } from "@flotilla/client";
 import type { Context } from "../context.js";
 import { CliError, errorText, INTERRUPTED, messageOf } from "../errors.js";
-import { machineLegend } from "../output/machine-names.js";
+import { machineLegends } from "../output/machine-names.js";
 import type { Outcomes } from "../output/output.js";
 import { type UnitArgument, unitArgument } from "./unit-source.js";
 
@@ -87,10 +87,10 @@ export function addressOf(
   return ip === undefined ? { machine } : { machine, ip };
 }
 
-/** ` on 113f16a7.../172.17.8.101`, as fleetctl ends a line. */
-export function placeText(
-  { output }: Context,
+/** Returns ` on n2` for a terminal, and fleetctl's ` on 113f16a7.../172.17.8.101` for a pipe. */
+export async function placeText(
+  context: Context,
   { machine, ip }: Pick<UnitOutcome, "machine" | "ip">,
-): string {
-  return machine === undefined ? "" : ` on ${machineLegend(machine, ip, output.full)}`;
+): Promise<string> {
+  return machine === undefined ? "" : ` on ${(await machineLegends(context))(machine, ip)}`;
 }

@@ -23,6 +23,7 @@ beforeEach(async () => {
     view: {
       units: new Map([["x.service", {}]]),
       machines: told,
+      records: { departure: new Map() },
       onChange(listener: () => void) {
         tellChange = listener;
         return () => undefined;

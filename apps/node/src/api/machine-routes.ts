@@ -16,6 +16,7 @@ import { limited } from "../limited.js";
 import { notLaunched } from "../state/registry.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
+import { earlierMachines, lastLines } from "./earlier-journal.js";
 import { sendJson } from "./http-errors.js";
 import { type MachinesOfUnit, machinesOf } from "./machines-of.js";
 import type { Peers } from "./peers.js";
@@ -151,8 +152,7 @@ async function localJournal(call: Call, options: MachineRoutesOptions): Promise<
     follow: query.get("follow") === "true",
     signal,
   });
-  response.writeHead(200, { "content-type": "application/x-ndjson" });
-  response.flushHeaders();
+  beginJournal(response);
   // An empty line now and then keeps a quiet stream from being taken for a dead one on its way.
   const sign = setInterval(() => response.write("\n"), KEEPALIVE_MS);
   try {
@@ -175,8 +175,13 @@ async function journal(call: Call, options: MachineRoutesOptions): Promise<void>
   const { view, reader } = options;
   const { name } = unitName(call.parameters);
   refuseClusterTimer(name, "journal", options);
-  const machines = machinesOf(call, options);
-  if (call.query.get("follow") !== "true") return journalsOf(machines, call, options, pastLines);
+  // A cursor is valid on one machine only.
+  const earlier = call.query.has("after")
+    ? []
+    : earlierMachines(view, name, reader.machinesOf(name));
+  const machines = earlier.length > 0 ? reader.machinesOf(name) : machinesOf(call, options);
+  const follows = call.query.get("follow") === "true";
+  if (!follows && earlier.length === 0) return journalsOf(machines, call, options, pastLines);
   const over = new AbortController();
   const stopLooking = view.onChange(() => {
     const isNew = reader.machinesOf(name).some((machine) => !machines.includes(machine));
@@ -184,7 +189,10 @@ async function journal(call: Call, options: MachineRoutesOptions): Promise<void>
   });
   try {
     const signal = AbortSignal.any([call.signal, over.signal]);
-    await journalsOf(machines, { ...call, signal }, options, (bodies) => {
+    const query = earlier.length > 0 ? await history(machines, earlier, call, options) : call.query;
+    // The client asks again, by which time the unit may have a machine.
+    if (!follows || machines.length === 0) return void call.response.end();
+    await journalsOf(machines, { ...call, query, signal }, options, (bodies) => {
       const isWhole = bodies.length === machines.length;
       const until = isWhole ? signal : limited(signal, options.withoutMs ?? WITHOUT_MS);
       return newLines(bodies, { ...call, signal: until });
@@ -193,6 +201,46 @@ async function journal(call: Call, options: MachineRoutesOptions): Promise<void>
     stopLooking();
     over.abort();
   }
+}
+
+/** Writes the past lines of current and earlier machines in order. Returns the query for what follows them. */
+async function history(
+  machines: readonly string[],
+  earlier: readonly string[],
+  call: Call,
+  options: MachineRoutesOptions,
+): Promise<URLSearchParams> {
+  const { response, signal } = call;
+  const count = numberOption(call.query, "lines");
+  const past = new URLSearchParams(call.query);
+  past.delete("follow");
+  const open = (machine: string): Promise<IncomingMessage> =>
+    openPeer(call, options, machine, `journal?${past}`);
+  const ofEarlier = whoAnswers(earlier.map(open));
+  // Old lines alone would look like the whole journal, so a current machine must answer.
+  const bodies = await Promise.all([
+    whoAnswers(machines.map(open)),
+    machines.length > 0 ? ofEarlier.catch(() => []) : ofEarlier,
+  ]);
+  const rest = new URLSearchParams(call.query);
+  async function* merged(): AsyncGenerator<JournalLine> {
+    for await (const line of inOrder(bodies.flat().map(linesOf))) {
+      if (machines.length === 1 && line.machine === machines[0]) {
+        rest.set("after", String(line.cursor));
+        rest.delete("lines");
+      }
+      yield line;
+    }
+  }
+  beginJournal(response);
+  for await (const line of lastLines(merged(), count)) await write(response, line, signal);
+  return rest;
+}
+
+function beginJournal(response: ServerResponse): void {
+  if (response.headersSent) return;
+  response.writeHead(200, { "content-type": "application/x-ndjson" });
+  response.flushHeaders();
 }
 
 /** This machine's journal, or what `pass` makes of those of others. */
@@ -209,8 +257,7 @@ async function journalsOf(
   const bodies = await whoAnswers(
     machines.map((machine) => openPeer(call, options, machine, `journal?${query}`)),
   );
-  response.writeHead(200, { "content-type": "application/x-ndjson" });
-  response.flushHeaders();
+  beginJournal(response);
   await pass(bodies, call);
   response.end();
 }

@@ -16,6 +16,7 @@ import { storeClientFiles } from "../store/store-tls.js";
 import { clusterRoutes } from "./cluster-routes.js";
 import type { Checks } from "./doctor/checks.js";
 import { doctorRoute } from "./doctor/doctor-route.js";
+import { downMachineRoutes } from "./down-machine-routes.js";
 import { eventRoutes } from "./events/event-routes.js";
 import { execRoutes } from "./exec/exec-routes.js";
 import { FLEET_PREFIXES, fleetApi } from "./fleet/fleet-api.js";
@@ -116,6 +117,7 @@ export class NodeRoutes {
     const { checks = [] } = this.#options;
     reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt, checks });
     doctorRoute(router, { view, peers, reader, cluster, checks });
+    downMachineRoutes(router, { store, keys, view });
     rebalanceRoute(router, { store, keys, view, planner });
     eventRoutes(router, { store, keys, view });
     machineRoutes(router, {

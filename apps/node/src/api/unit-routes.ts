@@ -13,6 +13,7 @@ import * as v from "valibot";
 import { messageOf, NodeError } from "../errors.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
+import { departuresOf } from "../state/departures.js";
 import { isClusterTimer } from "../state/launch.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
@@ -178,6 +179,7 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
       ...(choice === undefined ? {} : { choice }),
       load,
     })),
+    departures: departuresOf(options.view, name),
   };
   sendJson(response, 200, explanation);
 }

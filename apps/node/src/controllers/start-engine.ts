@@ -3,6 +3,7 @@ import { DrainDuty } from "./drains/drain-duty.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { RetryDuty } from "./retries/retry-duty.js";
 import { RolloutDuty } from "./rollouts/rollout-duty.js";
+import { RosterDuty } from "./roster/roster-duty.js";
 import { TimerDuty } from "./timers/timer-duty.js";
 
 /** An engine with everything that is its business while it leads. */
@@ -15,5 +16,6 @@ export function startEngine(options: EngineOptions & { readonly models: UnitMode
   engine.addDuty("rollouts", new RolloutDuty({ ...known, log: log.child({ part: "rollout" }) }));
   engine.addDuty("retries", new RetryDuty({ ...known, log: log.child({ part: "retries" }) }));
   engine.addDuty("timers", new TimerDuty({ ...known, log: log.child({ part: "timers" }) }));
+  engine.addDuty("roster", new RosterDuty(known));
   return engine;
 }

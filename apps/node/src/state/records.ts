@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { CORE_KINDS } from "./kinds/core.js";
+import { HISTORY_KINDS } from "./kinds/history.js";
 import { IMAGE_KINDS } from "./kinds/images.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
@@ -10,6 +11,7 @@ import { withFacts, withoutFacts } from "./machine-facts.js";
 export type { Availability, Desired } from "./kinds/core.js";
 
 type Kinds = typeof CORE_KINDS &
+  typeof HISTORY_KINDS &
   typeof IMAGE_KINDS &
   typeof MEMBERSHIP_KINDS &
   typeof NETWORK_KINDS &
@@ -18,6 +20,7 @@ type Kinds = typeof CORE_KINDS &
 /** Every kind of record in the cluster state. */
 export const RECORD_KINDS: Kinds = {
   ...CORE_KINDS,
+  ...HISTORY_KINDS,
   ...IMAGE_KINDS,
   ...MEMBERSHIP_KINDS,
   ...NETWORK_KINDS,

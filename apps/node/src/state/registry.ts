@@ -256,6 +256,7 @@ export class Registry {
         deleteOp(this.#keys.finished(name)),
         deleteOp(this.#keys.failure(name)),
         deleteOp(this.#keys.timer(name)),
+        deleteOp(this.#keys.of("departure", name)),
       ],
     });
     await this.#view.reaches(result.revision);

@@ -50,3 +50,33 @@ export interface PutAvailability {
   /** While draining: units that may be on their way; 1 by default. */
   readonly atOnce?: number;
 }
+
+/** A machine that has been part of the cluster, is not running and has not been removed. */
+export interface DownMachine {
+  readonly id: string;
+  readonly name: string;
+  readonly ip: string;
+  /** When the cluster noticed, in milliseconds since the epoch. Absent if that is unknown. */
+  readonly since?: number;
+}
+
+/** Why a unit left a machine. `scheduler` covers constraints, preemption and rebalancing. */
+export type DepartureCause =
+  | "machine-down"
+  | "machine-shutdown"
+  | "drain"
+  | "failure"
+  | "unload"
+  | "scheduler";
+
+/** A machine that a unit has left. */
+export interface Departure {
+  /** The machine's ID. */
+  readonly machine: string;
+  readonly name: string;
+  readonly cause: DepartureCause;
+  /** The cause in words. */
+  readonly reason: string;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+}

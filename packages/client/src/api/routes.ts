@@ -3,7 +3,13 @@ import type { Diagnosis } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
 import type { ImageRoutes } from "./images.js";
-import type { MachineInfo, PostRebalance, PutAvailability, Rebalancing } from "./machines.js";
+import type {
+  DownMachine,
+  MachineInfo,
+  PostRebalance,
+  PutAvailability,
+  Rebalancing,
+} from "./machines.js";
 import type { MembershipRoutes } from "./membership.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
 import type { Reports } from "./reports.js";
@@ -61,6 +67,10 @@ export interface Routes extends ImageRoutes, MembershipRoutes, SecretRoutes {
   "GET /flotilla/v1/cluster": { role: "read"; gives: ClusterInfo };
   /** The machines that are alive, by ID. */
   "GET /flotilla/v1/machines": { role: "read"; gives: MachineInfo[] };
+  /** Lists the machines that are down and have not been removed, by name. */
+  "GET /flotilla/v1/machines/down": { role: "read"; gives: DownMachine[] };
+  /** Stops listing a machine that is down. For one that ran `flotillad join`, delete its member instead. */
+  "DELETE /flotilla/v1/machines/down/:id": { role: "admin"; gives: null };
   /** Cordons or drains a machine, or lets it take units again. */
   "PUT /flotilla/v1/machines/:id/availability": {
     role: "admin";
@@ -110,7 +120,7 @@ export interface Routes extends ImageRoutes, MembershipRoutes, SecretRoutes {
   };
   /** What each machine that has the unit knows of it. */
   "GET /flotilla/v1/units/:name/status": { role: "read"; gives: UnitStatusReport[] };
-  /** What a unit wrote, on all its machines, a line each; every 15 s an empty one is a sign of life. */
+  /** Streams a unit's journal from its current and earlier machines. An empty line every 15 s is a keepalive. */
   "GET /flotilla/v1/units/:name/journal": {
     role: "read";
     query: JournalQuery;

@@ -1,3 +1,5 @@
+import type { Departure } from "./machines.js";
+
 /** What is wanted of a unit: only kept, on a machine, or running there. */
 export type DesiredState = "inactive" | "loaded" | "launched";
 
@@ -141,4 +143,6 @@ export interface Explanation {
     /** Units there, global ones counted. */
     readonly load: number;
   }[];
+  /** The last five machines that the unit has left, newest first. Absent on older nodes. */
+  readonly departures?: readonly Departure[];
 }

@@ -25,7 +25,10 @@ export function diagnose(input: DiagnosisInput): Finding[] {
   return [
     ...storeFindings(cluster, down),
     ...silent.map(silentMachine),
-    ...findings,
+    // A store member that is down has a more specific finding.
+    ...findings.filter(
+      ({ code, where }) => code !== "machine-down" || !down.some(({ name }) => name === where),
+    ),
     ...reports.flatMap((report) => machineFindings(report, { cluster, downUrls, now })),
     ...versionFindings(reports),
     ...unitFindings(units, states, reports),

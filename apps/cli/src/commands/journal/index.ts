@@ -54,6 +54,7 @@ export async function journal(
     });
   if (follow && !isOne) return followUnits(context, selection, query, show);
   if (only === undefined) throw selection.nothing();
+  if (isOne) await warnOfDownMachines(context, only);
   const readers = units.map((unit) =>
     isOne ? api.journal(unit, query) : linesOf(context, unit, query),
   );
@@ -73,6 +74,18 @@ function servingTemplates(
     const socket = name.replace(/@\.service$/, ".socket");
     return socket !== name && names.includes(socket) && selection.concerns(name);
   });
+}
+
+/** A journal stays on the machine that wrote it. */
+async function warnOfDownMachines({ api, warn }: Context, unit: string): Promise<void> {
+  // The journal request reports any error.
+  const down = await api.downMachines().catch(() => []);
+  if (down.length === 0) return;
+  const departures = (await api.explain(unit).catch(() => undefined))?.departures ?? [];
+  for (const { id, name } of down) {
+    if (!departures.some(({ machine }) => machine === id)) continue;
+    warn(`WARNING: earlier lines of ${unit} are on ${name}, which is down`);
+  }
 }
 
 function queryOf({ follow, since, tail, lines = tail }: JournalCommandOptions): JournalQuery {

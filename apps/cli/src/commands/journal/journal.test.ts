@@ -26,6 +26,7 @@ const MACHINES = [{ id: LINE.machine, name: "n1" }];
 /** A cluster with these instances, of which none writes more or is destroyed after its last line. */
 const api = {
   machines: async () => MACHINES,
+  downMachines: async () => [],
   units: async () => ["web@.service", ...Object.keys(LINES)].map((name) => ({ name })),
   async *journal(unit: string): AsyncGenerator<JournalLine> {
     for (const timestamp of LINES[unit] ?? []) yield lineOf(unit, timestamp);

@@ -7,6 +7,7 @@ import { machineId } from "../../output/machine-names.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { poll } from "../../units/wait.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "../wait-options.js";
+import { forgetMachines, listUnenrolled } from "./unenrolled.js";
 
 const ID_PREFIX_MIN = 3;
 
@@ -34,10 +35,9 @@ export function addRoles(machine: Command, context: ContextOf): void {
     .option("--all", "include removed machines", false)
     .option("--no-legend", "no heading")
     .action(async ({ all }: { all: boolean }, command: Command) => {
-      const { api, output, warn } = context(command);
+      const { api, output } = context(command);
       const members = await api.membership.members();
-      if (members.length === 0)
-        warn("flotillad init did not create this cluster; see flotilla list-machines");
+      if (members.length === 0) return listUnenrolled({ api, output });
       const shown = members.filter(({ state }) => all || state !== "removed");
       await output.show(shown, () => rowsText(shown, COLUMNS, Object.keys(COLUMNS), output));
     });
@@ -95,6 +95,7 @@ async function change(
 ): Promise<void> {
   const { api, output } = context;
   let members = await api.membership.members();
+  if (members.length === 0 && goal === "removed") return forgetMachines(context, names);
   const answering = (await api.cluster()).machine;
   // The machine that answers goes last, because it stops answering once it is removed.
   const targets = [...new Set(names.map((name) => findMember(members, name)))].sort(

@@ -6,6 +6,7 @@ import { collectReports } from "../report-routes.js";
 import type { Router } from "../router.js";
 import type { UnitReader } from "../unit-info.js";
 import { type Checks, runChecks } from "./checks.js";
+import { stateFindings } from "./state-findings.js";
 
 export interface DoctorRouteOptions {
   readonly view: ClusterView;
@@ -24,12 +25,13 @@ export function doctorRoute(router: Router, options: DoctorRouteOptions): void {
       collectReports(options, { signal, withFindings: true }),
       runChecks(checks, "cluster", signal),
     ]);
+    const cluster = options.cluster();
     const findings = diagnose({
       ...reports,
-      cluster: options.cluster(),
+      cluster,
       units: reader.names().flatMap((name) => reader.info(name) ?? []),
       states: reader.allStates(),
-      findings: clusterFindings,
+      findings: [...stateFindings(options.view, cluster), ...clusterFindings],
       now: Date.now(),
     });
     const machinesChecked = reports.reports.length;

@@ -1,6 +1,7 @@
 import type { Compare } from "@flotilla/kv";
 import type { Action } from "@flotilla/scheduler";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { recordDeparture } from "../../state/departures.js";
 import { GUARDS_MAX, type GuardedWrite } from "../../state/guarded-writes.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
@@ -60,7 +61,11 @@ export function decisions(actions: readonly Action[], context: DecisionContext):
     decided.set(unit, {
       actions: [...(decided.get(unit)?.actions ?? []), action],
       compare: [...compare],
-      success: [putOp(keys.schedule(unit), encodeRecord("schedule", { machine, reason }))],
+      success: [
+        putOp(keys.schedule(unit), encodeRecord("schedule", { machine, reason })),
+        // The put replaces the deletion of the old schedule. The record of the departure stays.
+        ...(decided.get(unit)?.success.slice(1) ?? []),
+      ],
     });
   }
   return [...decided.values()];
@@ -82,7 +87,8 @@ function isFrozen({ unit, machine }: Action, view: ClusterView): boolean {
 function unschedule(action: Action, { view, keys }: DecisionContext): Decision {
   const key = keys.schedule(action.unit);
   const known = view.schedule.get(action.unit)?.modRevision ?? 0;
-  return { actions: [action], compare: [unchanged(key, known)], success: [deleteOp(key)] };
+  const success = [deleteOp(key), ...recordDeparture({ view, keys }, action, Date.now())];
+  return { actions: [action], compare: [unchanged(key, known)], success };
 }
 
 /** The same objects for all units of a machine, so that those who come together ask once. */

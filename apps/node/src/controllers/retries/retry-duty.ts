@@ -2,6 +2,7 @@ import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { recordDeparture } from "../../state/departures.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { launchOf } from "../../state/launch.js";
 import { encodeRecord, type StateRecord, unknownFields } from "../../state/records.js";
@@ -64,7 +65,10 @@ export class RetryDuty implements LeaderDuty {
     ];
     if (retry.type === "write" && retry.leaves) {
       compare.push(unchanged(keys.schedule(name), view.schedule.get(name)?.modRevision ?? 0));
+      const machine = view.schedule.get(name)?.value.machine ?? "";
+      const leaving = { unit: name, machine, cause: "failure", reason: "it failed there" } as const;
       success.push(deleteOp(keys.schedule(name)));
+      success.push(...recordDeparture(this.#options, leaving, this.#now()));
     }
     const result = await store.txn({ compare, success });
     if (result.succeeded && retry.type === "write") {

@@ -1,0 +1,30 @@
+import type { JournalLine } from "@flotilla/client";
+import type { ClusterView } from "../state/cluster-view.js";
+import { departuresOf } from "../state/departures.js";
+
+/** A merged journal is cut to its last lines in memory. Above this count, each machine's share is returned. */
+const BUFFERED_LINES_MAX = 10_000;
+
+/** Returns the live machines, other than `current`, that had the unit earlier and may have its journal. */
+export function earlierMachines(
+  view: ClusterView,
+  unit: string,
+  current: readonly string[],
+): string[] {
+  const left = new Set(departuresOf(view, unit).map(({ machine }) => machine));
+  return [...left].filter((machine) => view.machines.has(machine) && !current.includes(machine));
+}
+
+/** Yields the last `count` lines, or all lines if `count` is undefined. */
+export async function* lastLines(
+  lines: AsyncIterable<JournalLine>,
+  count: number | undefined,
+): AsyncGenerator<JournalLine> {
+  if (count === undefined || count > BUFFERED_LINES_MAX) return yield* lines;
+  const kept: JournalLine[] = [];
+  for await (const line of lines) {
+    kept.push(line);
+    if (kept.length > count) kept.shift();
+  }
+  yield* kept;
+}

@@ -1,0 +1,69 @@
+import type { KeyValue, RequestOp } from "@flotilla/kv";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord, type Records } from "../../state/records.js";
+import { deleteOp, putOp, sameCreation, unchanged } from "../../state/registry.js";
+import type { LeaderDuty } from "../engine.js";
+
+/** Down machines that stay listed. Beyond that, those that have been down longest are dropped. */
+const DOWN_MAX = 1_000;
+/** Changes per transaction. This fits the smallest supported --max-txn-ops. */
+const CHANGES_MAX = 12;
+
+/** A machine's new roster record, or undefined to delete it. */
+type Change = readonly [id: string, record: Records["roster"] | undefined];
+
+/** Returns the changes that bring the roster up to date with the live machines. */
+export function rosterChanges(
+  { machines, records, unreadable }: Pick<ClusterView, "machines" | "records" | "unreadable">,
+  now: number,
+): Change[] {
+  const changes: Change[] = [];
+  for (const [id, { value }] of machines) {
+    const { name, ip } = value;
+    const { downSince, ...known } = records.roster.get(id)?.value ?? { name: "", ip: "" };
+    const isCurrent = known.name === name && known.ip === ip && downSince === undefined;
+    if (isCurrent || unreadable.has(`roster/${id}`)) continue;
+    changes.push([id, { ...known, name, ip }]);
+  }
+  const down: [id: string, since: number][] = [];
+  for (const [id, { value }] of records.roster) {
+    if (machines.has(id) || unreadable.has(`machines/${id}`)) continue;
+    if (records.member.get(id)?.value.removed) changes.push([id, undefined]);
+    else if (value.downSince === undefined) changes.push([id, { ...value, downSince: now }]);
+    else down.push([id, value.downSince]);
+  }
+  if (down.length <= DOWN_MAX) return changes;
+  const oldest = down.sort(([, a], [, b]) => b - a).slice(DOWN_MAX);
+  return [...changes, ...oldest.map(([id]): Change => [id, undefined])];
+}
+
+interface RosterDutyOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+}
+
+/** Remembers machines beyond their lease, so that a dead one stays listed as down. */
+export class RosterDuty implements LeaderDuty {
+  readonly #options: RosterDutyOptions;
+
+  constructor(options: RosterDutyOptions) {
+    this.#options = options;
+  }
+
+  async run(leadership: number): Promise<number | undefined> {
+    const { store, keys, view } = this.#options;
+    const changes = rosterChanges(view, Date.now()).slice(0, CHANGES_MAX);
+    if (changes.length === 0) return undefined;
+    const compare = [sameCreation(keys.engine, leadership)];
+    const success: RequestOp[] = [];
+    for (const [id, record] of changes) {
+      const key = keys.of("roster", id);
+      compare.push(unchanged(key, view.records.roster.get(id)?.modRevision ?? 0));
+      success.push(record ? putOp(key, encodeRecord("roster", record)) : deleteOp(key));
+    }
+    await view.reaches((await store.txn({ compare, success })).revision);
+    return 0;
+  }
+}
