@@ -20,6 +20,7 @@ import { gaveUp } from "./gave-up.js";
 import { HealthMonitor } from "./health/health-monitor.js";
 import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
+import { LeavingUnits } from "./leaving-units.js";
 import type { MachinePresence } from "./machine-presence.js";
 import { ServiceRegistrar } from "./service-registrar.js";
 import { ServingUnits } from "./serving-units.js";
@@ -97,12 +98,26 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     // The file in the cluster may be the next version already.
     isRouted: (name) => isRouted(parseUnit(name, supervisor.content(name) ?? "").model),
   });
+  const leaving: LeavingUnits = new LeavingUnits({
+    isBackend(name) {
+      const content = supervisor.content(name) ?? "";
+      if (!content.includes("Ingress")) return false;
+      const isActive = supervisor
+        .list()
+        .some((one) => one.name === name && one.active === "active");
+      return isActive && parseUnit(name, content).model?.flotilla.ingress !== undefined;
+    },
+    publish(name) {
+      publisher.changed(name);
+      return publisher.settled();
+    },
+  });
   const refresh = (name: string): void => {
     serving.refresh(name);
     registrar.refresh(name);
   };
   const withdraw = async (name: string): Promise<void> => {
-    await Promise.all([serving.withdraw(name), registrar.withdraw(name)]);
+    await Promise.all([serving.withdraw(name), registrar.withdraw(name), leaving.withdraw(name)]);
   };
   const sidekicks = new Sidekicks({
     supervisor,
@@ -138,6 +153,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     machineId,
     loadedUnit: (name) => agent.loadedUnit(name),
     healthOf: (name) => health.state(name),
+    isLeaving: (name) => leaving.has(name),
     gaveUp: (status) => health.gaveUp(status.name) || gaveUp(status, parsed(status.name)?.model),
     isDone: (status, loaded) => isDone(status, loaded, parsed(status.name)?.model),
     completionOf: (status, loaded) =>
@@ -175,6 +191,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
         return await supervisor.restart(name);
       } finally {
         // One that was not restarted is up still.
+        publisher.changed(name);
         refresh(name);
       }
     },

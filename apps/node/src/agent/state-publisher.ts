@@ -23,6 +23,8 @@ export interface StatePublisherOptions {
   readonly loadedUnit: (name: string) => LoadedUnit | undefined;
   /** Of a unit with health checks. */
   readonly healthOf: (name: string) => HealthState | undefined;
+  /** Tells whether a unit is being taken out of ingress. */
+  readonly isLeaving?: (name: string) => boolean;
   /** Its machine has given it up. */
   readonly gaveUp: (status: UnitStatus) => boolean;
   /** It has nothing more to do here, and those who need it can start. */
@@ -203,6 +205,7 @@ export class StatePublisher implements AsyncDisposable {
     const record = encodeRecord("state", {
       ...toRecord(status, loaded),
       ...(health === undefined ? {} : { health }),
+      ...(this.#options.isLeaving?.(name) ? { leaving: true } : {}),
       ...(gaveUp(status) ? { gaveUp: true } : {}),
       ...(isDone(status, loaded) ? { done: true } : {}),
     });

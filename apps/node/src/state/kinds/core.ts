@@ -144,6 +144,8 @@ const schemas = {
     changedAt: v.number(),
     /** Of a unit with health checks. */
     health: v.exactOptional(v.picklist(["starting", "healthy", "unready", "unhealthy"])),
+    /** It is about to be stopped, so ingress must send it no more requests. */
+    leaving: v.exactOptional(v.boolean()),
     /** It failed though Restart= wants it to run, or is never well for long: its machine has given it up. */
     gaveUp: v.exactOptional(v.boolean()),
     /** The launch that it was started for and that is over there, whatever it came to. */

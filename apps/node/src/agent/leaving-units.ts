@@ -1,0 +1,41 @@
+import { setTimeout as sleep } from "node:timers/promises";
+
+/** The dependencies of {@link LeavingUnits}. */
+export interface LeavingUnitsOptions {
+  /** Tells whether a unit is active and an ingress route leads to it. */
+  readonly isBackend: (unit: string) => boolean;
+  /** Publishes a unit's state, and resolves when it is stored. */
+  readonly publish: (unit: string) => Promise<void>;
+}
+
+/** How long a stop waits for an unreachable store, in milliseconds. */
+const PUBLISH_MS = 2_000;
+/** The time for proxies to see the change and for short requests to finish, in milliseconds. */
+const DRAIN_MS = 1_000;
+
+/** Takes units out of ingress before they are stopped or restarted. */
+export class LeavingUnits {
+  readonly #options: LeavingUnitsOptions;
+  readonly #leaving = new Map<string, Promise<void>>();
+
+  constructor(options: LeavingUnitsOptions) {
+    this.#options = options;
+  }
+
+  has(unit: string): boolean {
+    return this.#leaving.has(unit);
+  }
+
+  /** Resolves once no proxy sends requests to the unit. Its next published state ends the withdrawal. */
+  async withdraw(unit: string): Promise<void> {
+    const { isBackend, publish } = this.#options;
+    if (!this.#leaving.has(unit) && isBackend(unit)) {
+      const drained = Promise.resolve()
+        .then(() => Promise.race([publish(unit), sleep(PUBLISH_MS, undefined, { ref: false })]))
+        .then(() => sleep(DRAIN_MS))
+        .finally(() => this.#leaving.delete(unit));
+      this.#leaving.set(unit, drained);
+    }
+    await this.#leaving.get(unit);
+  }
+}
