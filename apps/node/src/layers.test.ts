@@ -8,7 +8,7 @@ const LAYERS = [
   ["api"],
   ["controllers"],
   ["agent"],
-  ["images", "network", "secrets"],
+  ["images", "ingress", "network", "secrets"],
   ["state"],
   ["store", "pki", "config"],
   ["."],

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { askThrough, secretPeerRoutes } from "../api/secrets/peer-routes.js";
 import { secretRoutes } from "../api/secrets/secret-routes.js";
 import type { DataDirectory } from "../config/data-directory.js";
@@ -17,6 +18,8 @@ const PRUNE_MS = 2_000;
 
 /** Features open in a fixed order, and all of them share their daemon's one key ring. */
 const rings = new WeakMap<DataDirectory, KeyRing>();
+
+const deliveries = new WeakMap<DataDirectory, Delivery>();
 
 function ringOf(context: FeatureContext): KeyRing {
   const { config, directory, member, peers, log } = context;
@@ -40,6 +43,13 @@ export function sealerOf(context: FeatureContext): Sealer {
   return ringOf(context);
 }
 
+/** The delivery of decrypted values, for features that are opened after secrets. */
+export function deliveryOf({ directory }: FeatureContext): Delivery {
+  const delivery = deliveries.get(directory);
+  assert(delivery !== undefined, "secrets must be opened first");
+  return delivery;
+}
+
 /** Adds secrets and config files to the daemon. */
 export async function openSecrets(context: FeatureContext): Promise<Feature> {
   const { view, peers, machineId } = context;
@@ -50,6 +60,7 @@ export async function openSecrets(context: FeatureContext): Promise<Feature> {
   const ring = ringOf(context);
   const vault = new Vault({ ...context, sealer: ring });
   const delivery = new Delivery({ ...context, ring, vault, ask: askThrough(peers), lease });
+  deliveries.set(context.directory, delivery);
   const tmpfs = findTmpfs();
   if (tmpfs === undefined)
     log.warn("no tmpfs on /run or /dev/shm: units with secrets run elsewhere");

@@ -27,7 +27,7 @@ export interface CertificateRequest {
   /** The common name: a machine ID, or the name of a person or program. */
   readonly name: string;
   /** The organizational unit. */
-  readonly role: MachineRole | Role;
+  readonly role: MachineRole | Role | "ingress";
   readonly publicKey: KeyObject;
   /** IP addresses and host names that it may serve. Without any, it is for clients only. */
   readonly hosts: readonly string[];

@@ -34,17 +34,23 @@ const STORE_MS = 5_000;
 /** Brings values from the managers to the machines whose units need them. */
 export class Delivery {
   readonly #options: DeliveryOptions;
+  readonly #consumers: ((machine: string) => readonly string[])[] = [];
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
   }
 
-  /** The values that the units scheduled on a machine need. */
+  /** Lets machines fetch further values. `consumer` returns the IDs that one machine needs. */
+  addConsumer(consumer: (machine: string) => readonly string[]): void {
+    this.#consumers.push(consumer);
+  }
+
+  /** The values that a machine's units and consumers need. */
   neededOn(machine: string): Set<string> {
     const { view, planner, models } = this.#options;
     const units = [...planner.current().globalUnits(machine)];
     for (const [unit, { value }] of view.schedule) if (value.machine === machine) units.push(unit);
-    const needed = new Set<string>();
+    const needed = new Set(this.#consumers.flatMap((consumer) => consumer(machine)));
     for (const unit of units) {
       const file = fileOn(view, unit, machine);
       if (file === undefined || view.desired.get(unit)?.value.state === "inactive") continue;

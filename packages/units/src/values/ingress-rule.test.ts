@@ -5,11 +5,11 @@ function load(lines, name = "web@81.service") {
   return loadUnit(name, parseUnitFile(`[Service]\nExecStart=/bin/true\n[X-Flotilla]\n${lines}\n`));
 }
 
-const plain = { host: "a.example", path: "/", port: 80, tls: "auto", strip: false };
+const plain = { host: "a.example", path: "/", port: 80, tls: "auto", strip: false, shared: false };
 
 it.each([
   ["a.example 80", {}],
-  ["A.Example./ 80", {}],
+  ["A.Example./ 80 shared=yes", { shared: true }],
   ["a.example/api/v1/ 80 strip=yes", { path: "/api/v1", strip: true }],
   ["n%i.example 80%i tls=off", { host: "n81.example", port: 8081, tls: "off" }],
   ["*.a.example 80 tls=internal", { host: "*.a.example", tls: "internal" }],

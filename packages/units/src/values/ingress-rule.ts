@@ -16,6 +16,8 @@ export interface IngressRule {
   readonly secrets?: { readonly cert: string; readonly key: string };
   /** Remove `path` from the request before it is forwarded. */
   readonly strip: boolean;
+  /** Other units that also set it may serve the same host and path. */
+  readonly shared: boolean;
 }
 
 /** The reason why a value is not a rule. `word` is the index of the offending word. */
@@ -28,7 +30,7 @@ export interface IngressProblem {
 const FORM = "Write Ingress=HOST[/PATH] PORT, as in Ingress=shop.example.com 8080.";
 const LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const TLS_MODES = ["auto", "acme", "internal", "off"] as const;
-const OPTIONS = ["tls", "cert", "key", "strip"];
+const OPTIONS = ["tls", "cert", "key", "strip", "shared"];
 const PATH_MAX = 256;
 
 /**
@@ -36,7 +38,7 @@ const PATH_MAX = 256;
  *
  * @example
  * readIngressRule(["shop.example.com/api", "8080", "strip=yes"]);
- * // { host: "shop.example.com", path: "/api", port: 8080, tls: "auto", strip: true }
+ * // { host: "shop.example.com", path: "/api", port: 8080, tls: "auto", strip: true, shared: false }
  */
 export function readIngressRule(words: readonly string[]): IngressRule | IngressProblem {
   const [address = "", portText, ...rest] = words;
@@ -82,7 +84,7 @@ function isHost(host: string): boolean {
 
 function readOptions(
   words: readonly string[],
-): Pick<IngressRule, "tls" | "secrets" | "strip"> | IngressProblem {
+): Pick<IngressRule, "tls" | "secrets" | "strip" | "shared"> | IngressProblem {
   const given = new Map<string, string>();
   for (const [index, text] of words.entries()) {
     const [, option = text, value = ""] = /^([^=]*)=(.*)$/s.exec(text) ?? [];
@@ -92,18 +94,19 @@ function readOptions(
     if (problem !== undefined) return { ...problem, word: index + 2 };
     given.set(option, value);
   }
-  const strip = /^(yes|true)$/.test(given.get("strip") ?? "");
+  const isOn = (option: string): boolean => /^(yes|true)$/.test(given.get(option) ?? "");
+  const flags = { strip: isOn("strip"), shared: isOn("shared") };
   const cert = given.get("cert");
   if (cert === undefined && given.has("key")) {
     return { message: "key= needs cert=.", hint: "Add cert=SECRET.", word: 2 };
   }
   if (cert === undefined) {
-    return { tls: TLS_MODES.find((mode) => mode === given.get("tls")) ?? "auto", strip };
+    return { tls: TLS_MODES.find((mode) => mode === given.get("tls")) ?? "auto", ...flags };
   }
   if (given.has("tls")) {
     return { message: "cert= cannot be combined with tls=.", hint: "Remove tls=.", word: 2 };
   }
-  return { tls: "secret", secrets: { cert, key: given.get("key") ?? cert }, strip };
+  return { tls: "secret", secrets: { cert, key: given.get("key") ?? cert }, ...flags };
 }
 
 function checkOption(option: string, value: string): Omit<IngressProblem, "word"> | undefined {
@@ -116,7 +119,7 @@ function checkOption(option: string, value: string): Omit<IngressProblem, "word"
     const isMode = TLS_MODES.some((mode) => mode === value);
     return isMode ? undefined : { message, hint: `Use one of ${TLS_MODES.join(", ")}.` };
   }
-  if (option === "strip") {
+  if (option === "strip" || option === "shared") {
     return /^(yes|no|true|false)$/.test(value) ? undefined : { message, hint: "Use yes or no." };
   }
   return isSecretName(value) ? undefined : { message, hint: `Name a secret. ${SECRET_NAME_RULE}` };
