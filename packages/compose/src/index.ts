@@ -1,5 +1,9 @@
+export { dependencyOrder } from "./dependency-order.js";
 export type { ComposeErrorCode, ComposeErrorOptions, SourceLocation } from "./errors.js";
 export { ComposeError, formatLocation } from "./errors.js";
+export { formatProject, type ProjectFormat } from "./format-project.js";
+export { LIMITS } from "./limits.js";
+export { loadProject } from "./load-project.js";
 export type * from "./model/deploy.js";
 export type * from "./model/project.js";
 export type * from "./model/service.js";

@@ -39,6 +39,8 @@ export interface Project extends Extensions {
   readonly warnings: readonly Warning[];
   /** Returns where a key was written. For a default or absent key, returns its nearest parent. */
   readonly locate: (path: KeyPath) => SourceLocation;
+  /** Returns true if the path leads to a bind mount whose source was relative or started with `~`. */
+  readonly isRelativePath: (path: KeyPath) => boolean;
 }
 
 /** A top-level network. */

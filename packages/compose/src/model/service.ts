@@ -57,6 +57,8 @@ export interface Service extends Extensions {
   readonly ipc?: string;
   readonly isolation?: string;
   readonly labels?: Mapping;
+  /** The files whose content is already in `labels`. */
+  readonly label_file?: readonly string[];
   /** `SERVICE` or `SERVICE:ALIAS` entries. */
   readonly links?: readonly string[];
   readonly logging?: { readonly driver?: string; readonly options?: Mapping };

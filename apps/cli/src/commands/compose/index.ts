@@ -1,0 +1,27 @@
+import type { Command } from "commander";
+import type { ContextOf } from "../../context.js";
+import type { Environment } from "../../global-options.js";
+import { addConfig } from "./config.js";
+
+/** Adds `flotilla compose`. Its commands import `@flotilla/compose` only when they run. */
+export function addCompose(program: Command, _context: ContextOf, environment: Environment): void {
+  const collect = (value: string, previous: string[] = []): string[] => [...previous, value];
+  const compose = program
+    .command("compose")
+    .description("run an application from Compose files")
+    // These options precede the verb, so that a verb can have its own -f or -p.
+    .enablePositionalOptions()
+    .option("-f, --file <file>", "Compose file, or - for standard input; repeat to merge", collect)
+    .option("-p, --project-name <name>", "project name (default: name: or the directory's name)")
+    .option("--profile <name>", "enable a profile; repeatable", collect)
+    .option(
+      "--env-file <file>",
+      "read variables from this file instead of .env; repeatable",
+      collect,
+    )
+    .option(
+      "--project-directory <path>",
+      "base of relative paths (default: the first file's directory)",
+    );
+  addConfig(compose, environment);
+}

@@ -1,0 +1,56 @@
+import type { LoadOptions, Project } from "@flotilla/compose";
+import type { Command } from "commander";
+import { CliError } from "../../errors.js";
+import type { Environment } from "../../global-options.js";
+import { printable } from "../../output/printable.js";
+
+/** The options of `flotilla compose`, which precede the verb. */
+export interface ComposeOptions {
+  readonly file?: string[];
+  readonly projectName?: string;
+  readonly profile?: string[];
+  readonly envFile?: string[];
+  readonly projectDirectory?: string;
+}
+
+/** Loads the project for a verb of `flotilla compose`, and prints its warnings. */
+export async function loadComposeProject(
+  command: Command,
+  environment: Environment,
+  overrides: Pick<LoadOptions, "services" | "profiles"> = {},
+): Promise<Project> {
+  const options = command.parent?.opts<ComposeOptions>() ?? {};
+  const { formatLocation, loadProject } = await import("@flotilla/compose");
+  const project = await withComposeErrors(() =>
+    loadProject({
+      cwd: process.cwd(),
+      environment,
+      files: options.file,
+      name: options.projectName,
+      profiles: options.profile,
+      envFiles: options.envFile,
+      projectDirectory: options.projectDirectory,
+      // Opens standard input only if a file is `-`.
+      stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
+      ...overrides,
+    }),
+  );
+  for (const { message, location } of project.warnings) {
+    const place = location === undefined ? "" : `${formatLocation(location)}: `;
+    process.stderr.write(`WARNING: ${printable(place + message)}\n`);
+  }
+  return project;
+}
+
+/** Runs `action`, and converts a `ComposeError` to a {@link CliError} with the same hint. */
+export async function withComposeErrors<T>(action: () => T | Promise<T>): Promise<T> {
+  try {
+    return await action();
+  } catch (error) {
+    const { ComposeError } = await import("@flotilla/compose");
+    if (!ComposeError.is(error)) throw error;
+    const { code, hint, details } = error;
+    const exitCode = code === "invalid-argument" ? 2 : 1;
+    throw new CliError(error.message, { code, hint, details, exitCode, cause: error });
+  }
+}

@@ -1,0 +1,118 @@
+import type { Lookup } from "../document/interpolate.js";
+import {
+  type Data,
+  type Dict,
+  dict,
+  entriesAt,
+  get,
+  isNull,
+  itemsAt,
+  type Node,
+  nodeOf,
+  type Scalar,
+  scalar,
+  textAt,
+} from "../document/node.js";
+import { absolutePath, type Scope } from "../schema/shape.js";
+
+/** Applies the defaults that depend on the directory or variables of a possibly included project. */
+export function applyScopeDefaults(root: Node, scope: Scope): void {
+  for (const service of entriesAt(root, "services").values()) {
+    setDefault(get(service, "build"), "context", scope.directory);
+  }
+  for (const volume of entriesAt(root, "volumes").values()) {
+    const device = get(volume, "driver_opts", "device");
+    const isBind =
+      textAt(volume, "driver") === "local" && textAt(volume, "driver_opts", "o") === "bind";
+    if (isBind && device?.kind === "scalar") {
+      entriesAt(volume, "driver_opts").set(
+        "device",
+        scalar(absolutePath(device.text, scope), device.at),
+      );
+    }
+  }
+  for (const section of ["secrets", "configs"]) {
+    for (const definition of entriesAt(root, section).values()) {
+      const name = get(definition, "environment");
+      const resolved = name?.kind === "scalar" ? scope.lookup(name.text) : undefined;
+      if (resolved === undefined) continue;
+      entriesAt(definition).set("environment", { ...(name as Scalar), resolved });
+    }
+  }
+}
+
+/** Applies the defaults of the whole project: names, the default network and implied dependencies. */
+export function applyProjectDefaults(root: Dict, project: string, lookup: Lookup): void {
+  for (const service of entriesAt(root, "services").values()) {
+    if (service.kind === "dict") completeService(service, lookup);
+    if (get(service, "networks", "default") !== undefined) {
+      setDefault(child(root, "networks"), "default", null);
+    }
+  }
+  for (const section of ["networks", "volumes", "secrets", "configs"]) {
+    const definitions = entriesAt(root, section);
+    for (const [key, written] of definitions) {
+      const definition = isNull(written) ? dict([], written.at) : written;
+      const isExternal = textAt(definition, "external") === "true";
+      if (!textAt(definition, "name")) entriesAt(definition).delete("name");
+      setDefault(definition, "name", isExternal ? key : `${project}_${key}`);
+      definitions.set(key, definition);
+    }
+  }
+}
+
+function completeService(service: Dict, lookup: Lookup): void {
+  const hasOwnNetworking = service.entries.has("network_mode") || service.entries.has("provider");
+  if (!hasOwnNetworking && entriesAt(service, "networks").size === 0) {
+    setDefault(child(service, "networks"), "default", null);
+  }
+  const build = get(service, "build");
+  if (get(build, "dockerfile_inline") === undefined) setDefault(build, "dockerfile", "Dockerfile");
+  inherit(entriesAt(service, "environment"), lookup);
+  const args = entriesAt(build, "args");
+  inherit(args, lookup);
+  for (const [name, value] of args) if (isNull(value)) args.delete(name);
+  for (const secret of itemsAt(service, "secrets")) {
+    setDefault(secret, "target", `/run/secrets/${textAt(secret, "source")}`);
+  }
+  const image = textAt(service, "image");
+  if (image) for (const hook of itemsAt(service, "pre_start")) setDefault(hook, "image", image);
+  const scale = get(service, "scale");
+  if (scale?.kind === "scalar") setDefault(get(service, "deploy"), "replicas", scale.value);
+  addImpliedDependencies(service);
+}
+
+function addImpliedDependencies(service: Dict): void {
+  const add = (name: string, { at }: Node, restart: boolean): void => {
+    const dependencies = entriesAt(child(service, "depends_on"));
+    if (dependencies.has(name)) return;
+    dependencies.set(name, nodeOf({ condition: "service_started", restart }, at));
+  };
+  const nameIn = (item: Node): string => (textAt(item) ?? "").split(":", 1)[0]!;
+  for (const link of itemsAt(service, "links")) add(nameIn(link), link, true);
+  for (const key of ["network_mode", "ipc", "pid", "uts"]) {
+    const mode = textAt(service, key);
+    if (mode?.startsWith("service:")) add(mode.slice("service:".length), get(service, key)!, true);
+  }
+  for (const source of itemsAt(service, "volumes_from")) {
+    if (!textAt(source)?.startsWith("container:")) add(nameIn(source), source, false);
+  }
+}
+
+/** Gives variables that have no value the one from the project's environment. */
+function inherit(variables: Map<string, Node>, lookup: Lookup): void {
+  for (const [name, value] of variables) {
+    if (isNull(value)) variables.set(name, scalar(lookup(name) ?? null, value.at));
+  }
+}
+
+/** Returns the value of a key, after adding an empty mapping if the key is absent. */
+function child(parent: Dict, key: string): Node | undefined {
+  setDefault(parent, key, {});
+  return parent.entries.get(key);
+}
+
+function setDefault(parent: Node | undefined, key: string, value: Data): void {
+  if (parent?.kind !== "dict" || parent.entries.has(key)) return;
+  parent.entries.set(key, nodeOf(value, parent.at));
+}

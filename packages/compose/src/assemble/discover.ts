@@ -1,0 +1,99 @@
+import { existsSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { parseEnvFile } from "../document/env-file.js";
+import type { Lookup } from "../document/interpolate.js";
+import type { Scalar } from "../document/node.js";
+import { ComposeError, type SourceLocation } from "../errors.js";
+import type { LoadOptions } from "../options.js";
+import type { Session } from "../session.js";
+
+const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+const OVERRIDE_NAMES = [
+  "compose.override.yml",
+  "compose.override.yaml",
+  "docker-compose.override.yml",
+  "docker-compose.override.yaml",
+];
+
+/** The inputs of a project. */
+export interface Inputs {
+  /** Absolute paths, or `-`. */
+  readonly files: readonly string[];
+  readonly directory: string;
+  readonly variables: Map<string, string>;
+}
+
+/** Finds the Compose files, the project directory and the variables for interpolation. */
+export async function discover(options: LoadOptions, session: Session): Promise<Inputs> {
+  const cwd = resolve(options.cwd);
+  const variables = new Map([["PWD", cwd]]);
+  for (const [name, value] of Object.entries(options.environment ?? {})) {
+    if (value !== undefined) variables.set(name, value);
+  }
+  const absolute = (paths: readonly string[] = []): string[] =>
+    paths.filter(Boolean).map((path) => (path === "-" ? path : resolve(cwd, path)));
+  const directoryOf = (files: readonly string[]): string =>
+    resolve(cwd, options.projectDirectory || dirname(files.find((file) => file !== "-") ?? "-"));
+
+  const envFiles = absolute(
+    options.envFiles?.length ? options.envFiles : variables.get("COMPOSE_ENV_FILES")?.split(","),
+  );
+  const usesDefault =
+    envFiles.length === 0 && !/^(1|t|true)$/i.test(variables.get("COMPOSE_DISABLE_ENV_FILE") ?? "");
+  const add = async (files: readonly string[]): Promise<void> => {
+    const values = await readVariables(files, (name) => variables.get(name), session);
+    for (const [name, { text }] of values) if (!variables.has(name)) variables.set(name, text);
+  };
+
+  let files = absolute(options.files);
+  const start = directoryOf(files);
+  // This `.env` is read first, because it may set COMPOSE_FILE.
+  await add(usesDefault ? defaultEnvFiles(start) : envFiles);
+  if (files.length === 0) {
+    files = absolute(
+      variables.get("COMPOSE_FILE")?.split(variables.get("COMPOSE_PATH_SEPARATOR") || ":"),
+    );
+  }
+  if (files.length === 0) files = search(start, session);
+  const directory = directoryOf(files);
+  if (usesDefault && directory !== start) await add(defaultEnvFiles(directory));
+  return { files, directory, variables };
+}
+
+/** Returns the directory's `.env`, if it has one. A directory of that name is a Python environment. */
+export function defaultEnvFiles(directory: string): string[] {
+  const file = join(directory, ".env");
+  return existsSync(file) && !statSync(file).isDirectory() ? [file] : [];
+}
+
+/** Reads environment files. A later file overrides an earlier one. */
+export async function readVariables(
+  files: readonly string[],
+  lookup: Lookup,
+  session: Session,
+  location?: SourceLocation,
+): Promise<Map<string, Scalar>> {
+  const variables = new Map<string, Scalar>();
+  for (const file of files) {
+    const text = await session.read(file, { role: "environment file", location });
+    parseEnvFile({ file, text, lookup }, variables, session);
+  }
+  return variables;
+}
+
+/** Searches a directory and its parents for a Compose file and its override file. */
+function search(start: string, session: Session): string[] {
+  for (let directory = start; ; directory = dirname(directory)) {
+    const first = (names: readonly string[]): string[] => {
+      const found = names.filter((name) => existsSync(join(directory, name)));
+      if (found.length > 1) session.warn(`found ${found.join(" and ")}; using ${found[0]}`);
+      return found.slice(0, 1).map((name) => join(directory, name));
+    };
+    const main = first(FILE_NAMES);
+    if (main.length > 0) return [...main, ...first(OVERRIDE_NAMES)];
+    if (directory === dirname(directory)) break;
+  }
+  throw new ComposeError("not-found", `no Compose file in ${start} or its parent directories`, {
+    hint: "create compose.yaml, or name a file with -f",
+  });
+}

@@ -1,0 +1,58 @@
+import { ComposeError } from "../errors.js";
+import type { KeyPath, Project } from "../model/project.js";
+import type { FileReference, Service } from "../model/service.js";
+import { suggest } from "../suggest.js";
+
+type Section = "networks" | "volumes" | "secrets" | "configs" | "models";
+type Reference = [section: Section, name: string, path: KeyPath];
+
+/** Checks that the services use only defined resources, and drops the resources that none uses. */
+export function withUsedResources(project: Project): Project {
+  const used = new Set<string>();
+  for (const [name, service] of Object.entries(project.services)) {
+    for (const [section, key, path] of referencesOf(service)) {
+      used.add(`${section}/${key}`);
+      if (Object.hasOwn(project[section], key)) continue;
+      const kind = section.slice(0, -1);
+      const orPath = section === "volumes" ? ', or start a relative path with "./"' : "";
+      const otherwise = `add it to the top-level "${section}:" section${orPath}`;
+      throw new ComposeError(
+        "undefined-reference",
+        `service ${name} uses undefined ${kind} "${key}"`,
+        {
+          location: project.locate(["services", name, ...path]),
+          hint: suggest(key, Object.keys(project[section]), otherwise),
+        },
+      );
+    }
+  }
+  const prune = <S extends Section>(section: S): Project[S] =>
+    Object.fromEntries(
+      Object.entries(project[section]).filter(([key]) => used.has(`${section}/${key}`)),
+    ) as Project[S];
+  return {
+    ...project,
+    networks: prune("networks"),
+    volumes: prune("volumes"),
+    secrets: prune("secrets"),
+    configs: prune("configs"),
+    models: prune("models"),
+  };
+}
+
+function* referencesOf(service: Service): Generator<Reference> {
+  for (const section of ["networks", "models"] as const) {
+    for (const name of Object.keys(service[section] ?? {})) yield [section, name, [section, name]];
+  }
+  for (const [i, { type, source }] of (service.volumes ?? []).entries()) {
+    if (type === "volume" && source !== undefined) yield ["volumes", source, ["volumes", i]];
+  }
+  const files = (
+    section: Section,
+    path: KeyPath,
+    list: readonly FileReference[] = [],
+  ): Reference[] => list.map(({ source = "" }, i) => [section, source, [...path, i]]);
+  yield* files("secrets", ["secrets"], service.secrets);
+  yield* files("secrets", ["build", "secrets"], service.build?.secrets);
+  yield* files("configs", ["configs"], service.configs);
+}
