@@ -61,6 +61,14 @@ export interface Affinity {
   readonly weight: number;
 }
 
+/** Restricts a unit to one machine for a reason outside its file, such as data on that machine. */
+export interface Tie {
+  /** The machine's full ID. If absent, the unit may run nowhere for now. */
+  readonly machine?: string;
+  /** Shown in explanations: "volume data is on n1". */
+  readonly reason: string;
+}
+
 /** A unit with all that decides where it runs. */
 export interface UnitJob {
   readonly name: string;
@@ -86,6 +94,8 @@ export interface UnitJob {
    * no other.
    */
   readonly finished?: boolean;
+  /** Applies in addition to MachineID=. It has no effect on a global unit. */
+  readonly tie?: Tie | undefined;
 }
 
 /** What is: everything that a decision depends on. Unit names and machine IDs are unique. */

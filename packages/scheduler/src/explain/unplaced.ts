@@ -2,7 +2,7 @@ import type { Objection } from "../filters/index.js";
 import type { Kind, UnitNode } from "../model/unit-node.js";
 import type { Scheduling } from "../passes/candidates.js";
 import { refusalOf } from "../passes/placement.js";
-import type { Refusal, Unplaced } from "../types.js";
+import type { Refusal, Tie, Unplaced } from "../types.js";
 
 /** How many machines the one-line reason names for each cause, and how many causes. */
 const MACHINES_NAMED = 3;
@@ -17,15 +17,24 @@ export function explainUnplaced(waiting: readonly UnitNode[], scheduling: Schedu
   const answers = new Map<Kind, Omit<Unplaced, "unit">>();
   return waiting.map((unit) => {
     // What a unit hears from the machine that it had is not what others hear.
-    const kind = unit.assigned === undefined ? units.kindOf(unit) : undefined;
+    const { tie } = unit.job;
+    const kind = unit.assigned === undefined && tie === undefined ? units.kindOf(unit) : undefined;
     let answer = kind && answers.get(kind);
     if (answer === undefined) {
       const objections = all.flatMap((machine) => refusalOf(unit, machine, scheduling) ?? []);
-      answer = { reason: inOneLine(objections), refusals: objections.map(publicRefusal) };
+      const reason = tie === undefined ? inOneLine(objections) : tiedReason(tie, objections);
+      answer = { reason, refusals: objections.map(publicRefusal) };
       if (kind !== undefined) answers.set(kind, answer);
     }
     return { unit: unit.name, ...answer };
   });
+}
+
+/** Only the answer of the machine that the unit is tied to matters. */
+function tiedReason({ machine, reason }: Tie, objections: readonly Objection[]): string {
+  const own = objections.filter((objection) => objection.machine === machine);
+  if (own.length > 0) return `${reason}; ${inOneLine(own)}`;
+  return machine === undefined ? reason : `${reason}, which is down`;
 }
 
 export function publicRefusal({ machine, option, reason }: Objection): Refusal {

@@ -1,12 +1,27 @@
+import type { Tie } from "../types.js";
 import type { Filter } from "./filter.js";
 
 /** fleet's short form of a machine ID. */
 const SHORT_ID_LENGTH = 8;
+/** No machine has this ID. */
+const NOWHERE = "\0";
 
-/** MachineID=: this machine only, by its full ID or the first eight characters. */
+function names(wanted: string | undefined, id: string): boolean {
+  return wanted === undefined || wanted === id || wanted === id.slice(0, SHORT_ID_LENGTH);
+}
+
+/** Returns the one machine that both MachineID= and the tie allow, or undefined if any will do. */
+export function onlyMachine(wanted: string | undefined, tie: Tie | undefined): string | undefined {
+  if (tie === undefined) return wanted;
+  return tie.machine !== undefined && names(wanted, tie.machine) ? tie.machine : NOWHERE;
+}
+
+/** MachineID= and ties: this machine only, by its full ID or the first eight characters. */
 export const machineId: Filter = {
   option: "MachineID",
-  passes: ({ machineId: wanted }, { id }) =>
-    wanted === undefined || wanted === id || wanted === id.slice(0, SHORT_ID_LENGTH),
-  explain: (unit) => `needs MachineID=${unit.machineId ?? ""}, which is not the ID`,
+  passes: ({ machineId: wanted }, { id }) => names(wanted, id),
+  explain: ({ job: { fleet, tie } }, { id }) =>
+    tie !== undefined && tie.machine !== id
+      ? tie.reason
+      : `needs MachineID=${fleet.machineId ?? ""}, which is not the ID`,
 };

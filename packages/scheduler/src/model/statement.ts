@@ -15,6 +15,7 @@ const UNSAID: Statement = {
   spread: NONE,
   failedOn: NONE,
   finished: false,
+  tie: undefined,
 };
 
 /**
@@ -33,8 +34,8 @@ export function statementOf(job: UnitJob): Statement {
     failedOn = UNSAID.failedOn,
     finished = UNSAID.finished,
   } = copy;
-  const { name, desired, fleet } = copy;
-  return { name, desired, fleet, requests, priority, affinity, spread, failedOn, finished };
+  const { name, desired, fleet, tie } = copy;
+  return { name, desired, fleet, requests, priority, affinity, spread, failedOn, finished, tie };
 }
 
 /** The same without any rule, so that the unit is in nobody's way. */

@@ -1,4 +1,5 @@
 import { RefusalMemory } from "../cluster/refusal-memory.js";
+import { onlyMachine } from "../filters/machine-id.js";
 import type { UnitJob, UnitRequests } from "../types.js";
 import { type Glob, GlobIndex } from "./glob-index.js";
 import { Interner } from "./interner.js";
@@ -110,7 +111,7 @@ export class Units {
       finished: false,
       priority: said.priority,
       failedOn: said.failedOn,
-      machineId: fleet.machineId,
+      machineId: onlyMachine(fleet.machineId, said.tie),
       peers: fleet.global ? NONE : this.#peersOf(fleet.machineOf),
       conflicts: this.#declareAll(fleet.conflicts, fresh),
       replaces:
@@ -249,6 +250,7 @@ function alike(a: Statement, b: Statement): boolean {
     sameList(a.failedOn, b.failedOn) &&
     one.global === other.global &&
     one.machineId === other.machineId &&
+    a.tie === b.tie &&
     one.replaces === other.replaces &&
     one.machineMetadata.size + other.machineMetadata.size === 0 &&
     sameList(one.conflicts, other.conflicts) &&
