@@ -20,6 +20,7 @@ export { checkContainerIntent } from "./container/detect.js";
 export { containerNameOf, serviceNameOf } from "./container/names.js";
 export { containerHostName, DEFAULT_NETWORK } from "./container/network.js";
 export type * from "./container/types.js";
+export { isVolumeName } from "./container/volumes.js";
 export { formatDiagnostic } from "./diagnostics.js";
 export { UnitsError, type UnitsErrorCode } from "./errors.js";
 export { formatUnitFile } from "./format/format.js";

@@ -9,6 +9,19 @@ const intent = (text: string, name = "web.service") =>
   checkContainerIntent(parseUnitName(name), parseUnitFile(text));
 
 describe("a container unit", () => {
+  it("tells volumes from paths of the host", () => {
+    const read = container(`Volume=db-%i.volume:/db:ro,nocopy
+Volume=/cache
+Volume=%S/app:/state
+Mount=type=volume,source=files,target=/f,subpath=a/b`);
+    expect(read?.binds).toMatchObject([{ destination: "/state" }]);
+    expect(read?.volumes).toEqual([
+      { name: "db-1", destination: "/db", readOnly: true, copy: false },
+      { destination: "/cache", readOnly: false, copy: true },
+      { name: "files", destination: "/f", readOnly: false, copy: true, subpath: "a/b" },
+    ]);
+  });
+
   it("is read with specifiers, container names and the cluster's sections", () => {
     const { unit, diagnostics } = load(`[Unit]
 After=db.container cache@%i.container other.service
@@ -76,13 +89,15 @@ Pin=image:localhost/web:1 sha256:00
     "Pod=web.pod",
     "PodmanArgs=--privileged",
     "Imag=x",
-    "Volume=data:/data",
+    "Volume=da+ta:/data",
+    "Volume=data:/data:subpath=../x",
+    "Volume=data:/data:U",
     "Volume=./data:/data",
-    "Volume=/data",
+    "Volume=:/data:subpath=x",
     "Volume=/a:/b:U",
     "Volume=/a:relative",
     "Volume=$DATA:/data",
-    "Mount=type=volume,destination=/a",
+    "Mount=type=glob,source=/a*,destination=/a",
     "Network=web.network",
     "Network=none",
     "UserNS=keep-id",

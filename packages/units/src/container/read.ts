@@ -4,11 +4,11 @@ import type { Settings } from "../model/settings.js";
 import type { ContainerSettings, Mount, TmpfsMount } from "../quadlet/types.js";
 import type { UnitFile } from "../syntax/tree.js";
 import type { ServiceSection, UnitName } from "../types.js";
-import { parseBoolean } from "../values/scalars.js";
 import { entrypointOf, healthCommandOf } from "./commands.js";
 import { readAttachment } from "./network.js";
 import { mountTarget } from "./support.js";
 import type { ContainerBind, ContainerHealth, ContainerSection } from "./types.js";
+import { isHostPath, isSet, readVolumes } from "./volumes.js";
 
 /** The time between the stop signal and SIGKILL, as in podman and Docker. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -90,17 +90,20 @@ function readNetwork(own: ContainerSettings) {
 }
 
 function readMounts(own: ContainerSettings) {
-  const volumes = (own.Volume ?? []).map(
-    ({ source = "", destination, options }): ContainerBind => ({
-      source,
-      destination,
-      readOnly: options.includes("ro"),
-    }),
-  );
+  const paths = (own.Volume ?? [])
+    .filter(({ source }) => isHostPath(source))
+    .map(
+      ({ source = "", destination, options }): ContainerBind => ({
+        source,
+        destination,
+        readOnly: options.includes("ro"),
+      }),
+    );
   const ofType = (type: string): readonly Mount[] =>
     (own.Mount ?? []).filter((mount) => mount.type === type);
   return {
-    binds: [...volumes, ...ofType("bind").map(bindOf)],
+    binds: [...paths, ...ofType("bind").map(bindOf)],
+    volumes: readVolumes(own, placeOf),
     tmpfs: [...(own.Tmpfs ?? []), ...ofType("tmpfs").map(tmpfsOf)],
     devices: (own.AddDevice ?? []).map(
       ({ host, container = host, rights = "rw" }): ContainerBind => ({
@@ -116,13 +119,15 @@ function readMounts(own: ContainerSettings) {
 }
 
 function isReadOnly({ options }: Mount): boolean {
-  const flag = options["ro"] ?? options["readonly"];
-  return flag === true || (flag !== undefined && parseBoolean(flag) === true);
+  return isSet(options["ro"] ?? options["readonly"]);
+}
+
+function placeOf(mount: Mount): Omit<ContainerBind, "source"> {
+  return { destination: mountTarget(mount) ?? "", readOnly: isReadOnly(mount) };
 }
 
 function bindOf(mount: Mount): ContainerBind {
-  const { source = "" } = mount;
-  return { source, destination: mountTarget(mount) ?? "", readOnly: isReadOnly(mount) };
+  return { source: mount.source ?? "", ...placeOf(mount) };
 }
 
 function tmpfsOf(mount: Mount): TmpfsMount {

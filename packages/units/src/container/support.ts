@@ -9,6 +9,13 @@ import {
   checkPublishedPort,
   type NetworkExtensions,
 } from "./network.js";
+import {
+  checkVolume,
+  isHostPath,
+  subpathOf,
+  VOLUME_MOUNT_OPTIONS,
+  VOLUME_OPTIONS,
+} from "./volumes.js";
 
 /** The reason why a key or a value is refused, and the fix. */
 export type Refusal = readonly [reason: string, hint: string];
@@ -41,10 +48,9 @@ function command(text: string): Refusal | undefined {
 
 function hostPath(source: string | undefined): Refusal | undefined {
   if (source !== undefined && isAbsolute(source)) return undefined;
-  const kind = source?.startsWith(".") ? "relative paths" : "named and anonymous volumes";
   return [
-    `${kind} are not supported`,
-    "Mount an absolute path of the host, as in /srv/data:/data.",
+    "relative paths are not supported",
+    "Mount an absolute path of the host, as in /srv/data:/data, or a volume, as in data:/data.",
   ];
 }
 
@@ -69,8 +75,8 @@ export function mountTarget({ options }: Mount): string | undefined {
 
 function mount(value: Mount): Refusal | undefined {
   const { type, source, options } = value;
-  if (type !== "bind" && type !== "tmpfs") {
-    return [`mounts of type ${type} are not supported`, "Use type=bind or type=tmpfs."];
+  if (type !== "bind" && type !== "tmpfs" && type !== "volume") {
+    return [`mounts of type ${type} are not supported`, "Use type=bind, volume or tmpfs."];
   }
   if (!isAbsolute(mountTarget(value) ?? "")) {
     return ["the destination must be an absolute path", "Add destination=/PATH."];
@@ -79,8 +85,13 @@ function mount(value: Mount): Refusal | undefined {
   if (flags.some((flag) => typeof flag === "string" && parseBoolean(flag) === undefined)) {
     return ["ro must be true or false", "Write ro=true."];
   }
-  const own = type === "bind" ? ["relabel"] : ["tmpfs-size", "tmpfs-mode"];
+  const own = {
+    bind: ["relabel"],
+    tmpfs: ["tmpfs-size", "tmpfs-mode"],
+    volume: VOLUME_MOUNT_OPTIONS,
+  }[type];
   const problem = knownOptions(Object.keys(options), [...TARGETS, "ro", "readonly", ...own]);
+  if (type === "volume") return problem ?? checkVolume(source, options["subpath"]);
   return problem ?? (type === "bind" ? hostPath(source) : undefined);
 }
 
@@ -170,7 +181,11 @@ export const SUPPORTED: Checks = {
   ),
   User: any,
   UserNS: only(["host", "auto"], "Use host or auto. Mounted files keep their owners with both."),
-  Volume: each(({ source, options }) => hostPath(source) ?? knownOptions(options, BIND_OPTIONS)),
+  Volume: each(({ source, options }) =>
+    isHostPath(source)
+      ? (hostPath(source) ?? knownOptions(options, BIND_OPTIONS))
+      : (checkVolume(source, subpathOf(options)) ?? knownOptions(options, VOLUME_OPTIONS)),
+  ),
   WorkingDir: absolute,
 };
 

@@ -28,6 +28,18 @@ export interface ContainerLink {
   readonly alias: string;
 }
 
+/** A named or anonymous volume: Volume= without a host path, or Mount= of type volume. */
+export interface ContainerVolume {
+  /** Absent for an anonymous volume, which belongs to the unit. */
+  readonly name?: string;
+  readonly destination: string;
+  readonly readOnly: boolean;
+  /** An empty volume is filled from the image first. False with `nocopy`. */
+  readonly copy: boolean;
+  /** A file or directory in the volume that is mounted in place of the whole. */
+  readonly subpath?: string;
+}
+
 /** The Health…= keys. An absent field is taken from the image. Times are milliseconds. */
 export interface ContainerHealth {
   /** The probe's argument vector. Empty if the unit disables the image's health check. */
@@ -85,6 +97,7 @@ export interface ContainerSection {
     readonly options: readonly string[];
   };
   readonly binds: readonly ContainerBind[];
+  readonly volumes: readonly ContainerVolume[];
   readonly tmpfs: readonly TmpfsMount[];
   readonly devices: readonly ContainerBind[];
   readonly readOnly: boolean;
