@@ -39,7 +39,9 @@
 #   close   KEY                                  nothing: a descriptor that was sent is not needed
 #   credit  ID BYTES                             nothing: that much more output may be sent
 #   notify-credit ID MESSAGES                    nothing: that many more may be sent; no limit before the first
-#   note    KEY VALUE                            nothing: kept for the next daemon; "" forgets it
+#   note    KEY VALUE                            nothing: kept for the next daemon; "" forgets it. With a note
+#                                                "survives ID", sandbox ID and the notes whose key ends in " ID"
+#                                                stay when no daemon comes in time
 #   hold    MS SAID                              nothing: if the daemon goes, wait only until then; what
 #                                                is leased ends then in any case; SAID: when the MS began, by
 #                                                the monotonic clock, milliseconds
@@ -92,8 +94,8 @@ use Watch;
 use parent 'Exporter';
 
 our @EXPORT = qw(
-  announce attach attached congested converse daemon_pid end_conversation failed flush_out listen_in ok
-  refuse_client send_frame waiting_writer
+  announce attach attached can_be_met congested converse daemon_pid end_conversation failed flush_out
+  listen_in ok refuse_client send_frame waiting_writer
 );
 
 use constant {
@@ -133,6 +135,8 @@ sub daemon_pid { return $daemon }
 my $socket_file;    # device and inode of the socket that this helper bound
 
 sub socket_file { return join ':', (lstat("$listening_in/" . SOCKET))[0, 1] }
+
+sub can_be_met { no warnings 'uninitialized'; return socket_file() eq $socket_file }
 
 # Another daemon may connect here once this one has gone. Only the owner may: the mode says so.
 sub listen_in {

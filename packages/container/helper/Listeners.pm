@@ -14,7 +14,9 @@ use System;
 use Watch;
 use parent 'Exporter';
 
-our @EXPORT = qw(accept_connection drop_connections arm_listener close_listener listener_handle make_listener);
+our @EXPORT = qw(
+  accept_connection drop_connections arm_listener close_all_listeners close_listener listener_handle make_listener
+);
 
 my %listener;
 my %options;                        # what connections to it have as well
@@ -125,6 +127,8 @@ sub close_listener {
   }
   ok($request);
 }
+
+sub close_all_listeners { close_listener('-', $_) for keys %listener }
 
 sub listener_handle { return $listener{ $_[0] } }
 

@@ -5,7 +5,7 @@ use strict;
 use warnings;
 use parent 'Exporter';
 
-our @EXPORT = qw(notes take_note);
+our @EXPORT = qw(has_note notes take_note);
 
 use constant BYTES_MAX => 64 << 20;    # of all values; what is beyond is not kept
 
@@ -20,6 +20,8 @@ sub take_note {
   $note{$key} = $value;
   $bytes += length $value;
 }
+
+sub has_note { return exists $note{ $_[0] } }
 
 sub notes { return map { [$_, $note{$_}] } sort keys %note }
 

@@ -49,6 +49,7 @@ use constant {
   KEPT_CREDIT  => 256 << 10,   # output held of a sandbox while there is no daemon
   FIONREAD     => 0x541B,
   REAP_MAX     => 256,         # children reaped in one turn
+  SURVIVORS_S  => 1,           # between checks that survivors still run and can be adopted
   KEPT_ENDED   => 256,         # ended processes that a sandbox remembers
 };
 # What a daemon may not assume of every helper of this VERSION; see src/helper/protocol.ts.
@@ -65,6 +66,7 @@ my @late;                            # when to answer at the latest, and which p
 my $launching = 0;                   # programs under way that will leave a pid file
 my %early_exit;                      # statuses of unknown children, kept only meanwhile
 my ($over, $quit) = (0, 0);
+my $check_survivors_at;              # defined while only survivors run, without a daemon
 my $wants_spare = 0;
 my ($blocked, $oom_adjust);          # signals; what oom_score_adj was
 open(my $null, '<', '/dev/null') or die "/dev/null: $!";
@@ -122,12 +124,14 @@ sub turn {
   look_at_lingering();
   answer_late() if @late;
   answer_adopters() if @adopting;
-  $over = 1 if defined $orphaned_until && boot_seconds() >= $orphaned_until;
+  keep_only_survivors() if defined $orphaned_until && boot_seconds() >= $orphaned_until;
+  check_survivors() if defined $check_survivors_at && boot_seconds() >= $check_survivors_at;
   flush_out();
 }
 
 sub pause_length {
   my $pause = defined $orphaned_until ? $orphaned_until - boot_seconds() : undef;
+  $pause //= $check_survivors_at - boot_seconds() if defined $check_survivors_at;
   $pause = 0 if defined $pause && $pause < 0;
   my $look = free_daemon();
   $pause = $look if defined $look && !(defined $pause && $pause < $look);
@@ -486,6 +490,7 @@ sub read_pipe {
   }
   $box->{credit} -= $got;
   announce($box, 'output', $box->{id}, $process->{pid}, $stream, $data);
+  drop_old_output($box) if defined $check_survivors_at;
   return $got;
 }
 
@@ -632,10 +637,52 @@ sub daemon_lost {
   close_loose($_->{id}, map { sent_with($_) } @{ $_->{held} }) for values %sandbox;
 }
 
+sub survives { my ($id) = @_; return has_note("survives $id") && !$leased{$id} }
+
+sub any_survivor_runs { return scalar grep { survives($_->{id}) && !is_empty($_) } values %sandbox }
+
+# No daemon has come in time. Everything but the survivors may now run elsewhere, so it is killed, and
+# the next daemon finds no trace of it.
+sub keep_only_survivors {
+  undef $orphaned_until;
+  if (!any_survivor_runs()) { $over = 1; return }
+  for my $box (values %sandbox) {
+    if (survives($box->{id})) {
+      drop_old_output($box);
+      resume_watch($_) for keys %{ $box->{pipes} };
+      next;
+    }
+    remove_sandbox('-', $box);
+    hasten($_) for members($box);
+  }
+  close_all_listeners();
+  end_automounts();
+  close_descriptor($_->[0]) for grep { !survives($_->[1]) } kept_descriptors();
+  take_note($_, '') for grep { !survives(s/.* //sr) } map { $_->[0] } notes();
+  hurry(0);
+  $check_survivors_at = boot_seconds() + SURVIVORS_S;
+}
+
+# If the socket was deleted with the runtime's directory, no daemon can ever adopt the survivors.
+sub check_survivors {
+  $over = 1 unless can_be_met() && any_survivor_runs();
+  $check_survivors_at = boot_seconds() + SURVIVORS_S;
+}
+
+# A survivor may wait for days, and must not block on its output meanwhile.
+sub drop_old_output {
+  my ($box) = @_;
+  my $held = $box->{held};
+  for (my $at = 0; $box->{credit} <= 0 && $at < @$held;) {
+    if ($held->[$at][0] ne 'output') { $at++; next }
+    $box->{credit} += length((splice @$held, $at, 1)->[4]);
+  }
+}
+
 # A new daemon is told what there is, once nothing is half done.
 sub answer_adopters {
   return if $launching || grep { $_->{removing} } values %sandbox;
-  undef $orphaned_until;
+  ($orphaned_until, $check_survivors_at) = ();
   hurry(0);
   for my $box (values %sandbox) {
     send_frame('kept-sandbox', $box->{id});

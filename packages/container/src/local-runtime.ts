@@ -57,11 +57,20 @@ export interface LocalRuntime extends Runtime {
    * even while this process is there, and runs nothing until the next call.
    */
   hold(ms: number): void;
+  /**
+   * Lets the sandbox of this `id` keep running if no other process takes over in time, until one does
+   * or the runtime's directory is deleted. Notes whose key ends in a space and `id` stay with it, and
+   * so do its newest 256 KiB of output. Listeners and automounts are closed. It has no effect on a
+   * `leased` sandbox, or without `adoptMs` or cgroups.
+   */
+  setSurvivor(id: string, survives: boolean): void;
   detach(): Promise<void>;
 }
 
 /** Notes of this package and of its user, kept apart by how their keys begin. */
 const SANDBOX_NOTE = "sandbox ";
+/** The helper itself reads these. */
+const SURVIVOR_NOTE = "survives ";
 const USER_NOTE = "user ";
 
 /** What a runtime works with. */
@@ -177,6 +186,10 @@ export class HelperRuntime implements LocalRuntime {
 
   hold(ms: number): void {
     this.#parts.host.hold(ms);
+  }
+
+  setSurvivor(id: string, survives: boolean): void {
+    this.#parts.host.note(`${SURVIVOR_NOTE}${id}`, survives ? "1" : "");
   }
 
   async adopt(id: string): Promise<HelperSandbox> {

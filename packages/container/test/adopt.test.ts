@@ -303,3 +303,36 @@ test.skipIf(skip)(
     expect(sockets()).toEqual([socket]);
   },
 );
+
+test.skipIf(skip)("only survivors outlast the wait for a daemon, and never block", async () => {
+  const directory = await temporaryDirectory();
+  const options = { directory, adoptMs: 100, cgroupParent: `flotilla-test-${basename(directory)}` };
+  const open = (): Promise<LocalRuntime> => createRuntime({ ...options, helper: HELPER });
+  const first = await open();
+  const run = async (id: string, script: string) => {
+    first.note?.(`state ${id}`, "up");
+    const sandbox = await first.create({ id, notify: false });
+    const argv = ["sh", "-c", script];
+    return (await sandbox.exec({ path: "/bin/sh", argv, environment: { PATH: "/bin" } })).pid;
+  };
+  const [go, done] = [join(directory, "go"), join(directory, "done")];
+  const flood = `until [ -e ${go} ]; do sleep 0.05; done; seq 500000; : > ${done}; exec sleep 100`;
+  const pids = { db: await run("db", flood), web: await run("web", "exec sleep 100") };
+  first.setSurvivor("db", true);
+  await first.detach();
+  await until(() => !isAlive(pids.web));
+  await writeFile(go, "");
+  await until(() => existsSync(done));
+
+  const second = await open();
+  expect(second.remains).toEqual({ sandboxes: ["db"], notes: new Map([["state db", "up"]]) });
+  const { output } = listen(await second.adopt("db"));
+  await until(() => output().endsWith("\n500000\n"));
+  expect(output().length).toBeLessThan(1 << 20);
+  expect(isAlive(pids.db)).toBe(true);
+
+  // Without its directory, no daemon could ever adopt it.
+  await second.detach();
+  rmSync(directory, { recursive: true });
+  await until(() => !isAlive(pids.db));
+});
