@@ -408,6 +408,13 @@ export interface FlotillaSection {
    * started elsewhere, or it ends before that.
    */
   readonly whenCutOff: "keep" | "stop";
+  /**
+   * Sticky=. If true, the unit stays on its first machine and waits while that is down. False states
+   * that it may move although it has local data.
+   */
+  readonly sticky?: boolean;
+  /** Machine=: the names of the only machines that may run the unit. */
+  readonly machines?: readonly string[];
   /** `Secret=` and `Config=`; `readSecretReference` interprets an entry. */
   readonly secrets?: readonly SecretUse[];
   readonly configs?: readonly SecretUse[];

@@ -1,4 +1,5 @@
 import type { ValueProblem } from "../keys/value-type.js";
+import { readFleetSection } from "../model/fleet-section.js";
 import type { Settings } from "../model/settings.js";
 import type { ContainerSettings } from "../quadlet/types.js";
 import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
@@ -7,6 +8,7 @@ import { parseBoolean } from "../values/scalars.js";
 import { isNetworkMode, namesPort } from "./network.js";
 import { dependsOnInstance } from "./read.js";
 import { hostOnlyHint, type Refusal, SUPPORTED, unsupportedHint } from "./support.js";
+import { readVolumes } from "./volumes.js";
 
 /** Keys in which `${NAME}` is replaced when the container starts, or is plain text. */
 const WITH_VARIABLES = /^(?:Exec|Entrypoint|Environment|HealthCmd|Label)$/;
@@ -32,6 +34,7 @@ export function checkContainer(
   const all = settings.all();
   const own: ContainerSettings = all["Container"] ?? {};
   checkCombinations(settings, own, dependsOnInstance(name, files, "Image"));
+  checkVolumes(settings, own);
   checkService(settings, all["Service"] ?? {});
   checkNetwork(settings, own, files);
 }
@@ -125,6 +128,17 @@ function checkCombinations(settings: Settings, own: ContainerSettings, imageIsOp
   if (sysctl !== undefined && own.Network?.includes("host")) {
     conflict("Sysctl", `${sysctl} cannot be set with Network=host.`, "Set it on the host.");
   }
+}
+
+/** A named volume exists on one machine. */
+function checkVolumes(settings: Settings, own: ContainerSettings): void {
+  const isNamed = readVolumes(own, () => ({ destination: "", readOnly: false })).some(
+    ({ name }) => name,
+  );
+  if (!isNamed || !readFleetSection(settings).global) return;
+  const message = "A unit with Global=yes cannot use a named volume, which is on one machine.";
+  const hint = "Use an anonymous volume, as in Volume=/data: each machine then has its own.";
+  refuse(settings, "X-Fleet.Global", "conflicting-settings", message, hint);
 }
 
 function checkService(settings: Settings, service: Readonly<Record<string, unknown>>): void {

@@ -9,6 +9,14 @@ const intent = (text: string, name = "web.service") =>
   checkContainerIntent(parseUnitName(name), parseUnitFile(text));
 
 describe("a container unit", () => {
+  it("reads Sticky= and Machine=, and refuses what would let its data move", () => {
+    const { unit } = load(`${BASE}[X-Flotilla]\nSticky=yes\nMachine=db-%i spare\n`);
+    expect(unit?.flotilla).toMatchObject({ sticky: true, machines: ["db-1", "spare"] });
+    for (const lines of ["[X-Flotilla]\nSticky=yse", "Volume=a:/a\n[X-Fleet]\nGlobal=yes"]) {
+      expect(load(`${BASE}${lines}\n`).diagnostics).toMatchObject([{ severity: "error" }]);
+    }
+  });
+
   it("tells volumes from paths of the host", () => {
     const read = container(`Volume=db-%i.volume:/db:ro,nocopy
 Volume=/cache

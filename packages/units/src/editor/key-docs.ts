@@ -442,6 +442,8 @@ X-Flotilla.Service The name under which the unit is found while it runs.
 Port The port that goes with it.
 Protocol tcp or udp.
 WhenCutOff keep lets the unit run on a machine that the cluster does not hear; stop ends it before it starts elsewhere.
+X-Flotilla.Sticky yes keeps the unit on its first machine, also while that is down, until flotilla move; no allows it to leave its local data behind.
+X-Flotilla.Machine Names of the only machines that may run the unit.
 X-Flotilla.Secret A secret of the cluster that the unit receives: NAME[,type=credential|mount|env][,target=…][,uid=…][,gid=…][,mode=…].
 X-Flotilla.Config A config file of the cluster that the unit receives, with the options of Secret=.
 X-Flotilla.Ingress Serves the unit on ports 80 and 443: HOST[/PATH] PORT [tls=auto|acme|internal|off] [cert=SECRET] [key=SECRET] [strip=yes].

@@ -4,7 +4,8 @@ import { isValidUnitName } from "../names/unit-name.js";
 import { compilePattern } from "../values/path-match.js";
 import { parseInteger } from "../values/scalars.js";
 import { ingressRules } from "./ingress-keys.js";
-import { oneOf, opaque } from "./scalar-types.js";
+import { machineNames } from "./machine-keys.js";
+import { oneOf, opaque, requiredBoolean } from "./scalar-types.js";
 import { configUses, secretUses } from "./secret-keys.js";
 import { type KeyTable, keys, renamed, type ValueContext, type ValueType } from "./value-type.js";
 import { startConditions } from "./wait-for-keys.js";
@@ -192,6 +193,8 @@ export const FLOTILLA_KEYS: KeyTable = {
   Port: { type: port },
   Protocol: { type: protocol },
   WhenCutOff: { type: whenCutOff },
+  Sticky: { type: requiredBoolean },
+  Machine: { type: machineNames },
   Secret: { type: secretUses },
   Config: { type: configUses },
   WaitFor: { type: startConditions },

@@ -11,6 +11,8 @@ import {
   whenCutOff,
 } from "../keys/fleet-keys.js";
 import { ingressRules } from "../keys/ingress-keys.js";
+import { machineNames } from "../keys/machine-keys.js";
+import { requiredBoolean } from "../keys/scalar-types.js";
 import { configUses, secretUses } from "../keys/secret-keys.js";
 import { startConditions } from "../keys/wait-for-keys.js";
 import type { FleetSection, FlotillaSection } from "../types.js";
@@ -103,6 +105,8 @@ function complain(settings: Settings, message: string, hint: string, key: string
 export function readFlotillaSection(settings: Settings): FlotillaSection {
   const service = settings.last(serviceName, "X-Flotilla", "Service");
   const number = settings.last(port, "X-Flotilla", "Port");
+  const sticky = settings.last(requiredBoolean, "X-Flotilla", "Sticky");
+  const machines = settings.list(machineNames, "X-Flotilla", "Machine");
   const secrets = settings.list(secretUses, "X-Flotilla", "Secret");
   const configs = settings.list(configUses, "X-Flotilla", "Config");
   const ingress = settings.list(ingressRules, "X-Flotilla", "Ingress");
@@ -112,6 +116,8 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
     whenCutOff: settings.last(whenCutOff, "X-Flotilla", "WhenCutOff") ?? "keep",
     ...(service === undefined ? {} : { service }),
     ...(number === undefined ? {} : { port: number }),
+    ...(sticky === undefined ? {} : { sticky }),
+    ...(machines.length === 0 ? {} : { machines }),
     ...(secrets.length === 0 ? {} : { secrets }),
     ...(configs.length === 0 ? {} : { configs }),
     ...(ingress.length === 0 ? {} : { ingress }),
