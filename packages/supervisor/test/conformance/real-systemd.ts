@@ -1,12 +1,12 @@
-import { execFile, spawn } from "node:child_process";
+import { execFile, spawn, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
 
 const run = promisify(execFile);
-/** Seen from this package's folder, where tests and benchmarks run. */
-const TOOL = resolve("../../../shared/tools/real-systemd/systemd-pid1");
+/** Relative to this package's folder, where tests and benchmarks run. */
+const TOOL = resolve("../../scripts/systemd-pid1");
 
 const DROP_INS = "/run/systemd/journald.conf.d";
 const UNLIMITED = "[Journal]\nRateLimitIntervalSec=0\nRateLimitBurst=0";
@@ -21,10 +21,18 @@ const WARM_UP = "warm-up.service";
 export const NO_SYSTEMD: string | undefined = whyNot();
 
 function whyNot(): string | undefined {
-  if (!existsSync(TOOL)) return "the shared tool real-systemd is absent";
   if (process.getuid?.() !== 0) return "needs root";
   const installed = existsSync("/usr/bin/busctl") && existsSync("/usr/bin/dbus-daemon");
-  return installed ? undefined : "needs the Debian packages systemd and dbus";
+  if (!installed) return "needs the Debian packages systemd and dbus";
+  const { status } = spawnSync("unshare", [
+    "--mount",
+    "--net",
+    "--pid",
+    "--cgroup",
+    "--fork",
+    "true",
+  ]);
+  return status === 0 ? undefined : "needs permission to create namespaces";
 }
 
 /** The machine's systemd as PID 1 of namespaces of its own. */

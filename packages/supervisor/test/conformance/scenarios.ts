@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { JobMode } from "../../src/index.js";
@@ -17,6 +18,9 @@ export interface Step {
 
 /** A story told to both systemd and this package. */
 export interface Scenario {
+  /** The file's name without its extension. */
+  readonly title: string;
+  /** The prefix of its units' names. */
   readonly name: string;
   /** Texts by the units' full names, the scenario's name in front. */
   readonly units: ReadonlyMap<string, string>;
@@ -30,6 +34,12 @@ export interface Scenario {
 }
 
 const FOLDER = join(import.meta.dirname, "stories");
+
+/**
+ * Replaces `/tmp/mounts` in the scenarios, so that a run mounts and deletes only in a directory of its
+ * own. A mount unit is named after its path, so the prefix `tmp-mounts` changes with it.
+ */
+export const MOUNTS_DIRECTORY: string = `/tmp/mounts${randomBytes(6).toString("hex")}`;
 
 /** A pattern for the names of the stories to tell, while one works on some. */
 const CHOSEN = new RegExp(process.env["STORIES"] ?? "");
@@ -46,7 +56,9 @@ export const SCENARIOS: readonly Scenario[] = readdirSync(FOLDER)
   .sort()
   .map((file) => readStory(file.replace(/\.story$/, ""), readFileSync(join(FOLDER, file), "utf8")));
 
-function readStory(name: string, text: string): Scenario {
+function readStory(story: string, source: string): Scenario {
+  const name = story.replace(/^tmp-mounts/, MOUNTS_DIRECTORY.slice(1).replace("/", "-"));
+  const text = source.replaceAll("/tmp/mounts", MOUNTS_DIRECTORY);
   const full = (unit: string): string => `${name}-${unit.includes(".") ? unit : `${unit}.service`}`;
   const own = (mark: string): string => (mark === "@@" ? "@" : `${name}-`);
   const units = new Map<string, string>();
@@ -72,5 +84,5 @@ function readStory(name: string, text: string): Scenario {
   });
   const sub = lines.at(-1)?.replace(/^until /, "") ?? "";
   const differs = /^differs: (.*)$/m.exec(text)?.[1];
-  return { name, units, anew, steps, until: [first, sub], differs };
+  return { title: story, name, units, anew, steps, until: [first, sub], differs };
 }

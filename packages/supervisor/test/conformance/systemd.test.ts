@@ -1,12 +1,12 @@
 import { spawnSync } from "node:child_process";
-import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { connectSystemd } from "../../src/systemd/index.js";
 import { startReal } from "../support/real.js";
 import { NO_SYSTEMD, RealSystemd } from "./real-systemd.js";
-import { SCENARIOS, type Scenario } from "./scenarios.js";
+import { MOUNTS_DIRECTORY, SCENARIOS, type Scenario } from "./scenarios.js";
 import { type Story, whatIsWrong } from "./story.js";
 import { unitsFromLog, withoutReadings } from "./systemd-log.js";
 import { tellAll } from "./telling.js";
@@ -67,6 +67,8 @@ async function tellSystemd(scenarios: readonly Scenario[], atOnce: number): Prom
 async function tellOurs(scenarios: readonly Scenario[], atOnce: number): Promise<Stories> {
   // Those of a run that was killed.
   await removeLeftovers(scenarios);
+  // Fails if the path exists, so nothing that others made is ever removed.
+  await mkdir(MOUNTS_DIRECTORY);
   const { supervisor, states } = await startReal();
   const listener = {
     supervisor,
@@ -93,6 +95,7 @@ async function tellOurs(scenarios: readonly Scenario[], atOnce: number): Promise
   } finally {
     await supervisor.shutdown();
     await removeLeftovers(scenarios);
+    await removeMounts();
   }
 }
 
@@ -104,22 +107,29 @@ async function removeLeftovers(scenarios: readonly Scenario[]): Promise<void> {
       if (isLeft) await rm(join(folder, name), { recursive: true, force: true });
     }
   }
-  // Mounts are called by their places.
+}
+
+async function removeMounts(): Promise<void> {
   const mounts = (await readFile("/proc/self/mounts", "utf8")).split("\n");
   const places = mounts.map((line) => line.split(" ")[1] ?? "");
-  for (const place of places.filter((one) => one.startsWith("/tmp/mounts/")).reverse()) {
+  for (const place of places.filter((one) => one.startsWith(`${MOUNTS_DIRECTORY}/`)).reverse()) {
     spawnSync("umount", ["-l", place]);
   }
-  await rm("/tmp/mounts", { recursive: true, force: true });
+  await rm(MOUNTS_DIRECTORY, { recursive: true, force: true });
 }
 
 describe.skipIf(NO_SYSTEMD)("beside systemd itself", () => {
   const wrong = new Map<Scenario, string>();
+  /** The mismatches after which a scenario was run again. */
+  const retried = new Map<Scenario, string[]>();
   let told = false;
 
   it("tells the stories to both", { timeout: 1_200_000 }, async () => {
     let left = SCENARIOS;
     for (const atOnce of ROUNDS) {
+      for (const [scenario, difference] of wrong) {
+        retried.set(scenario, [...(retried.get(scenario) ?? []), difference]);
+      }
       wrong.clear();
       const [theirs, ours] = await Promise.all([
         tellApart(tellSystemd, left, atOnce),
@@ -129,16 +139,22 @@ describe.skipIf(NO_SYSTEMD)("beside systemd itself", () => {
         const difference = whatIsWrong(scenario, ours.get(scenario)!, theirs.get(scenario)!);
         if (difference === undefined) continue;
         wrong.set(scenario, difference);
-        console.warn(`${scenario.name}, ${atOnce} at once: ${difference}`);
+        console.warn(`${scenario.title}, ${atOnce} at once: ${difference}`);
       }
       left = [...wrong.keys()];
       if (left.length === 0 || left.length > AGAIN_MAX) break;
     }
     told = true;
+    const counts = [...retried].map(([{ title }, { length }]) => `\n  ${title}: ${length}`);
+    console.warn(
+      `${retried.size} of ${SCENARIOS.length} scenarios needed retries${counts.join("")}`,
+    );
     expect(left.length, "stories that went wrong").toBeLessThanOrEqual(AGAIN_MAX);
   });
 
-  it.each(SCENARIOS)("$name", (scenario) => {
+  it.for(SCENARIOS)("$title", (scenario, { task }) => {
+    // The JSON report carries this, and the summary of `npm test` lists it.
+    if (retried.has(scenario)) Object.assign(task.meta, { retries: retried.get(scenario) });
     expect(told, "whether the stories were told").toBe(true);
     const difference = wrong.get(scenario);
     if (difference !== undefined) throw new Error(difference);
