@@ -9,6 +9,7 @@ import { messageOf, NodeError } from "../errors.js";
 import { notifyReady } from "../notify-ready.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";
 import { type ConfigSource, configSource } from "./config-source.js";
+import { isHostShuttingDown } from "./host-shutdown.js";
 import type { FlotillaNode } from "./running-node.js";
 
 /** What a process that is told to stop takes at most, milliseconds; after that it just ends. */
@@ -154,6 +155,7 @@ async function run(
     // Nothing is drained: the disk can no longer be trusted, and the process must not go on.
     return failure(error, 1);
   }
+  if (keepUnits && (await isHostShuttingDown())) keepUnits = false;
   log.info(keepUnits ? "handing over" : "draining");
   const limit = setTimeout(() => process.exit(1), DRAIN_LIMIT_MS);
   await (keepUnits ? node.handOver() : node.drain());

@@ -23,7 +23,8 @@ ConditionPathExists=${setupFile.replaceAll("%", "%%")}
 [Unit]
 Description=Flotilla
 Wants=network-online.target
-After=network-online.target
+# At shutdown, the units stop before the network, file systems and Docker that they may use.
+After=network-online.target remote-fs.target docker.service
 StartLimitIntervalSec=0
 ${condition}
 [Service]
@@ -34,9 +35,12 @@ Restart=always
 RestartSec=1
 # The machine was removed from the cluster.
 RestartPreventExitStatus=78
-# Units keep running during a restart, and the next daemon adopts them.
+# A stop or a shutdown sends SIGTERM, which drains the machine. A restart sends SIGUSR2: the units
+# keep running, and the next daemon adopts them.
 KillMode=process
-KillSignal=SIGUSR2
+RestartKillSignal=SIGUSR2
+# flotillad ends a drain after 150 s.
+TimeoutStopSec=160
 LimitNOFILE=65536
 
 [Install]

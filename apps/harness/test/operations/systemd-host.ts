@@ -1,0 +1,74 @@
+import { spawnSync } from "node:child_process";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { expect } from "vitest";
+import { REPOSITORY } from "../../src/cluster/executables.js";
+import { waitFor } from "../../src/index.js";
+import { run } from "../run.js";
+
+const TOOL = join(REPOSITORY, "scripts/systemd-pid1");
+
+/** Why systemd cannot be booted here, or undefined if it can. */
+export const NO_SYSTEMD: string | undefined = whyNot();
+
+function whyNot(): string | undefined {
+  if (process.getuid?.() !== 0) return "needs root";
+  if (!existsSync("/usr/bin/busctl") || !existsSync("/usr/bin/dbus-daemon")) {
+    return "needs the Debian packages systemd and dbus";
+  }
+  const { status } = spawnSync("unshare", ["-m", "-n", "-p", "-C", "-f", "true"]);
+  return status === 0 ? undefined : "needs permission to create namespaces";
+}
+
+/** The machine's systemd as PID 1 of private namespaces, with this repository mounted read-only. */
+export class SystemdHost implements AsyncDisposable {
+  /** The host's /run, as seen from outside. It outlives a shutdown. */
+  readonly runDirectory: string;
+  /** Runs a command in the host's network namespace only. That process outlives a shutdown. */
+  readonly networkPrefix: readonly string[];
+  readonly #directory: string;
+  readonly #pid: string;
+
+  private constructor(directory: string, pid: string) {
+    this.#directory = directory;
+    this.#pid = pid;
+    this.runDirectory = join(directory, "run");
+    this.networkPrefix = ["nsenter", "-t", pid, "-n"];
+  }
+
+  static async boot(directory: string): Promise<SystemdHost> {
+    const binds = [REPOSITORY, dirname(process.execPath)].filter(
+      (path) => !path.startsWith("/usr/"),
+    );
+    const env = { BINDS: binds.join(":") };
+    const script = 'umask 022; exec "$0" start "$1" >/dev/null 2>&1';
+    const { code } = await run("sh", ["-c", script, TOOL, directory], { env, timeoutMs: 180_000 });
+    expect(code, readFileSync(join(directory, "log"), "utf8")).toBe(0);
+    const outer = readFileSync(join(directory, "pid"), "utf8").trim();
+    const pid = readFileSync(`/proc/${outer}/task/${outer}/children`, "utf8").trim();
+    return new SystemdHost(directory, pid);
+  }
+
+  /** Runs a shell script on the host. It must succeed. */
+  async sh(script: string, ...args: string[]): Promise<string> {
+    const path = `PATH=${dirname(process.execPath)}:/usr/local/bin:/usr/sbin:/usr/bin`;
+    const command = ["env", "-i", path, "HOME=/root", "sh", "-ec", script, "sh", ...args];
+    const result = await run("nsenter", ["-t", this.#pid, "-a", ...command], {
+      timeoutMs: 180_000,
+    });
+    expect(result, `${script}\n${result.stdout}${result.stderr}`).toMatchObject({ code: 0 });
+    return result.stdout;
+  }
+
+  /** Stops all units in order, as a reboot does, and waits until PID 1 has exited. */
+  async shutDown(): Promise<void> {
+    const start = "systemctl start --no-block --job-mode=replace-irreversibly poweroff.target";
+    // The shutdown may end this process before it has its answer.
+    await run("nsenter", ["-t", this.#pid, "-a", ...start.split(" ")]);
+    await waitFor("the host to power off", () => !existsSync(`/proc/${this.#pid}`));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await run(TOOL, ["stop", this.#directory]);
+  }
+}
