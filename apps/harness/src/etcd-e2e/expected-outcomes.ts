@@ -1,24 +1,9 @@
-const V2 = "etcd's v2 API, which etcd itself has dropped";
+const V2 = "needs v2 users, backups or migration; only the v2 keys API is served";
 const LAST_RELEASE =
   "wants the program of etcd's release before, etcd-last-release, to upgrade from";
 
 /** Tests of etcd's end-to-end suite that this store does not pass, each with the reason. */
 export const EXPECTED_FAILURES: Readonly<Record<string, string>> = {
-  TestCtlV2Set: V2,
-  TestCtlV2SetQuorum: V2,
-  TestCtlV2SetClientTLS: V2,
-  TestCtlV2SetPeerTLS: V2,
-  TestCtlV2SetTLS: V2,
-  TestCtlV2Mk: V2,
-  TestCtlV2MkQuorum: V2,
-  TestCtlV2MkTLS: V2,
-  TestCtlV2Rm: V2,
-  TestCtlV2RmTLS: V2,
-  TestCtlV2Ls: V2,
-  TestCtlV2LsQuorum: V2,
-  TestCtlV2LsTLS: V2,
-  TestCtlV2Watch: V2,
-  TestCtlV2WatchTLS: V2,
   TestCtlV2GetRoleUser: V2,
   TestCtlV2UserListUsername: V2,
   TestCtlV2UserListRoot: V2,
@@ -28,13 +13,6 @@ export const EXPECTED_FAILURES: Readonly<Record<string, string>> = {
   TestCtlV2BackupV3: V2,
   TestCtlV2BackupV3Snapshot: V2,
   TestCtlV2AuthWithCommonName: V2,
-  TestCtlV2ClusterHealth: V2,
-  TestV2CurlNoTLS: V2,
-  TestV2CurlAutoTLS: V2,
-  TestV2CurlAllTLS: V2,
-  TestV2CurlPeerTLS: V2,
-  TestV2CurlClientTLS: V2,
-  TestV2CurlClientBoth: V2,
   TestV2CurlIssue5182: V2,
   TestEtcdCorruptHash: "damages the bbolt file in a member's directory",
   TestCtlV3Migrate: V2,

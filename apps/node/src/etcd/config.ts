@@ -41,6 +41,7 @@ export function memberOptions(flags: Flags): MemberOptions {
     initialClusterState: clusterState(flags["initial-cluster-state"]),
   };
   if (isTrue(flags["force-new-cluster"])) options.forceNewCluster = true;
+  if (isTrue(flags["enable-v2"])) options.enableV2 = true;
   const listenMetricsUrls = urls(flags, "listen-metrics-urls");
   if (listenMetricsUrls !== undefined) options.listenMetricsUrls = listenMetricsUrls;
   if (flags["strict-reconfig-check"] !== undefined) {

@@ -74,6 +74,7 @@ export interface MemberSettings {
   readonly audit: AuditOptions | null;
   readonly authorizer: Authorizer | null;
   readonly learnersServe: boolean;
+  readonly enableV2: boolean;
 }
 
 /** Fills in the defaults; throws KvError `invalid-options` for what cannot be. */
@@ -121,6 +122,7 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
     audit: options.audit ?? null,
     authorizer: options.authorizer ?? null,
     learnersServe: options.learnersServe ?? false,
+    enableV2: options.enableV2 ?? false,
     bcryptCost: resolveCost(options.bcryptCost),
     browserRules: {
       corsOrigins: options.corsOrigins ?? [],

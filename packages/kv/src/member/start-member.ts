@@ -190,6 +190,7 @@ async function openMember(
 ): Promise<StoreMember> {
   const { limits, electionMs, memoryBytes } = settings;
   const { memberId, clusterId } = start.identity;
+  const v2 = settings.enableV2 ? await import("../server/v2/v2-api.js") : null;
   const store = new MvccStore(memoryBytes === null ? {} : { memoryBytes });
   const hub = new WatchHub(store, { progressIntervalMs: settings.watchProgressMs });
   // etcd's rule: 2 s with its default timings.
@@ -240,12 +241,14 @@ async function openMember(
   );
   const connected = (): readonly number[] => transport.connected;
   const health = statusRoutes(backend, { rpc: counts, raft: metrics, connected });
-  const routes = httpRoutes(new Gateway(methods, limits), health);
+  const v3Routes = httpRoutes(new Gateway(methods, limits), health);
+  const routes = v2 === null ? v3Routes : new v2.V2Api(backend, methods).before(v3Routes);
   binding.serve(methods, withBrowserRules(routes, settings.browserRules), { gate, status: health });
   status.serve(health);
   peers.route(peerRoutes(backend, services));
   const removalCheck = new RemovalCheck(backend, peerTls);
   const routines = [removalCheck, ...startRoutines(backend, services, peerTls, settings)];
+  if (v2 !== null) routines.push(new v2.NodeExpiry(backend, services.kv));
   const parts = {
     group,
     backend,

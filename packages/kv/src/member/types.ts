@@ -91,6 +91,8 @@ export interface MemberOptions {
   readonly watchProgressMs?: number;
   /** Learners that the cluster may have at a time; 1 by default. */
   readonly maxLearners?: number;
+  /** Serves etcd's v2 keys API at `/v2/keys`, from the v3 keys below `etcd-v2/`. Off by default. */
+  readonly enableV2?: boolean;
   /** A learner serves all requests, as a follower does. Off by default, as in etcd. */
   readonly learnersServe?: boolean;
   /** The leader promotes a learner as soon as it has started and has nearly all of the log; off by default. */

@@ -1,6 +1,5 @@
 import { ignored, refused, renamed, yes } from "./spec.js";
 
-const NO_V2 = "the v2 API is not served";
 const TURN_BY_TURN = "compaction goes on in steps that hold nobody up";
 const NEW_NAME = "given under its name without 'experimental-' it is told of there";
 const COMPARED = "--corrupt-check-time compares the data whether it was compacted or not";
@@ -67,7 +66,7 @@ export const FEATURE_FLAGS = {
     "the system chooses the address to call from",
   ),
   "experimental-wait-cluster-ready-timeout": ignored("duration", "clients are served at once"),
-  "experimental-enable-v2v3": refused("string", NO_V2),
+  "experimental-enable-v2v3": refused("string", "use --enable-v2"),
   "experimental-enable-distributed-tracing": ignored("bool", "calls are not traced", ["false"]),
   "experimental-distributed-tracing-address": ignored("string", NEW_NAME),
   "experimental-distributed-tracing-service-name": ignored("string", NEW_NAME),

@@ -154,7 +154,7 @@ export class Gateway {
 }
 
 /** One HTTP request as a call of a method. */
-class HttpCall implements RpcCall {
+export class HttpCall implements RpcCall {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly signal: AbortSignal;
@@ -322,7 +322,7 @@ class HttpStream implements RpcStream {
   }
 }
 
-async function readBody(request: IncomingMessage, maxLength: number): Promise<string> {
+export async function readBody(request: IncomingMessage, maxLength: number): Promise<string> {
   request.setEncoding("utf8");
   let body = "";
   for await (const chunk of request as AsyncIterable<string>) {
