@@ -14,6 +14,10 @@ export interface TestHost {
   readonly enter: readonly string[];
   /** Pulls its cable: packets to it are lost, not refused. */
   disconnect(): Promise<void>;
+  /** Plugs its cable back in. */
+  reconnect(): Promise<void>;
+  /** Replaces its namespaces with fresh ones that have the same address. This changes `enter`. */
+  reset(): Promise<void>;
 }
 
 /** Whether this process can create a {@link TestNetwork}. It needs root, iproute2 and util-linux. */
@@ -43,7 +47,7 @@ export class TestNetwork implements AsyncDisposable {
     network.#bridge = await network.#hold();
     await ip(
       network.#bridge,
-      "link add name br0 type bridge",
+      "link add name br0 address 02:77:00:00:00:fe type bridge",
       `address add ${GATEWAY}/24 dev br0`,
       "link set br0 up",
     );
@@ -55,27 +59,42 @@ export class TestNetwork implements AsyncDisposable {
     const number = ++this.#hosts;
     const address = `${SUBNET}.${number}`;
     const port = `port${number}`;
+    let pid = await this.#plugIn(name, number);
+    return {
+      name,
+      ip: address,
+      get enter() {
+        return ["nsenter", "--target", String(pid), "--net", "--uts"];
+      },
+      disconnect: () => ip(this.#bridge, `link set ${port} nomaster`),
+      reconnect: () => ip(this.#bridge, `link set ${port} master br0`),
+      reset: async () => {
+        await ip(this.#bridge, `link delete ${port}`);
+        this.#holders.find((holder) => holder.pid === pid)?.stdin?.end();
+        pid = await this.#plugIn(name, number);
+      },
+    };
+  }
+
+  /** Creates a host's namespaces and connects them to the bridge. Returns their holder's ID. */
+  async #plugIn(name: string, number: number): Promise<number> {
     const pid = await this.#hold();
+    // A fixed MAC address keeps the other hosts' ARP caches valid after a reset.
+    const mac = `02:77:00:00:00:${number.toString(16).padStart(2, "0")}`;
     await ip(
       this.#bridge,
-      `link add ${port} type veth peer name eth0 netns ${pid}`,
-      `link set ${port} master br0 up`,
+      `link add port${number} type veth peer name eth0 address ${mac} netns ${pid}`,
+      `link set port${number} master br0 up`,
     );
     await ip(
       pid,
       "link set lo up",
-      `address add ${address}/24 dev eth0`,
+      `address add ${SUBNET}.${number}/24 dev eth0`,
       "link set eth0 up",
       `route add default via ${GATEWAY}`,
     );
-    const namespaces = ["--target", String(pid), "--net", "--uts"];
-    await run("nsenter", [...namespaces, "hostname", name]);
-    return {
-      name,
-      ip: address,
-      enter: ["nsenter", ...namespaces],
-      disconnect: () => ip(this.#bridge, `link set ${port} nomaster`),
-    };
+    await run("nsenter", ["--target", String(pid), "--uts", "hostname", name]);
+    return pid;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

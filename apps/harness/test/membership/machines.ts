@@ -177,7 +177,8 @@ export class Site implements AsyncDisposable {
       (each, i) => `--listen-${each}=127.0.0.1:${ports[i]}`,
     );
     return this.add(name, {
-      flags: [`--name=${name}`, ...listeners, "--machine-ttl=30", ...flags],
+      // Outside a namespace, container networks would change the host's links and firewall.
+      flags: [`--name=${name}`, ...listeners, "--machine-ttl=30", "--network=false", ...flags],
     });
   }
 

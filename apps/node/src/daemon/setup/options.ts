@@ -64,7 +64,8 @@ export async function chooseOptions(
   detectAddress: () => Promise<string>,
 ): Promise<{ readonly options: Record<string, string>; readonly config: Config }> {
   const unset = Object.fromEntries(LISTENERS.map((option) => [option, "unset:0"]));
-  const first = given.load({ ...unset, name: nameOfHost(hostname()), "public-ip": "0.0.0.0" });
+  const defaults = { name: nameOfHost(hostname()), "public-ip": "0.0.0.0", network: "true" };
+  const first = given.load({ ...unset, ...defaults });
   const apiHost = parseAddress(first["listen-api"]).host;
   const named = [first["public-ip"], apiHost].find(
     (host) => isIP(host) && !/^(0\.0\.0\.0|::)$/.test(host),
@@ -72,6 +73,7 @@ export async function chooseOptions(
   const ip = named ?? (await detectAddress());
   const host = await listenHost(ip);
   const options: Record<string, string> = { ...given.options, name: first.name, "public-ip": ip };
+  options["network"] = String(first.network);
   for (const option of LISTENERS) {
     const usual = { host, port: parseAddress(OPTIONS[option].default).port };
     const bound =

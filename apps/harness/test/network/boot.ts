@@ -1,0 +1,55 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import type { TestHost } from "@flotilla/test-support";
+
+/** The shell stays as process 1, and reaps orphans while it waits for `cat`. */
+const INIT = `set -e
+mount -t tmpfs -o mode=755 run /run
+cat /proc/sys/kernel/random/uuid > /run/boot_id
+mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
+# A container with a user namespace can mount /proc only if one is fully visible.
+mkdir /run/proc && mount -t proc proc /run/proc
+echo
+cat
+exit`;
+
+/** The first child of a process, such as the command that `nsenter --pid` forked. */
+export function childOf(pid: number): number | undefined {
+  try {
+    return (
+      Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8"), 10) || undefined
+    );
+  } catch {
+    return undefined;
+  }
+}
+
+/** One boot of a host: its own processes, mounts, /run and boot ID. All of them end with it. */
+export class Boot {
+  /** Prefix this to a command to run it in the boot. The command is a child of the spawned process. */
+  readonly enter: readonly string[];
+  readonly #holder: ChildProcess;
+
+  private constructor(holder: ChildProcess) {
+    this.#holder = holder;
+    const init = String(childOf(holder.pid!));
+    this.enter = ["nsenter", "--target", init, "--net", "--uts", "--mount", "--pid"];
+  }
+
+  static async start(host: TestHost): Promise<Boot> {
+    const [command, ...args] = host.enter;
+    const unshare = ["unshare", "--pid", "--fork", "--mount-proc", "sh", "-c", INIT];
+    const holder = spawn(command, [...args, ...unshare], { stdio: ["pipe", "pipe", "inherit"] });
+    const [first] = await Promise.race([once(holder.stdout, "data"), once(holder, "exit")]);
+    if (!Buffer.isBuffer(first)) throw new Error(`cannot boot ${host.name}`);
+    return new Boot(holder);
+  }
+
+  /** The kernel kills every process of the boot when its process 1 exits. */
+  async end(): Promise<void> {
+    if (this.#holder.exitCode !== null || this.#holder.signalCode !== null) return;
+    this.#holder.stdin!.end();
+    await once(this.#holder, "exit");
+  }
+}

@@ -1,0 +1,241 @@
+import { spawnSync } from "node:child_process";
+import { existsSync, mkdtempSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { checkContainerSupport } from "@flotilla/container";
+import { canCreateNetworks, type TestHost, TestNetwork, waitFor } from "@flotilla/test-support";
+import { FLOTILLA } from "../../src/index.js";
+import { busyboxContext } from "../images/support.js";
+import { Machine } from "../membership/machines.js";
+import { type RunResult, run } from "../run.js";
+import { Boot, childOf } from "./boot.js";
+
+/** The image that {@link NetworkCluster.buildBusybox} builds. */
+export const BUSYBOX = "localhost/busybox:1";
+
+export const canRunNetworkCluster =
+  canCreateNetworks() &&
+  existsSync("/bin/busybox") &&
+  ["nft", "conntrack"].every((program) => spawnSync(program, ["--version"]).status === 0) &&
+  (await checkContainerSupport()).available;
+if (!canRunNetworkCluster) {
+  console.warn("skipped: needs root, crun, busybox-static, iproute2, nftables and conntrack");
+}
+
+/** Runs a command in a host's network namespace. A non-zero exit is a result, not an error. */
+export function runOn(host: TestHost, ...command: string[]): Promise<RunResult> {
+  return run(host.enter[0], [...host.enter.slice(1), ...command]);
+}
+
+/** A machine with its own network, processes and mounts. Its `api` works from the test's process. */
+export class NetworkMachine extends Machine {
+  readonly host: TestHost;
+  readonly #power: { boot?: Boot };
+
+  constructor(root: string, host: TestHost, flags: readonly string[]) {
+    const power: { boot?: Boot } = {};
+    super(root, host.name, {
+      flags,
+      get prefix() {
+        if (power.boot === undefined) throw new Error(`${host.name} is powered off`);
+        return power.boot.enter;
+      },
+    });
+    this.host = host;
+    this.#power = power;
+  }
+
+  get ip(): string {
+    return this.host.ip;
+  }
+
+  /** Runs the CLI in the machine's network, with the test's files and working directory. */
+  override flotilla(...args: string[]): Promise<RunResult> {
+    const [command, ...rest] = [...this.host.enter, process.execPath, FLOTILLA, ...args];
+    return run(command, rest, { env: this.env, timeoutMs: 300_000 });
+  }
+
+  /** Runs a command on the machine, with its processes and mounts. */
+  exec(...command: string[]): Promise<RunResult> {
+    const [first, ...rest] = [...this.#power.boot!.enter, ...command];
+    return run(first, rest, { env: this.env });
+  }
+
+  /** Signals flotillad and waits for its exit. `daemon` is only the `nsenter` around it. */
+  async endDaemon(signal: NodeJS.Signals): Promise<void> {
+    const pid = this.daemon?.running ? childOf(this.daemon.pid) : undefined;
+    if (pid !== undefined) process.kill(pid, signal);
+    await this.daemon?.exited;
+  }
+
+  override stop(): Promise<void> {
+    return this.endDaemon("SIGTERM");
+  }
+
+  /** Restarts flotillad and waits until it is up. SIGUSR2 hands the units over; SIGKILL is a crash. */
+  async restartDaemon(signal: NodeJS.Signals = "SIGUSR2", ...args: string[]): Promise<void> {
+    await this.endDaemon(signal);
+    this.start(...args);
+    await this.printed(/node is up/);
+  }
+
+  /** Pulls the cable and kills all processes. Only the data directory remains. */
+  async powerOff(): Promise<void> {
+    const { boot } = this.#power;
+    if (boot === undefined) return;
+    this.#power.boot = undefined;
+    await this.host.disconnect();
+    await boot.end();
+    await this.daemon?.exited;
+    if (existsSync(join(this.data, "machine-id"))) await removeCgroups(this.id);
+  }
+
+  /** Boots with fresh namespaces and starts flotillad, without waiting: it may need a quorum. */
+  async powerOn(): Promise<void> {
+    await this.host.reset();
+    await this.boot();
+    this.start();
+  }
+
+  /** Boots without starting flotillad. */
+  async boot(): Promise<void> {
+    this.#power.boot = await Boot.start(this.host);
+  }
+}
+
+export interface NetworkClusterOptions {
+  /** 3 by default. They are named n1, n2, … and have the addresses 10.77.0.1, 10.77.0.2, … */
+  readonly machines?: number;
+  /** How many of the machines are workers, from the end. None by default. */
+  readonly workers?: number;
+  /** Flags of `init` and `join`. The machine TTL is 30 s unless they set it. */
+  readonly flags?: readonly string[] | ((name: string) => readonly string[]);
+  /** Runs for each machine before `init` or `join`, for example to set `env` or firewall rules. */
+  readonly prepare?: (machine: NetworkMachine) => unknown;
+}
+
+/** Machines that were set up with `flotillad init` and `join`, and a client, on a private bridge. */
+export class NetworkCluster implements AsyncDisposable {
+  /** A temporary directory that all machines see. It is kept if KEEP is set. */
+  readonly root = mkdtempSync(join(tmpdir(), "flotilla-e2e-"));
+  readonly machines: NetworkMachine[] = [];
+  readonly network: TestNetwork;
+  /** A host without flotillad. */
+  client!: TestHost;
+
+  constructor(network: TestNetwork) {
+    this.network = network;
+  }
+
+  /** The first machine's API. */
+  get api() {
+    return this.machines[0].api;
+  }
+
+  /** Adds a booted machine that has not joined yet. */
+  async addMachine(name: string, flags: readonly string[] = []): Promise<NetworkMachine> {
+    const ttl = flags.some((flag) => flag.startsWith("--machine-ttl")) ? [] : ["--machine-ttl=30"];
+    const host = await this.network.addHost(name);
+    const machine = new NetworkMachine(this.root, host, [...ttl, ...flags]);
+    this.machines.push(machine);
+    await machine.boot();
+    return machine;
+  }
+
+  /** Runs the CLI on the first machine, as an admin. */
+  flotilla(...args: string[]): Promise<RunResult> {
+    return this.machines[0].flotilla(...args);
+  }
+
+  /** Like {@link flotilla}, but the command must succeed. Returns its output. */
+  ok(...args: string[]): Promise<string> {
+    return this.machines[0].ok(...args);
+  }
+
+  /** Runs a command, such as curl, on the client. */
+  onClient(...command: string[]): Promise<RunResult> {
+    return runOn(this.client, ...command);
+  }
+
+  /** Builds {@link BUSYBOX} in the cluster. */
+  async buildBusybox(): Promise<void> {
+    await this.ok("image", "build", "-t", BUSYBOX, busyboxContext(this.root));
+  }
+
+  /** Waits until a unit is active on a machine that is powered on, and returns that machine. */
+  machineOf(unit: string): Promise<NetworkMachine> {
+    return waitFor(`${unit} to be active`, async () => {
+      const up = this.machines.filter(({ daemon }) => daemon?.running);
+      const states = (await up[0].api.states()).filter(({ name }) => name === unit);
+      return up.find(({ id }) => states.some((s) => s.machine === id && s.active === "active"));
+    });
+  }
+
+  async powerOff(): Promise<void> {
+    await Promise.all(this.machines.map((machine) => machine.powerOff()));
+  }
+
+  /** Powers all machines on after {@link powerOff}, and waits until they are up. */
+  async powerOn(): Promise<void> {
+    await Promise.all(this.machines.map((machine) => machine.powerOn()));
+    await Promise.all(this.machines.map((machine) => machine.printed(/node is up/)));
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.powerOff();
+    await this.network[Symbol.asyncDispose]();
+    if (process.env["KEEP"]) console.log(`kept ${this.root}`);
+    else rmSync(this.root, { recursive: true, force: true, maxRetries: 10 });
+  }
+}
+
+/** Starts a secure cluster in network namespaces. It has no route to the real network. */
+export async function startNetworkCluster(
+  options: NetworkClusterOptions = {},
+): Promise<NetworkCluster> {
+  const { machines: count = 3, workers = 0, flags = [], prepare } = options;
+  const cluster = new NetworkCluster(await TestNetwork.create());
+  try {
+    for (let i = 1; i <= count; i++) {
+      const name = `n${i}`;
+      const own = typeof flags === "function" ? flags(name) : flags;
+      const machine = await cluster.addMachine(name, own);
+      await prepare?.(machine);
+    }
+    cluster.client = await cluster.network.addHost("client");
+    const [first, ...others] = cluster.machines;
+    await first.init();
+    const joining = others.map(async (machine, i) => {
+      const role = i + 1 < count - workers ? "manager" : "worker";
+      await machine.join((await first.api.membership.createJoinToken({ role })).token);
+    });
+    await Promise.all(joining);
+    await waitFor("all machines", async () => (await first.api.machines()).length === count);
+    // Until the third manager votes, the loss of the first stops the store.
+    if (count - workers === 3) {
+      await first.sees(...Array(3).fill("voter up"), ...Array(workers).fill("worker up"));
+    }
+    return cluster;
+  } catch (error) {
+    await cluster[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+/** Control groups are not namespaced, so those of a machine outlive its processes. */
+async function removeCgroups(machineId: string): Promise<void> {
+  const pattern = `*/flotilla/${machineId}`;
+  const found = await run("find", ["/sys/fs/cgroup", "-type", "d", "-path", pattern, "-prune"]);
+  const remove = (path: string): void => {
+    for (const entry of readdirSync(path, { withFileTypes: true })) {
+      if (entry.isDirectory()) remove(join(path, entry.name));
+    }
+    rmdirSync(path);
+  };
+  for (const path of found.stdout.split("\n").filter(Boolean)) {
+    await waitFor(`${path} to be removable`, () => {
+      if (existsSync(path)) remove(path);
+      return true;
+    });
+  }
+}
