@@ -108,7 +108,7 @@ export interface NetworkClusterOptions {
   readonly machines?: number;
   /** How many of the machines are workers, from the end. None by default. */
   readonly workers?: number;
-  /** Flags of `init` and `join`. The machine TTL is 30 s unless they set it. */
+  /** Flags of `init` and `join`. The TTL is 30 s unless they set it; a reboot waits for it. */
   readonly flags?: readonly string[] | ((name: string) => readonly string[]);
   /** Runs for each machine before `init` or `join`, for example to set `env` or firewall rules. */
   readonly prepare?: (machine: NetworkMachine) => unknown;
@@ -135,8 +135,11 @@ export class NetworkCluster implements AsyncDisposable {
   /** Adds a booted machine that has not joined yet. */
   async addMachine(name: string, flags: readonly string[] = []): Promise<NetworkMachine> {
     const ttl = flags.some((flag) => flag.startsWith("--machine-ttl")) ? [] : ["--machine-ttl=30"];
+    // Otherwise container DNS would forward to the resolver in this host's /etc/resolv.conf.
+    const hasResolver = flags.some((flag) => flag.startsWith("--dns-forward"));
+    const resolver = hasResolver ? [] : ["--dns-forward=127.0.0.1:5300"];
     const host = await this.network.addHost(name);
-    const machine = new NetworkMachine(this.root, host, [...ttl, ...flags]);
+    const machine = new NetworkMachine(this.root, host, [...ttl, ...resolver, ...flags]);
     this.machines.push(machine);
     await machine.boot();
     return machine;

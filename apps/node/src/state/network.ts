@@ -41,6 +41,19 @@ export function gatewayOf(view: NetworkView, machine: string): string | undefine
   return prefix && `${prefix}1`;
 }
 
+/** Returns a value that changes whenever a network record changes or a machine comes or goes. */
+export function networkRevision({ records }: NetworkView): string {
+  const { networkSettings, subnet, networkPeer, attachment, serviceAddress } = records;
+  const { machine, member } = records;
+  const kinds = [networkSettings, subnet, networkPeer, attachment, serviceAddress, machine, member];
+  const summaries = kinds.map((kind) => {
+    let newest = 0;
+    for (const { modRevision } of kind.values()) newest = Math.max(newest, modRevision);
+    return `${kind.size}:${newest}`;
+  });
+  return summaries.join();
+}
+
 /** Subnets are always /24. */
 function subnetPrefix(view: NetworkView, machine: string): string | undefined {
   return view.records.subnet.get(machine)?.value.subnet.replace(/\d+\/\d+$/, "");

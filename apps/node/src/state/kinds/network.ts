@@ -2,9 +2,15 @@ import * as v from "valibot";
 import { fields } from "./kind.js";
 
 const ipv4 = v.pipe(v.string(), v.ipv4());
-const cidr = v.pipe(v.string(), v.regex(/^(\d{1,3}\.){3}\d{1,3}\/\d{1,2}$/));
+const cidr = v.pipe(
+  v.string(),
+  v.check((text) => v.is(ipv4, /^(.*)\/(?:[12]?\d|3[012])$/.exec(text)?.[1])),
+);
 const port = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535));
 const backend = v.picklist(["vxlan", "wireguard"]);
+
+/** The most addresses that a `networkPeer` record lists. */
+export const PEER_ADDRESSES_MAX = 64;
 
 const networkSettings = fields({
   /** Contains all subnets and service addresses. */
@@ -17,18 +23,18 @@ const networkPeer = fields({
   endpoint: ipv4,
   /** Base64. Absent if the machine cannot use WireGuard. */
   wireguardKey: v.exactOptional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9+/]{43}=$/))),
+  /** The machine has only wireguard-go, which is too slow to be chosen automatically. */
+  wireguardUserspace: v.exactOptional(v.boolean()),
   /** The machine's `network-backend` option, unless it is `auto`. */
   requiredBackend: v.exactOptional(backend),
   /** The machine's `network-range` option, unless it is `auto`. */
   requiredRange: v.exactOptional(cidr),
   /** The host's own addresses. Containers cannot reach `controlPorts` on them. */
-  addresses: v.array(ipv4),
+  addresses: v.pipe(v.array(ipv4), v.maxLength(PEER_ADDRESSES_MAX)),
   /** The TCP ports of the API and the store. */
-  controlPorts: v.array(port),
+  controlPorts: v.pipe(v.array(port), v.maxLength(16)),
   /** The networks that the host already has routes to. */
   routes: v.array(cidr),
-  /** Faults that the operator has to fix. */
-  problems: v.array(fields({ message: v.string(), hint: v.exactOptional(v.string()) })),
 });
 
 const attachment = fields({

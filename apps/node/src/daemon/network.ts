@@ -1,0 +1,62 @@
+import { join } from "node:path";
+import type { PreparationHook } from "@flotilla/supervisor";
+import type { DataDirectory } from "../config/data-directory.js";
+import { NetworkController } from "../controllers/network/network-controller.js";
+import { messageOf } from "../errors.js";
+import { acquireHost } from "../network/availability.js";
+import { MachineNetwork } from "../network/machine-network.js";
+import type { Feature, FeatureContext, RunningParts } from "./feature.js";
+
+const networks = new WeakMap<DataDirectory, MachineNetwork>();
+
+/** The machine's container network, for features that open later. Undefined if it is off or unavailable. */
+export function networkOf({ directory }: FeatureContext): MachineNetwork | undefined {
+  return networks.get(directory);
+}
+
+/** Adds container networks to the daemon. With `network` off, it only leases addresses to other machines. */
+export async function openNetwork(context: FeatureContext): Promise<Feature> {
+  const { config, directory } = context;
+  const log = context.log.child({ part: "network" });
+  let lock: Disposable | undefined;
+  let unavailable: unknown;
+  try {
+    if (config.network) lock = await acquireHost(config);
+  } catch (error) {
+    unavailable = error;
+    log.warn(messageOf(unavailable));
+  }
+  const stateDirectory = join(directory.path, "network");
+  const network = lock && new MachineNetwork({ ...context, stateDirectory, log });
+  if (network !== undefined) networks.set(directory, network);
+
+  return {
+    capabilities: network === undefined ? [] : ["network"],
+    hooks: network === undefined ? [] : [networkHook(network)],
+    start(parts) {
+      parts.engine?.addDuty("network", new NetworkController({ ...context, log }));
+      network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
+    },
+    async close() {
+      await network?.close();
+      lock?.[Symbol.dispose]();
+    },
+  };
+}
+
+function networkHook(network: MachineNetwork): PreparationHook {
+  return {
+    name: "network",
+    applies: ({ container }) => (container?.networks.length ?? 0) > 0,
+    async prepare({ name, model, signal, progress }) {
+      return { network: await network.attach({ ...model.container!, name, signal, progress }) };
+    },
+    adopt: async ({ name }) => ({ network: await network.adopt(name) }),
+    release: (name) => network.detach(name),
+  };
+}
+
+function isUp({ units }: RunningParts, unit: string): boolean {
+  const state = units.supervisor.list().find(({ name }) => name === unit)?.active;
+  return state !== undefined && state !== "inactive" && state !== "failed";
+}

@@ -1,0 +1,127 @@
+import { isIPv4 } from "node:net";
+import { NetworkError } from "./errors.js";
+
+/** The addresses of a network, as numbers. */
+export interface Span {
+  readonly first: number;
+  readonly size: number;
+}
+
+/** Ranges that {@link chooseRange} tries, in order. Docker, Podman and Kubernetes default to others. */
+const CANDIDATE_RANGES = [
+  "10.210.0.0/16",
+  "10.173.0.0/16",
+  "172.29.0.0/16",
+  "172.16.0.0/16",
+  "198.18.0.0/16",
+];
+
+const SUBNET_SIZE = 256;
+
+/** Throws `invalid-argument` unless the text is an IPv4 address in dotted decimal. */
+export function parseAddress(text: string): number {
+  if (!isIPv4(text)) {
+    throw new NetworkError("invalid-argument", `${JSON.stringify(text)} is not an IPv4 address`);
+  }
+  return text.split(".").reduce((sum, octet) => sum * 256 + Number(octet), 0);
+}
+
+export function formatAddress(value: number): string {
+  return [24, 16, 8, 0].map((shift) => (value >>> shift) & 255).join(".");
+}
+
+/** Reads `ADDRESS/PREFIX`. Host bits are ignored. */
+export function parseCidr(text: string): Span {
+  const [, address, prefix] = /^([\d.]+)\/(\d|[12]\d|3[012])$/.exec(text) ?? [];
+  if (address === undefined) {
+    throw new NetworkError("invalid-argument", `${JSON.stringify(text)} is not an IPv4 network`, {
+      hint: "write ADDRESS/PREFIX, such as 10.210.0.0/16",
+    });
+  }
+  const size = 2 ** (32 - Number(prefix));
+  return { first: Math.floor(parseAddress(address) / size) * size, size };
+}
+
+export function formatCidr({ first, size }: Span): string {
+  return `${formatAddress(first)}/${32 - Math.log2(size)}`;
+}
+
+/** Tells whether a network contains an address. */
+export function contains(network: string, address: string): boolean {
+  const { first, size } = parseCidr(network);
+  const offset = parseAddress(address) - first;
+  return offset >= 0 && offset < size;
+}
+
+/** Tells whether two networks have an address in common. */
+export function overlaps(a: string, b: string): boolean {
+  const [x, y] = [parseCidr(a), parseCidr(b)];
+  return x.first < y.first + y.size && y.first < x.first + x.size;
+}
+
+/** Returns the first built-in range that overlaps none of the networks, or undefined. */
+export function chooseRange(used: readonly string[]): string | undefined {
+  return CANDIDATE_RANGES.find((range) => !used.some((network) => overlaps(range, network)));
+}
+
+/** Returns the last sixteenth of a range, which holds the service addresses. */
+export function serviceRange(range: string): string {
+  const { first, size } = parseCidr(range);
+  return formatCidr({ first: first + size - size / 16, size: size / 16 });
+}
+
+/** Returns the host's address in its subnet, which is the containers' gateway. */
+export function gatewayAddress(subnet: string): string {
+  return formatAddress(parseCidr(subnet).first + 1);
+}
+
+/** Returns the lowest free /24 outside the service range, or undefined if there is none. */
+export function allocateSubnet(range: string, taken: ReadonlySet<string>): string | undefined {
+  const end = parseCidr(serviceRange(range)).first;
+  for (let { first } = parseCidr(range); first < end; first += SUBNET_SIZE) {
+    const subnet = formatCidr({ first, size: SUBNET_SIZE });
+    if (!taken.has(subnet)) return subnet;
+  }
+  return undefined;
+}
+
+/**
+ * Returns the next free address after `previous`, or undefined if the subnet is full. Rotating delays
+ * reuse, so other machines have forgotten an address's last container before it gets a new one.
+ */
+export function allocateAddress(
+  subnet: string,
+  taken: ReadonlySet<string>,
+  previous?: string,
+): string | undefined {
+  const { first, size } = parseCidr(subnet);
+  const usable = { first: first + 2, size: size - 3 };
+  const isKnown = previous !== undefined && contains(subnet, previous);
+  return firstFree(usable, isKnown ? parseAddress(previous) - first - 1 : 0, taken);
+}
+
+/**
+ * Returns a free service address, or undefined if there is none. The search starts at a hash of the
+ * name, so a service that is removed and created again usually gets its old address.
+ */
+export function allocateServiceAddress(
+  range: string,
+  name: string,
+  taken: ReadonlySet<string>,
+): string | undefined {
+  const { first, size } = parseCidr(serviceRange(range));
+  // FNV-1a.
+  const hash = Buffer.from(name).reduce(
+    (sum, byte) => Math.imul(sum ^ byte, 0x01000193),
+    0x811c9dc5,
+  );
+  return firstFree({ first: first + 1, size: size - 2 }, hash >>> 0, taken);
+}
+
+function firstFree(span: Span, start: number, taken: ReadonlySet<string>): string | undefined {
+  for (let i = 0; i < span.size; i++) {
+    const address = formatAddress(span.first + ((start + span.size + i) % span.size));
+    if (!taken.has(address)) return address;
+  }
+  return undefined;
+}

@@ -1,0 +1,59 @@
+import { execFile } from "node:child_process";
+import { NetworkError } from "../errors.js";
+
+/** Runs a program on the host with this standard input, and returns its output. */
+export type Run = (command: readonly string[], input?: string) => Promise<string>;
+
+const TIMEOUT_MS = 30_000;
+const OUTPUT_BYTES_MAX = 64 * 2 ** 20;
+
+const PACKAGES: Readonly<Record<string, string>> = {
+  ip: "iproute2",
+  nft: "nftables",
+  nsenter: "util-linux",
+  unshare: "util-linux",
+  wg: "wireguard-tools",
+};
+
+/** Returns a {@link Run} that puts `prefix`, such as an `nsenter` command, before each command. */
+export function commandRunner(prefix: readonly string[] = []): Run {
+  return (command, input = "") =>
+    new Promise((resolve, reject) => {
+      const [file = "", ...args] = [...prefix, ...command];
+      const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX };
+      const child = execFile(file, args, limits, (error, stdout, stderr) => {
+        if (error === null) return resolve(stdout);
+        const [program = ""] = command;
+        const missing =
+          error.code === "ENOENT" ? file : /(\S+): (?:command )?not found/.exec(stderr)?.[1];
+        if (missing !== undefined) {
+          const hint = `install the package ${PACKAGES[missing] ?? missing}`;
+          return reject(new NetworkError("missing-program", `${missing} is not on PATH`, { hint }));
+        }
+        const output = stderr.trim().split("\n").slice(0, 2).join(": ").slice(0, 400);
+        const reason = error.killed ? `no result within ${TIMEOUT_MS / 1000} s` : output;
+        const message = `${program} failed: ${reason || `status ${error.code}`}`;
+        reject(new NetworkError("command-failed", message, { cause: error }));
+      });
+      // A program that exits early reports its own error.
+      child.stdin?.on("error", () => undefined).end(input);
+    });
+}
+
+/** Runs shell lines in one process, up to the first failure. They may contain only validated values. */
+export function runScript(run: Run, lines: readonly string[]): Promise<string> {
+  return run(["sh", "-e"], `${lines.join("\n")}\n`);
+}
+
+/** Returns the shell lines that pipe text into a command. */
+export function withInput(command: string, lines: readonly string[]): string[] {
+  return [`${command} <<'END'`, ...lines, "END"];
+}
+
+/** Tells whether a command succeeds. */
+export function succeeds(run: Run, command: readonly string[]): Promise<boolean> {
+  return run(command).then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,183 @@
+import { contains, gatewayAddress } from "../addresses.js";
+import { NetworkError } from "../errors.js";
+import { NAMESPACES, PREFIX, TUNNEL_LINKS, VETH_PREFIX, vethName } from "../names.js";
+import { planFirewall } from "../plan/firewall.js";
+import { planStaleFlows } from "../plan/flows.js";
+import { findClash, overlayMtu, planLinks, planWireguard, reachablePeers } from "../plan/links.js";
+import { type Container, type HostState, localContainers } from "../state.js";
+import { commandRunner, type Run, runScript, withInput } from "./commands.js";
+import { observeHost } from "./observe.js";
+import { allowForwarding } from "./other-firewalls.js";
+
+/** Options of the {@link HostNetwork} constructor. */
+export interface HostNetworkOptions {
+  /** Letters and digits that distinguish this owner's namespaces in /run/netns. */
+  readonly id: string;
+  /** Required for the WireGuard backend. */
+  readonly wireguardPrivateKey?: string | undefined;
+  /** Runs commands on the host; in this process's namespaces by default. */
+  readonly run?: Run | undefined;
+}
+
+/**
+ * Makes one host's links, routes and firewall match a {@link HostState}. Everything stays in the kernel
+ * when the process exits, and a new instance takes it over without interrupting traffic.
+ *
+ * Calls of {@link apply} must not overlap. {@link connect} may run at any time after the first.
+ */
+export class HostNetwork {
+  readonly #options: HostNetworkOptions;
+  readonly #run: Run;
+  /** The last state whose links were set up, and the MTU that it got. */
+  #linked: { readonly state: HostState; readonly mtu: number } | undefined;
+  /** The rules that the table is known to have. */
+  #rules: string | undefined;
+  /** The table's listing at the last repair, if the rules have not changed since. */
+  #listing: string | undefined;
+  /** Local addresses that a state has listed since the last removal of stale links. */
+  #listed = new Set<string>();
+  /** Connected addresses that no state has listed yet. An `apply` in progress must not remove them. */
+  readonly #unlisted = new Set<string>();
+
+  constructor(options: HostNetworkOptions) {
+    if (!/^[A-Za-z0-9]{1,32}$/.test(options.id)) {
+      throw new NetworkError("invalid-argument", "id must be 1 to 32 letters or digits");
+    }
+    this.#options = options;
+    this.#run = options.run ?? commandRunner();
+  }
+
+  /**
+   * Applies what changed since the last call, and removes the links and namespaces of local containers
+   * that the state does not list. With `repair`, and on the first call, it also restores what other
+   * programs removed. The first call for a range throws `range-clash`, and changes nothing, if the host
+   * uses a part of that range and has no containers in it.
+   */
+  async apply(state: HostState, { repair = false }: { repair?: boolean } = {}): Promise<void> {
+    const rules = planFirewall(state);
+    const local = new Set(localContainers(state).map(({ address }) => address));
+    for (const address of local) {
+      this.#unlisted.delete(address);
+      this.#listed.add(address);
+    }
+    const before = this.#linked?.state;
+    if (before?.range !== state.range) await this.#refuseClash(state);
+    // The firewall comes first, so that no link is ever up without it.
+    await this.#applyFirewall(rules, repair);
+    const isFull = repair || before === undefined;
+    if (isFull || topologyOf(before) !== topologyOf(state) || this.#listed.size > local.size) {
+      await this.#applyLinks(state);
+      this.#listed = local;
+    }
+    if (isFull) await allowForwarding(this.#run);
+  }
+
+  /** Deletes the tracked connections that the change from one state to the next has made stale. */
+  async flushStaleFlows(before: HostState, after: HostState): Promise<void> {
+    const filters = planStaleFlows(before, after);
+    if (filters.length === 0) return;
+    // conntrack also exits with 1 if nothing matched.
+    const lines = filters.map((filter) => `conntrack -D ${filter} >/dev/null 2>&1 || [ $? = 1 ]`);
+    await runScript(this.#run, ["conntrack --version", ...lines]);
+  }
+
+  /** Returns the path of a local container's network namespace. */
+  namespacePath(address: string): string {
+    return `${NAMESPACES}/${this.#namespaceName(address)}`;
+  }
+
+  /**
+   * Creates a container's network namespace, with `eth0` and a default route, and returns its path.
+   * The firewall drops its packets until an applied state lists it. The first later state that
+   * does not list it removes it, also after a failure here.
+   */
+  async connect({ address, ports = [] }: Container): Promise<string> {
+    if (this.#linked === undefined || !contains(this.#linked.state.subnet, address)) {
+      throw new NetworkError("invalid-argument", `${address} is not in an applied subnet`);
+    }
+    if (!this.#listed.has(address)) this.#unlisted.add(address);
+    const { state, mtu } = this.#linked;
+    const gateway = gatewayAddress(state.subnet);
+    const link = vethName(address);
+    const namespace = this.#namespaceName(address);
+    const path = this.namespacePath(address);
+    await runScript(this.#run, [
+      ...withInput("ip -batch -", [
+        `netns add ${namespace}`,
+        `link add name ${link} mtu ${mtu} type veth peer name eth0 mtu ${mtu} netns ${namespace}`,
+        `address add ${gateway} peer ${address}/32 dev ${link}`,
+        `link set ${link} up`,
+      ]),
+      ...(ports.length > 0 ? [`echo 1 > /proc/sys/net/ipv4/conf/${link}/route_localnet`] : []),
+      ...withInput(`nsenter --net=${path} ip -batch -`, [
+        "link set lo up",
+        `address add ${address}/32 dev eth0`,
+        "link set eth0 up",
+        `route add ${gateway} dev eth0 scope link`,
+        `route add default via ${gateway}`,
+      ]),
+    ]);
+    return path;
+  }
+
+  #namespaceName(address: string): string {
+    return `${this.#options.id}-${vethName(address)}`;
+  }
+
+  /** A route that appears later must not take the firewall away from running containers. */
+  async #refuseClash(state: HostState): Promise<void> {
+    if (localContainers(state).length > 0) return;
+    const clash = findClash(state.range, await observeHost(this.#run));
+    if (clash !== undefined) throw clash;
+  }
+
+  async #applyFirewall(rules: string, repair: boolean): Promise<void> {
+    const list = (): Promise<string> => this.#run(["nft", "-s", "list", "table", "inet", PREFIX]);
+    if (rules === this.#rules && (!repair || (await list().catch(() => "")) === this.#listing))
+      return;
+    this.#rules = this.#listing = undefined;
+    await this.#run(["nft", "-f", "-"], rules);
+    this.#rules = rules;
+    if (repair) this.#listing = await list();
+  }
+
+  async #applyLinks(state: HostState): Promise<void> {
+    const observed = await observeHost(this.#run);
+    const unlisted = [...this.#unlisted].map((address) => ({ address, networks: [] }));
+    const wanted = { ...state, containers: [...localContainers(state), ...unlisted] };
+    const kept = new Set(wanted.containers.map(({ address }) => this.#namespaceName(address)));
+    const stale = observed.namespaces.filter(
+      (name) =>
+        new RegExp(`^${this.#options.id}-${VETH_PREFIX}\\d+$`).test(name) && !kept.has(name),
+    );
+    const hasLink = observed.links.some(({ name }) => name === TUNNEL_LINKS.wireguard);
+    await runScript(this.#run, [
+      "read forwarding < /proc/sys/net/ipv4/ip_forward",
+      '[ "$forwarding" = 1 ] || echo 1 > /proc/sys/net/ipv4/ip_forward',
+      ...this.#wireguardLines(state, hasLink),
+      ...withInput("ip -batch -", [
+        ...planLinks(wanted, observed),
+        ...stale.map((name) => `netns delete ${name}`),
+      ]),
+    ]);
+    this.#linked = { state, mtu: overlayMtu(state.endpoint, observed) };
+  }
+
+  #wireguardLines(state: HostState, hasLink: boolean): string[] {
+    if (state.backend !== "wireguard" || reachablePeers(state).length === 0) return [];
+    const key = this.#options.wireguardPrivateKey;
+    if (key === undefined) {
+      throw new NetworkError("invalid-argument", "the WireGuard backend needs a private key");
+    }
+    const link = TUNNEL_LINKS.wireguard;
+    // wireguard-go forks into the background, and exits when its link is deleted.
+    const userspace = `env -u LOG_LEVEL setsid wireguard-go ${link} >/dev/null`;
+    const create = `ip link add name ${link} type wireguard 2>/dev/null || ${userspace}`;
+    const configure = withInput(`wg syncconf ${link} /dev/stdin`, [planWireguard(state, key)]);
+    return hasLink ? configure : [create, ...configure];
+  }
+}
+
+function topologyOf({ range, subnet, endpoint, backend, peers }: HostState): string {
+  return JSON.stringify([range, subnet, endpoint, backend, peers]);
+}

@@ -1,0 +1,30 @@
+export {
+  allocateAddress,
+  allocateServiceAddress,
+  allocateSubnet,
+  chooseRange,
+  contains,
+  gatewayAddress,
+  overlaps,
+  serviceRange,
+} from "./addresses.js";
+export { NetworkError, type NetworkErrorCode, type NetworkErrorOptions } from "./errors.js";
+export { commandRunner, type Run } from "./host/commands.js";
+export { HostNetwork, type HostNetworkOptions } from "./host/host-network.js";
+export { observeHost } from "./host/observe.js";
+export { tablesBlockingInput } from "./host/other-firewalls.js";
+export { probePeer } from "./host/probe.js";
+export { detectWireguard, generateWireguardKey, wireguardPublicKey } from "./host/wireguard.js";
+export { DNS_PORT, TUNNEL_PORTS, vethName } from "./names.js";
+export { planFirewall } from "./plan/firewall.js";
+export { planStaleFlows } from "./plan/flows.js";
+export {
+  findClash,
+  foreignRoutes,
+  type Link,
+  type Observed,
+  planLinks,
+  planWireguard,
+  type Route,
+} from "./plan/links.js";
+export type { Backend, Container, HostState, Peer, PublishedPorts, Service } from "./state.js";

@@ -1,0 +1,36 @@
+import { parseAddress } from "./addresses.js";
+import type { Backend } from "./state.js";
+
+/** The name of the nftables table (family `inet`), and the prefix of every link. */
+export const PREFIX = "flotilla";
+
+/** Holds the gateway address and the route to the service range. */
+export const BRIDGE = "flotilla0";
+
+/** The prefix of the host's end of each container's veth pair. */
+export const VETH_PREFIX = "flotillav";
+
+export const TUNNEL_LINKS: Readonly<Record<Backend, string>> = {
+  vxlan: "flotilla-vx",
+  wireguard: "flotilla-wg",
+};
+
+/** The UDP port of each backend. They differ from the defaults, which other software on the host may use. */
+export const TUNNEL_PORTS: Readonly<Record<Backend, number>> = { vxlan: 8473, wireguard: 51_873 };
+
+/** The firewall refuses TCP connections to this port of a gateway, which shows that its host is up. */
+export const PROBE_PORT = 9;
+
+/** Queries from containers to port 53 of the gateway go to this port, which leaves 53 to the host. */
+export const DNS_PORT = 553;
+
+/** The directory in which `ip netns` mounts network namespaces. */
+export const NAMESPACES = "/run/netns";
+
+/** Marks the routes that this package owns. */
+export const ROUTE_PROTOCOL = 210;
+
+/** Returns the name of the host's end of a container's veth pair. */
+export function vethName(address: string): string {
+  return `${VETH_PREFIX}${parseAddress(address) % 256}`;
+}

@@ -1,0 +1,173 @@
+import { contains, gatewayAddress, overlaps, serviceRange } from "../addresses.js";
+import { NetworkError } from "../errors.js";
+import {
+  BRIDGE,
+  PREFIX,
+  ROUTE_PROTOCOL,
+  TUNNEL_LINKS,
+  TUNNEL_PORTS,
+  VETH_PREFIX,
+  vethName,
+} from "../names.js";
+import { checkState, type HostState, localContainers, type Peer } from "../state.js";
+
+/** A network interface of the host. */
+export interface Link {
+  readonly name: string;
+  readonly mtu: number;
+  readonly mac?: string | undefined;
+  /** IPv4 addresses, without prefix lengths. */
+  readonly addresses: readonly string[];
+}
+
+/** An IPv4 route in the host's main table. */
+export interface Route {
+  /** A network, such as `0.0.0.0/0`. */
+  readonly destination: string;
+  readonly link: string | undefined;
+  /** This package added it. */
+  readonly isOwn: boolean;
+}
+
+/** The links, routes and named network namespaces that the host has. */
+export interface Observed {
+  readonly links: readonly Link[];
+  readonly routes: readonly Route[];
+  /** The names in /run/netns. */
+  readonly namespaces: readonly string[];
+}
+
+/** WireGuard's overhead, which exceeds VXLAN's. Using it for both lets the backend change under running containers. */
+const TUNNEL_OVERHEAD = 80;
+
+/** Returns the MTU of the tunnel and the containers. */
+export function overlayMtu(endpoint: string, { links, routes }: Observed): number {
+  const outward = routes.find(({ destination }) => destination === "0.0.0.0/0")?.link;
+  const link =
+    links.find(({ name, addresses }) => name !== "lo" && addresses.includes(endpoint)) ??
+    links.find(({ name }) => name === outward);
+  return (link?.mtu ?? 1500) - TUNNEL_OVERHEAD;
+}
+
+/** Returns the routes that a range must avoid. Routes wider than /8 stand for the default route, as VPNs add them. */
+export function foreignRoutes({ routes, links }: Observed): Route[] {
+  const isOwnLink = (name: string | undefined): boolean => name?.startsWith(PREFIX) === true;
+  const routed = routes.filter(
+    ({ destination, link, isOwn }) => !isOwn && !isOwnLink(link) && !/\/[0-7]$/.test(destination),
+  );
+  // An address with the prefix /32 has no route in the main table.
+  const unrouted = links.flatMap(({ name, addresses }) =>
+    addresses
+      .filter((address) => !isOwnLink(name) && !address.startsWith("127."))
+      .filter((address) => !routed.some(({ destination }) => contains(destination, address)))
+      .map((address) => ({ destination: `${address}/32`, link: name, isOwn: false })),
+  );
+  return [...routed, ...unrouted];
+}
+
+/** Returns a `range-clash` error if the host already uses a part of the range. */
+export function findClash(range: string, observed: Observed): NetworkError | undefined {
+  const route = foreignRoutes(observed).find(({ destination }) => overlaps(range, destination));
+  if (route === undefined) return undefined;
+  const used = `${route.destination}${route.link === undefined ? "" : ` on ${route.link}`}`;
+  return new NetworkError("range-clash", `the container range ${range} overlaps ${used}`, {
+    hint: "remove that route, or choose another range",
+  });
+}
+
+/** Returns the peers that the backend can reach. */
+export function reachablePeers({ peers, backend }: HostState): Peer[] {
+  return peers.filter(({ wireguardKey }) => backend === "vxlan" || wireguardKey !== undefined);
+}
+
+/**
+ * Returns the lines of `ip -batch` that give the host its bridge, tunnel and routes, and remove what is
+ * stale. Repeating them interrupts no traffic. A WireGuard link must exist already.
+ */
+export function planLinks(state: HostState, observed: Observed): string[] {
+  checkState(state);
+  const { range, subnet } = state;
+  const gateway = gatewayAddress(subnet);
+  const peers = reachablePeers(state);
+  const bridge = observed.links.find(({ name }) => name === BRIDGE);
+  const oldAddresses = bridge?.addresses.filter((address) => address !== gateway) ?? [];
+  const routes = new Set([range, serviceRange(range), ...peers.map((peer) => peer.subnet)]);
+  const staleRoutes = observed.routes.filter(
+    ({ isOwn, destination }) => isOwn && !routes.has(destination),
+  );
+  const links = new Set(localContainers(state).map(({ address }) => vethName(address)));
+  if (peers.length > 0) links.add(TUNNEL_LINKS[state.backend]);
+  const isRemovable = (name: string): boolean =>
+    name.startsWith(VETH_PREFIX) || Object.values(TUNNEL_LINKS).includes(name);
+  const staleLinks = observed.links.filter(({ name }) => isRemovable(name) && !links.has(name));
+  return [
+    ...staleRoutes.map(({ destination }) => `route flush ${destination} proto ${ROUTE_PROTOCOL}`),
+    ...(bridge ? [] : [`link add name ${BRIDGE} type bridge`]),
+    `address replace ${gateway}/32 dev ${BRIDGE}`,
+    ...oldAddresses.map((address) => `address flush dev ${BRIDGE} to ${address}/32`),
+    `link set ${BRIDGE} up`,
+    // Without it, packets for unassigned addresses would follow the default route.
+    `route replace unreachable ${range} proto ${ROUTE_PROTOCOL}`,
+    `route replace ${serviceRange(range)} dev ${BRIDGE} src ${gateway} proto ${ROUTE_PROTOCOL}`,
+    ...(peers.length === 0 ? [] : planTunnel(state, peers, observed)),
+    ...staleLinks.map(({ name }) => `link delete ${name}`),
+  ];
+}
+
+function planTunnel(state: HostState, peers: readonly Peer[], observed: Observed): string[] {
+  const { backend, endpoint, subnet } = state;
+  const link = TUNNEL_LINKS[backend];
+  const mtu = overlayMtu(endpoint, observed);
+  const own = `dev ${link} src ${gatewayAddress(subnet)} proto ${ROUTE_PROTOCOL}`;
+  if (backend === "wireguard") {
+    return [
+      `link set ${link} mtu ${mtu} up`,
+      ...peers.map((p) => `route replace ${p.subnet} ${own}`),
+    ];
+  }
+  const exists = observed.links.some(({ name }) => name === link);
+  // Behind NAT, the host does not have the address that its peers know.
+  const isLocal = observed.links.some(({ addresses }) => addresses.includes(endpoint));
+  // In external mode each route names its peer, so no forwarding database has to be kept in step.
+  const type = `vxlan external nolearning dstport ${TUNNEL_PORTS.vxlan}`;
+  return [
+    ...(exists ? [] : [`link add name ${link} type ${type}`]),
+    ...(observed.links.find(({ name }) => name === link)?.mac === macOf(subnet)
+      ? []
+      : [`link set ${link} address ${macOf(subnet)}`]),
+    `link set ${link} mtu ${mtu} up`,
+    ...peers.flatMap((peer) => {
+      const via = gatewayAddress(peer.subnet);
+      const encap = `encap ip id 1 ${isLocal ? `src ${endpoint} ` : ""}dst ${peer.endpoint} csum`;
+      return [
+        `neighbour replace ${via} lladdr ${macOf(peer.subnet)} dev ${link} nud permanent`,
+        `route replace ${peer.subnet} ${encap} via ${via} ${own} onlink`,
+      ];
+    }),
+  ];
+}
+
+/** Each machine's VXLAN link has a MAC address that follows from its subnet, so peers need no ARP. */
+function macOf(subnet: string): string {
+  const octets = gatewayAddress(subnet).split(".");
+  return ["02", "f1", ...octets.map((octet) => Number(octet).toString(16).padStart(2, "0"))].join(
+    ":",
+  );
+}
+
+/** The input of `wg syncconf`. It contains the private key. */
+export function planWireguard(state: HostState, privateKey: string): string {
+  checkState(state);
+  const port = TUNNEL_PORTS.wireguard;
+  const peers = reachablePeers(state).flatMap(({ wireguardKey, endpoint, subnet }) => [
+    "[Peer]",
+    `PublicKey = ${wireguardKey}`,
+    `Endpoint = ${endpoint}:${port}`,
+    `AllowedIPs = ${subnet}`,
+    // It also makes a rebooted machine start a handshake at once, which its peers would delay by 15 s.
+    "PersistentKeepalive = 25",
+  ]);
+  return ["[Interface]", `PrivateKey = ${privateKey}`, `ListenPort = ${port}`, ...peers, ""].join(
+    "\n",
+  );
+}

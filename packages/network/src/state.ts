@@ -1,0 +1,101 @@
+import { contains, parseAddress, parseCidr } from "./addresses.js";
+import { NetworkError } from "./errors.js";
+
+/** The tunnel between machines. Only WireGuard encrypts. */
+export type Backend = "vxlan" | "wireguard";
+
+/** Another machine. */
+export interface Peer {
+  readonly subnet: string;
+  /** Its address outside the tunnel. */
+  readonly endpoint: string;
+  /** Base64. With the WireGuard backend, a peer without a key gets no route. */
+  readonly wireguardKey?: string | undefined;
+}
+
+/** Consecutive host ports that lead to consecutive ports of a container. */
+export interface PublishedPorts {
+  /** All of the host's addresses by default. */
+  readonly ip?: string | undefined;
+  readonly host: number;
+  readonly container: number;
+  readonly count: number;
+  readonly protocol: "tcp" | "udp";
+}
+
+/** A container on any machine. It is local if its address is in the host's subnet. */
+export interface Container {
+  readonly address: string;
+  /** Two containers can talk if they have a name in common here. */
+  readonly networks: readonly string[];
+  /** The container can reach nothing outside its networks. */
+  readonly internal?: boolean | undefined;
+  /** Ignored unless the container is local and not internal. */
+  readonly ports?: readonly PublishedPorts[] | undefined;
+  /** Its machine does not answer. A service that drops it also drops its established connections. */
+  readonly unreachable?: boolean | undefined;
+}
+
+/** A virtual address. New connections to it go to its backends in turn, or are refused if it has none. */
+export interface Service {
+  readonly address: string;
+  readonly backends: readonly string[];
+}
+
+/** The desired network of one host. */
+export interface HostState {
+  /** Contains all subnets and service addresses. */
+  readonly range: string;
+  /** This host's /24. */
+  readonly subnet: string;
+  /** This host's address outside the tunnel. */
+  readonly endpoint: string;
+  readonly backend: Backend;
+  readonly peers: readonly Peer[];
+  readonly containers: readonly Container[];
+  readonly services: readonly Service[];
+  /** TCP ports that containers cannot reach on any address of this host. */
+  readonly protectedPorts: readonly number[];
+  /** TCP listeners on other hosts that containers cannot reach. */
+  readonly protectedEndpoints: readonly { readonly address: string; readonly port: number }[];
+}
+
+/** Returns the containers in the host's own subnet. */
+export function localContainers({ subnet, containers }: HostState): Container[] {
+  return containers.filter(({ address }) => contains(subnet, address));
+}
+
+/** Throws `invalid-argument` unless every value that goes into a command has its expected form. */
+export function checkState(state: HostState): void {
+  const { range, subnet, endpoint, peers, containers, services, protectedEndpoints } = state;
+  parseCidr(range);
+  for (const peer of [{ subnet, endpoint }, ...peers]) {
+    parseAddress(peer.endpoint);
+    const isSubnet = parseCidr(peer.subnet).size === 256 && peer.subnet.endsWith(".0/24");
+    const isInRange = isSubnet && contains(range, peer.subnet.slice(0, -3));
+    check(isInRange, peer.subnet, `a /24 in ${range}`);
+  }
+  for (const { wireguardKey: key } of peers) {
+    check(key === undefined || /^[A-Za-z0-9+/]{43}=$/.test(key), key, "a WireGuard key");
+  }
+  for (const { address } of [...containers, ...services, ...protectedEndpoints]) {
+    parseAddress(address);
+  }
+  for (const { backends } of services) backends.forEach(parseAddress);
+  for (const ports of containers.flatMap((container) => container.ports ?? [])) {
+    const { ip = "0.0.0.0", host, container, count, protocol } = ports;
+    parseAddress(ip);
+    [count, host, container, host + count - 1, container + count - 1].forEach(checkPort);
+    check(protocol === "tcp" || protocol === "udp", protocol, "tcp or udp");
+  }
+  [...state.protectedPorts, ...protectedEndpoints.map(({ port }) => port)].forEach(checkPort);
+}
+
+function checkPort(port: number): void {
+  check(Number.isInteger(port) && port >= 1 && port <= 65_535, port, "a port");
+}
+
+function check(isValid: boolean, value: unknown, expected: string): void {
+  if (isValid) return;
+  throw new NetworkError("invalid-argument", `${JSON.stringify(value)} is not ${expected}`);
+}
