@@ -9,6 +9,7 @@ import { addEvents } from "./commands/events.js";
 import { execCommand } from "./commands/exec/index.js";
 import { fdForward } from "./commands/fd-forward.js";
 import { addImages } from "./commands/images/index.js";
+import { addIngress } from "./commands/ingress/index.js";
 import { addInspection } from "./commands/inspect.js";
 import { addKv } from "./commands/kv.js";
 import { addLists } from "./commands/lists.js";
@@ -59,6 +60,8 @@ export function createProgram(environment: Environment): Command {
   addImages(program, context, environment);
   program.commandsGroup("Secrets:");
   addSecrets(program, context, environment);
+  program.commandsGroup("Networking:");
+  addIngress(program, context);
   program.commandsGroup("Machines:");
   addMembership(program, context);
   addDoctor(program, context);

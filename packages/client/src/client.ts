@@ -31,6 +31,7 @@ import { diagnose } from "./doctor/diagnose.js";
 import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
 import { ImageClient } from "./images.js";
+import { IngressClient } from "./ingress.js";
 import { readJournal } from "./journal-stream.js";
 import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
@@ -60,6 +61,8 @@ export class Client {
   readonly images: ImageClient;
   /** Join tokens, certificates and machine roles. */
   readonly membership: MembershipClient;
+  /** Host names, certificates and ACME settings. */
+  readonly ingress: IngressClient;
   /** Secrets and config files. */
   readonly secrets: SecretClient;
   readonly #connection: Connection;
@@ -68,6 +71,7 @@ export class Client {
     this.#connection = new Connection(options);
     this.images = new ImageClient(this.#connection);
     this.membership = new MembershipClient(this.#connection);
+    this.ingress = new IngressClient(this.#connection);
     this.secrets = new SecretClient(this.#connection);
   }
 

@@ -4,6 +4,7 @@ export type { ErrorBody } from "./api/errors.js";
 export type * from "./api/events.js";
 export * from "./api/exec.js";
 export * from "./api/images.js";
+export * from "./api/ingress.js";
 export type {
   Availability,
   Departure,
@@ -53,6 +54,7 @@ export { type Endpoint, parseEndpoint } from "./endpoint.js";
 export { ClientError } from "./errors.js";
 export * from "./images.js";
 export { inOrder } from "./in-order.js";
+export * from "./ingress.js";
 export { readLines } from "./lines.js";
 export * from "./membership.js";
 export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";

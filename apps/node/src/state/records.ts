@@ -2,6 +2,7 @@ import * as v from "valibot";
 import { CORE_KINDS } from "./kinds/core.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
 import { IMAGE_KINDS } from "./kinds/images.js";
+import { INGRESS_KINDS } from "./kinds/ingress.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { NETWORK_KINDS } from "./kinds/network.js";
@@ -13,6 +14,7 @@ export type { Availability, Desired } from "./kinds/core.js";
 type Kinds = typeof CORE_KINDS &
   typeof HISTORY_KINDS &
   typeof IMAGE_KINDS &
+  typeof INGRESS_KINDS &
   typeof MEMBERSHIP_KINDS &
   typeof NETWORK_KINDS &
   typeof SECRET_KINDS;
@@ -22,6 +24,7 @@ export const RECORD_KINDS: Kinds = {
   ...CORE_KINDS,
   ...HISTORY_KINDS,
   ...IMAGE_KINDS,
+  ...INGRESS_KINDS,
   ...MEMBERSHIP_KINDS,
   ...NETWORK_KINDS,
   ...SECRET_KINDS,

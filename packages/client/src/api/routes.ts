@@ -3,6 +3,7 @@ import type { Diagnosis } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
 import type { ImageRoutes } from "./images.js";
+import type { IngressRoutes } from "./ingress.js";
 import type {
   DownMachine,
   MachineInfo,
@@ -56,7 +57,7 @@ export interface RestartQuery {
  * input, 401 who are you, 403 you may not, 404 not there, 409 in conflict with what is there, 503 when
  * the store cannot be reached.
  */
-export interface Routes extends ImageRoutes, MembershipRoutes, SecretRoutes {
+export interface Routes extends ImageRoutes, IngressRoutes, MembershipRoutes, SecretRoutes {
   /** Whether the node is well: 200, or 503 with the same body. Needs no authentication. */
   "GET /health": { role: "none"; gives: Health };
   /** Prometheus' text format. */

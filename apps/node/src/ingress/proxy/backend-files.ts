@@ -1,0 +1,101 @@
+import { createHash } from "node:crypto";
+import { chmod, mkdir, readdir, rename, rm, writeFile } from "node:fs/promises";
+import { isIP } from "node:net";
+import { join } from "node:path";
+
+/** The number of addresses in one file name. Four IPv6 addresses with ports fit in 255 bytes. */
+export const SLOTS = 4;
+
+/** A request picks a bucket by one random hex digit. */
+const BUCKETS = [..."0123456789abcdef"];
+
+/** The name of a route's folder. */
+export function routeId(routeName: string): string {
+  return createHash("sha256").update(routeName).digest("hex").slice(0, 16);
+}
+
+/**
+ * Deals addresses round robin into the slots of all buckets, and returns each bucket's file name. If
+ * there are more addresses than slots, `offset` decides which ones this machine uses.
+ */
+export function bucketNames(addresses: readonly string[], offset: number): string[] {
+  if (addresses.length === 0) return [];
+  const at = (slot: number): string => addresses[(offset + slot) % addresses.length] ?? "";
+  return BUCKETS.map((digit, bucket) =>
+    [digit, ...Array.from({ length: SLOTS }, (_, slot) => at(bucket * SLOTS + slot))].join(","),
+  );
+}
+
+/** Tells whether a text is `IP:PORT`. Machines report their own addresses, so they are checked. */
+export function isDialable(address: string): boolean {
+  const [, v6, v4] = /^(?:\[([0-9a-f:.]+)\]|([\d.]+)):\d{1,5}$/i.exec(address) ?? [];
+  return isIP(v6 ?? v4 ?? "") !== 0;
+}
+
+/**
+ * Gives Caddy the healthy backends without reloading it. A reload closes idle connections and, before
+ * Caddy 2.7, all WebSockets, and Caddy's other dynamic source, DNS, would fail while flotillad restarts.
+ *
+ * So the addresses are the names of empty files on tmpfs, `ROUTE/BUCKET,ADDRESS,ADDRESS,…`, which
+ * Caddy's `file` matcher finds for each request. A rename changes a bucket atomically.
+ */
+export class BackendFiles {
+  readonly #directory: string;
+  readonly #offset: number;
+  /** The file names in each route's folder, joined. Undefined if the folder must be read. */
+  #written: Map<string, string> | undefined;
+
+  constructor(directory: string, offset: number) {
+    this.#directory = directory;
+    this.#offset = offset;
+  }
+
+  /** Makes the files match the addresses by route ID. Calls must not overlap. */
+  async update(routes: ReadonlyMap<string, readonly string[]>): Promise<void> {
+    const written = this.#written ?? (await this.#existing());
+    this.#written = undefined;
+    for (const [id, addresses] of routes) {
+      const names = bucketNames([...new Set(addresses)].filter(isDialable).sort(), this.#offset);
+      if (written.get(id) !== names.join("/")) await this.#write(id, names);
+      written.set(id, names.join("/"));
+    }
+    for (const id of written.keys()) {
+      if (routes.has(id)) continue;
+      await rm(join(this.#directory, id), { recursive: true, force: true });
+      written.delete(id);
+    }
+    this.#written = written;
+  }
+
+  /** Makes the next update read the folder again. */
+  forget(): void {
+    this.#written = undefined;
+  }
+
+  async #existing(): Promise<Map<string, string>> {
+    await makeReadable(this.#directory);
+    return new Map((await readdir(this.#directory)).map((id) => [id, "unknown"]));
+  }
+
+  async #write(id: string, names: readonly string[]): Promise<void> {
+    const folder = join(this.#directory, id);
+    await makeReadable(folder);
+    const present = await readdir(folder);
+    await Promise.all(
+      BUCKETS.map(async (digit, bucket) => {
+        const old = present.find((name) => name.startsWith(digit));
+        const name = names[bucket];
+        if (old === name) return;
+        if (name === undefined) await rm(join(folder, old ?? ""));
+        else if (old === undefined) await writeFile(join(folder, name), "");
+        else await rename(join(folder, old), join(folder, name));
+      }),
+    );
+  }
+}
+
+/** Creates a directory that Caddy's user can list, whatever the umask is. */
+export async function makeReadable(directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  await chmod(directory, 0o755);
+}

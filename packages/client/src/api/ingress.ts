@@ -1,0 +1,79 @@
+/** The global unit that runs Caddy. It exists while some unit declares `Ingress=`. */
+export const INGRESS_UNIT = "flotilla-ingress.service";
+
+/** How the cluster orders certificates. Without a `directory` it contacts no ACME server. */
+export interface AcmeSettings {
+  /** The HTTPS URL of the ACME directory. Setting it accepts the CA's terms of service. */
+  readonly directory?: string;
+  /** The contact address of the ACME account. */
+  readonly email?: string;
+  /** PEM certificates that verify the directory's own TLS certificate, instead of the public roots. */
+  readonly ca?: string;
+}
+
+/** One instance behind a route. */
+export interface IngressBackend {
+  readonly unit: string;
+  /** The machine's ID. */
+  readonly machine: string;
+  /** `IP:PORT`. Absent if a container has no address. */
+  readonly address?: string;
+  /** Only healthy backends get requests. */
+  readonly healthy: boolean;
+}
+
+/** The certificate of a host name. */
+export interface IngressCertificate {
+  /**
+   * `pending`: the first one is not issued yet. `failing`: the last attempt to get one failed; an
+   * earlier one or one from the ingress CA may be in use.
+   */
+  readonly state: "pending" | "valid" | "failing" | "expired";
+  /** The source of the certificate in use. */
+  readonly source?: "acme" | "internal" | "secret";
+  /** Milliseconds since the epoch. */
+  readonly expiresAt?: number;
+  readonly error?: string;
+  /** The time of the next attempt after an error, in milliseconds since the epoch. */
+  readonly retryAt?: number;
+}
+
+/** A host name and path prefix, and the instances that serve it. */
+export interface IngressRoute {
+  readonly host: string;
+  readonly path: string;
+  /** The templates, or units without a template, that declare it. */
+  readonly owners: readonly string[];
+  readonly backends: readonly IngressBackend[];
+  /** Absent for plain HTTP. */
+  readonly certificate?: IngressCertificate;
+}
+
+/** Caddy on one machine. */
+export interface IngressProxy {
+  /** The machine's ID. */
+  readonly machine: string;
+  /** Listen addresses, `[IP]:PORT`. */
+  readonly http: string;
+  readonly https: string;
+  /** The reason why Caddy does not have the current configuration. */
+  readonly error?: string;
+}
+
+/** The state of the cluster's ingress. */
+export interface IngressInfo {
+  /** By host, longest path first. */
+  readonly routes: readonly IngressRoute[];
+  readonly proxies: readonly IngressProxy[];
+  readonly acme: AcmeSettings;
+  /** The root certificate (PEM) of the ingress CA. Absent until a host name has needed it. */
+  readonly internalCa?: string;
+}
+
+/** Routes for ingress. */
+export interface IngressRoutes {
+  /** Lists the host names with their backends and certificates, and the machines that serve them. */
+  "GET /flotilla/v1/ingress": { role: "read"; gives: IngressInfo };
+  /** Replaces the ACME settings. Failed orders are retried at once. */
+  "PUT /flotilla/v1/ingress/acme": { role: "admin"; takes: AcmeSettings; gives: null };
+}
