@@ -29,6 +29,9 @@ need dbus-daemon dbus
 need h2load nghttp2-client
 need openssl openssl
 need ssh openssh-client
+need caddy caddy
+need pebble pebble
+need curl curl
 need zsh zsh
 need fish fish
 [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"

@@ -102,6 +102,7 @@ export {
   parseExecLine,
 } from "./values/exec.js";
 export { exitStatusName, parseExitStatus } from "./values/exit-status.js";
+export * from "./values/ingress-rule.js";
 export { compilePattern, pathMatch } from "./values/path-match.js";
 export { parseBoolean, parseMode, parsePercent, parseSize } from "./values/scalars.js";
 export * from "./values/secret-reference.js";

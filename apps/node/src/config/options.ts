@@ -1,6 +1,7 @@
 import { parseSize, parseTimeSpan } from "@flotilla/units";
 import * as v from "valibot";
 import { IMAGE_OPTIONS } from "./image-options.js";
+import { INGRESS_OPTIONS } from "./ingress-options.js";
 import { NETWORK_OPTIONS } from "./network-options.js";
 
 /** `host:port`, IPv6 in brackets; port 0 picks a free one. */
@@ -323,6 +324,7 @@ export const OPTIONS = {
     help: "milliseconds without a heartbeat before an election",
   },
   ...IMAGE_OPTIONS,
+  ...INGRESS_OPTIONS,
   ...NETWORK_OPTIONS,
   "log-level": {
     schema: v.picklist(

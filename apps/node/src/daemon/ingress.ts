@@ -1,0 +1,68 @@
+import { resolve } from "node:path";
+import { ingressRoutes } from "../api/ingress-routes.js";
+import { CertificateController } from "../controllers/ingress/certificate-controller.js";
+import { ProxyUnitController } from "../controllers/ingress/proxy-unit-controller.js";
+import { CertificateStore } from "../ingress/certificates/certificate-store.js";
+import { Issuer } from "../ingress/certificates/issuer.js";
+import { ClusterRoutes } from "../ingress/cluster-routes.js";
+import { ingressFindings } from "../ingress/findings.js";
+import { INGRESS_CAPABILITY } from "../ingress/proxy/caddy-unit.js";
+import { MachineProxy } from "../ingress/proxy/machine-proxy.js";
+import { ingressResolver } from "../ingress/resolver.js";
+import { rulesByHost } from "../ingress/routes.js";
+import type { Feature, FeatureContext } from "./feature.js";
+import { deliveryOf, sealerOf } from "./secrets.js";
+import { findProgram } from "./setup/prerequisites.js";
+
+/** Adds ingress to the daemon. It must be opened after secrets. */
+export async function openIngress(context: FeatureContext): Promise<Feature> {
+  const { config, view, models } = context;
+  const log = context.log.child({ part: "ingress" });
+  const routes = new ClusterRoutes(view, models);
+  const parts = { ...context, routes, log };
+  const closing = new AbortController();
+  const delivery = deliveryOf(context);
+  delivery.addConsumer((machine) => {
+    if (!view.machines.get(machine)?.value.capabilities?.includes(INGRESS_CAPABILITY)) return [];
+    const hosts = [...rulesByHost(routes.table().routes).keys()];
+    return hosts.flatMap((host) => {
+      return view.records.ingressCertificate.get(host)?.value.issued?.key.id ?? [];
+    });
+  });
+
+  const mayServe = config.ingress && process.getuid?.() === 0;
+  const program = mayServe ? findProgram("caddy", process.env["PATH"] ?? "") : undefined;
+  const proxy =
+    program === undefined
+      ? undefined
+      : new MachineProxy({
+          ...parts,
+          program: resolve(program),
+          http: config["ingress-http"],
+          https: config["ingress-https"],
+          fetchKey: (id, signal) => delivery.fetch(id, signal),
+        });
+
+  return {
+    capabilities: proxy ? [INGRESS_CAPABILITY] : [],
+    hooks: proxy ? [proxy.hook] : [],
+    resolver: ingressResolver(view, routes),
+    checks: { cluster: () => ingressFindings(view, routes, Date.now()) },
+    start({ router, engine, presence, units }) {
+      ingressRoutes(router, parts);
+      proxy?.start(units.supervisor, () => presence.lease);
+      if (engine === undefined) return;
+      const read = (id: string): Promise<Uint8Array> => delivery.fetch(id, closing.signal);
+      const certificates = new CertificateStore({ ...parts, sealer: sealerOf(context), read });
+      const issuer = new Issuer({ view, certificates, read });
+      const controller = new CertificateController({ ...parts, certificates, issuer });
+      closing.signal.addEventListener("abort", () => controller.close());
+      engine.addDuty("ingress proxy", new ProxyUnitController(parts));
+      engine.addDuty("ingress certificates", controller);
+    },
+    async close() {
+      closing.abort();
+      await proxy?.close();
+    },
+  };
+}
