@@ -1,4 +1,4 @@
-import type { Client } from "@flotilla/client";
+import type { Client, Connection } from "@flotilla/client";
 import type { Command } from "commander";
 import type { CredentialFiles } from "./global-options.js";
 import type { Output } from "./output/output.js";
@@ -8,6 +8,8 @@ import type { SshOptions } from "./ssh/ssh-options.js";
 /** What a command works with. */
 export interface Context {
   readonly api: Client;
+  /** Opens a raw connection with the endpoints and credentials of `api`. */
+  readonly connect: () => Connection;
   /** PEM files by which nodes and their stores are known, and this caller to them. */
   readonly files: CredentialFiles;
   readonly ssh: SshOptions;

@@ -1,4 +1,4 @@
-import { createClient } from "@flotilla/client";
+import { Connection, createClient } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context } from "./context.js";
 import { chooseContext, isContextOption } from "./contexts/contexts-file.js";
@@ -45,13 +45,15 @@ export function createContext(
   const global = withContext(program, environment);
   const timeoutMs = seconds("--request-timeout", global.requestTimeout) * 1_000;
   const ssh = sshOptions(global);
+  const connection = {
+    endpoints: endpointsOf(global.endpoint, ssh.tunnel),
+    timeoutMs,
+    ...credentials(global),
+    ...throughTunnel(ssh),
+  };
   return {
-    api: createClient({
-      endpoints: endpointsOf(global.endpoint, ssh.tunnel),
-      timeoutMs,
-      ...credentials(global),
-      ...throughTunnel(ssh),
-    }),
+    api: createClient(connection),
+    connect: () => new Connection(connection),
     files: credentialFiles(global),
     ssh,
     output: createOutput(command),

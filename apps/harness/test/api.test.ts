@@ -106,6 +106,7 @@ describe("the API", () => {
       "services",
       "reports",
       "tokens",
+      "whoami",
     ]) {
       await ask("GET", `/flotilla/v1/${what}`);
     }

@@ -173,10 +173,16 @@ function secure(tls: ApiTls): ServerOptions {
   return { ...tls, requestCert: tls.ca !== undefined, rejectUnauthorized: false };
 }
 
-/** Every page sends its Origin with what could change something, and a browser adds its user's certificate. */
-function refusePages({ headers: { origin } }: IncomingMessage): void {
+/**
+ * A page sends its Origin with every request that could change something. Only the dashboard's
+ * requests pass: they have this server's origin and a token. A browser adds its user's certificate
+ * by itself but never a token, so DNS rebinding gains nothing.
+ */
+function refusePages({ headers: { origin, host, authorization = "" } }: IncomingMessage): void {
   if (origin === undefined) return;
-  throw new NodeError("forbidden-origin", `requests of a page of ${origin} are not taken`, {
-    hint: "call the API from a program, without the header Origin",
+  const isOwnPage = origin === `https://${host}` || origin === `http://${host}`;
+  if (isOwnPage && /^Bearer \S+$/i.test(authorization)) return;
+  throw new NodeError("forbidden-origin", `requests from a page of ${origin} are refused`, {
+    hint: "call the API from a program, without the Origin header",
   });
 }

@@ -14,6 +14,7 @@ import type { UnitModels } from "../state/unit-models.js";
 import type { UnitResolver } from "../state/unit-resolver.js";
 import { storeClientFiles } from "../store/store-tls.js";
 import { clusterRoutes } from "./cluster-routes.js";
+import { dashboardRoutes } from "./dashboard-routes.js";
 import type { Checks } from "./doctor/checks.js";
 import { doctorRoute } from "./doctor/doctor-route.js";
 import { downMachineRoutes } from "./down-machine-routes.js";
@@ -113,6 +114,7 @@ export class NodeRoutes {
     unitRoutes(router, { view, models, registry, planner, reader, resolvers });
     planRoutes(router, { view, models, strategy: config.strategy });
     rolloutRoutes(router, { view, registry, resolvers });
+    dashboardRoutes(router);
     tokenRoutes(router, { view, registry });
     const { checks = [] } = this.#options;
     reportRoutes(router, { view, peers, supervisor, health, cluster, config, misspelt, checks });

@@ -56,6 +56,9 @@ interface Entry {
 /** A handler with ways of its own: it says itself what a request needs, and how it refuses one. */
 export type MountHandler = (call: Omit<Call, "caller">, allow: Allow) => Promise<void> | void;
 
+/** Serves files that contain no cluster data, to any caller. */
+export type FileHandler = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
+
 interface OpenApi {
   readonly paths: Readonly<Record<string, Readonly<Record<string, { readonly "x-role": Access }>>>>;
 }
@@ -73,6 +76,7 @@ function accessOf(method: string, pattern: string, options: RouteOptions): Acces
 export class Router {
   readonly #routes: Entry[] = [];
   readonly #mounts = new Map<string, MountHandler>();
+  readonly #files = new Map<string, FileHandler>();
   #guard: Guard = () => undefined;
   #interceptor: Interceptor | undefined;
 
@@ -100,8 +104,17 @@ export class Router {
     return this;
   }
 
+  /** Like {@link mount}, without authentication. */
+  serveFiles(prefix: string, handler: FileHandler): this {
+    this.#files.set(prefix, handler);
+    return this;
+  }
+
   async handle(request: IncomingMessage, response: ServerResponse, allow: Allow): Promise<void> {
     const url = new URL(request.url ?? "/", "http://node");
+    for (const [prefix, handler] of this.#files) {
+      if (`${url.pathname}/`.startsWith(`${prefix}/`)) return await handler(request, response);
+    }
     const abort = new AbortController();
     response.once("close", () => abort.abort());
     const call = { request, response, query: url.searchParams, signal: abort.signal };

@@ -99,6 +99,13 @@ function openRequest({ request, signal }: Call, manager: Manager, ca?: string): 
 }
 
 function endToEnd(headers: IncomingHttpHeaders): IncomingHttpHeaders {
-  const { host: _host, connection: _connection, "keep-alive": _keepAlive, ...rest } = headers;
+  // This machine has compared Origin with its own Host already.
+  const {
+    host: _host,
+    origin: _origin,
+    connection: _connection,
+    "keep-alive": _keepAlive,
+    ...rest
+  } = headers;
   return rest;
 }

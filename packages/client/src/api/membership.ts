@@ -23,6 +23,13 @@ export interface MemberInfo {
   readonly joinedAt: number;
 }
 
+/** The authenticated sender of a request. */
+export interface CallerInfo {
+  /** Such as `token "ci"` or `the unix socket`. */
+  readonly name: string;
+  readonly role: Role;
+}
+
 /** A machine's new role. */
 export interface PutMachineRole {
   readonly role: MachineRole;
@@ -82,6 +89,8 @@ export interface NewClientCertificate extends ClientCertificateInfo {
 
 /** Routes for join tokens, certificates and machine roles. They need a cluster from `flotillad init`. */
 export interface MembershipRoutes {
+  /** Returns the name and role of the caller. */
+  "GET /flotilla/v1/whoami": { role: "read"; gives: CallerInfo };
   /** Lists the machines that have joined, including those that are down or removed, by name. */
   "GET /flotilla/v1/members": { role: "read"; gives: MemberInfo[] };
   /** Starts to promote or demote a machine. Returns 409 if the store would lose its quorum. */

@@ -1,0 +1,22 @@
+import type { PlanRequest, Role } from "@flotilla/client";
+
+/** Something that a user can do to the cluster, after confirming its plan. */
+export interface Action {
+  /** The label of the button, such as "Stop". */
+  readonly verb: string;
+  /** What it acts on, for the dialog's title. */
+  readonly subject: string;
+  readonly role: Role;
+  readonly explanation: string;
+  readonly isDisruptive?: boolean;
+  /** Asks for a number, which `prepare` receives. */
+  readonly amount?: { readonly label: string; readonly initial: number; readonly max: number };
+  /** Works out the change without making it. */
+  prepare(amount: number): Promise<Change>;
+}
+
+export interface Change {
+  readonly plan?: PlanRequest;
+  readonly diff?: { readonly from: string; readonly to: string };
+  apply(): Promise<unknown>;
+}

@@ -1,0 +1,31 @@
+import type { Availability, MachineInfo } from "@flotilla/client";
+import { call } from "../api/http.js";
+import type { Action } from "./action.js";
+
+const CHANGES: Readonly<Record<Availability, Pick<Action, "verb" | "explanation">>> = {
+  active: { verb: "Uncordon", explanation: "The machine accepts new units again." },
+  cordoned: { verb: "Cordon", explanation: "The machine keeps its units but accepts no new ones." },
+  draining: {
+    verb: "Drain",
+    explanation: "The machine accepts no new units, and its units move away one at a time.",
+  },
+};
+
+export function machineActions({ id, name, availability: current }: MachineInfo): Action[] {
+  const next: Availability[] = [current === "active" ? "cordoned" : "active"];
+  if (current !== "draining") next.push("draining");
+  return next.map((availability) => ({
+    ...CHANGES[availability],
+    subject: name,
+    role: "admin",
+    isDisruptive: availability === "draining",
+    prepare: async () => ({
+      plan: { machines: [{ id, availability }] },
+      apply: () =>
+        call("PUT /flotilla/v1/machines/:id/availability", {
+          parameters: { id },
+          body: { availability },
+        }),
+    }),
+  }));
+}

@@ -1,0 +1,41 @@
+import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
+import { call } from "../api/http.js";
+import { shortName } from "../state/model.js";
+import type { Action } from "./action.js";
+
+/** Promote and roll back, as far as they apply. `history` is oldest first. */
+export function rolloutActions(
+  { name, phase }: RolloutInfo,
+  history: readonly RolloutRevision[],
+): Action[] {
+  const common = { subject: shortName(name), role: "deploy", isDisruptive: true } as const;
+  const input = { parameters: { name } };
+  const actions: Action[] = [];
+  const latest = history.at(-1);
+  if (latest === undefined) return actions;
+  if (phase === "paused") {
+    actions.push({
+      ...common,
+      verb: "Promote",
+      explanation: `The remaining instances are updated to revision ${latest.revision}.`,
+      prepare: async () => ({
+        plan: { deploy: { name, content: latest.content } },
+        apply: () => call("POST /flotilla/v1/rollouts/:name/promote", input),
+      }),
+    });
+  }
+  const previous = history.findLast((one) => one.hash !== latest.hash && one.phase === "done");
+  if (previous !== undefined && phase !== "reverted" && phase !== "reverting") {
+    actions.push({
+      ...common,
+      verb: "Roll back",
+      explanation: `The instances return to revision ${previous.revision} in a rolling update.`,
+      prepare: async () => ({
+        plan: { deploy: { name, content: previous.content } },
+        diff: { from: latest.content, to: previous.content },
+        apply: () => call("POST /flotilla/v1/rollouts/:name/revert", input),
+      }),
+    });
+  }
+  return actions;
+}

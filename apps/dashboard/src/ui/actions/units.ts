@@ -1,0 +1,122 @@
+import type { DesiredState } from "@flotilla/client";
+import { call, ifNotFound } from "../api/http.js";
+import { shortName, type Unit } from "../state/model.js";
+import type { Action } from "./action.js";
+
+const INSTANCES_MAX = 1_000;
+
+async function inTurn<T>(items: readonly T[], run: (item: T) => Promise<unknown>): Promise<void> {
+  for (const item of items) await run(item);
+}
+
+function desire(names: readonly string[], desired: DesiredState): Action["prepare"] {
+  return async () => ({
+    plan: { units: names.map((name) => ({ name, desired })) },
+    apply: () =>
+      inTurn(names, (name) =>
+        call("PUT /flotilla/v1/units/:name", { parameters: { name }, body: { desired } }),
+      ),
+  });
+}
+
+/** Start, restart and stop, as far as they apply to the units. */
+export function lifecycleActions(subject: string, units: readonly Unit[]): Action[] {
+  const stopped = units.filter(({ desired }) => desired !== "launched").map(({ name }) => name);
+  const launched = units.filter((unit) => unit.desired === "launched" && !unit.finished);
+  const started = launched.map(({ name }) => name);
+  const placed = launched.filter(({ states }) => states.length > 0).map(({ name }) => name);
+  const common = { subject, role: "deploy" } as const;
+  const start: Action = {
+    ...common,
+    verb: "Start",
+    explanation: "Stopped units are started.",
+    prepare: desire(stopped, "launched"),
+  };
+  const restart: Action = {
+    ...common,
+    verb: "Restart",
+    explanation: "The units are restarted on their machines, one after the other.",
+    isDisruptive: true,
+    prepare: async () => ({ plan: { restart: placed }, apply: () => inTurn(placed, restartUnit) }),
+  };
+  const stop: Action = {
+    ...common,
+    verb: "Stop",
+    explanation: "The units are stopped. They keep their machines and their data.",
+    isDisruptive: true,
+    prepare: desire(started, "loaded"),
+  };
+  return [
+    ...(stopped.length > 0 ? [start] : []),
+    ...(placed.length > 0 ? [restart] : []),
+    ...(started.length > 0 ? [stop] : []),
+  ];
+}
+
+async function restartUnit(name: string): Promise<void> {
+  const { result } = await call("POST /flotilla/v1/units/:name/restart", {
+    parameters: { name },
+    // The unit's own timeouts apply.
+    timeoutMs: 200_000,
+  });
+  if (result !== "done") throw new Error(`Restarting ${name} ended with "${result}".`);
+}
+
+/** As `flotilla scale`: instances 1 to the amount run, and none with a higher number remains. */
+export function scaleAction(template: string, instances: readonly Unit[]): Action {
+  const numberOf = (name: string): number => Number(/@(\d+)\.[a-z]+$/.exec(name)?.[1] ?? 0);
+  const known = new Map(instances.map((unit) => [unit.name, unit]));
+  return {
+    verb: "Scale",
+    subject: shortName(template),
+    role: "deploy",
+    explanation: "Missing instances are started, and those with a higher number are removed.",
+    amount: {
+      label: "Instances",
+      initial: instances.filter(({ name }) => numberOf(name) > 0).length,
+      max: Math.max(INSTANCES_MAX, instances.length),
+    },
+    async prepare(amount) {
+      const content = await contentOf(template, instances);
+      const units = Array.from({ length: amount }, (_, i) => template.replace("@.", `@${i + 1}.`))
+        .filter((name) => known.get(name)?.desired !== "launched")
+        .map((name) => ({
+          name,
+          desired: "launched" as const,
+          ...(!known.has(name) && { content }),
+        }));
+      const destroy = [...known.keys()]
+        .filter((name) => numberOf(name) > amount)
+        .sort((a, b) => numberOf(b) - numberOf(a));
+      return {
+        plan: { units, destroy },
+        async apply() {
+          // Without its template, a group that is scaled to zero would lose its unit file.
+          if (amount === 0 && (await findContent(template)) === undefined) {
+            const body = { content, desired: "inactive" } as const;
+            await call("PUT /flotilla/v1/units/:name", { parameters: { name: template }, body });
+          }
+          await inTurn(units, ({ name, ...body }) =>
+            call("PUT /flotilla/v1/units/:name", { parameters: { name }, body }),
+          );
+          await inTurn(destroy, (name) =>
+            call("DELETE /flotilla/v1/units/:name", { parameters: { name } }),
+          );
+        },
+      };
+    },
+  };
+}
+
+async function findContent(name: string): Promise<string | undefined> {
+  return (await call("GET /flotilla/v1/units/:name", { parameters: { name } }).catch(ifNotFound))
+    ?.content;
+}
+
+/** The file of a unit or template. A template that was never submitted has that of an instance. */
+export async function contentOf(name: string, instances: readonly Unit[]): Promise<string> {
+  const [first] = instances;
+  const content = (await findContent(name)) ?? (first && (await findContent(first.name)));
+  if (content === undefined) throw new Error(`${name} is no longer in the cluster.`);
+  return content;
+}

@@ -1,0 +1,82 @@
+import type { ErrorBody, Route, Routes } from "@flotilla/client";
+import { logOut, token } from "./session.js";
+
+/** A failed API call. `status` is 0 if there was no response. */
+export class ApiError extends Error {
+  readonly status: number;
+  readonly hint: string | undefined;
+
+  constructor(status: number, message: string, hint?: string) {
+    super(message);
+    this.status = status;
+    this.hint = hint;
+  }
+}
+
+export type Input<R extends Route> = {
+  readonly parameters?: Readonly<Record<string, string>>;
+  readonly query?: Readonly<Record<string, string | number | boolean | undefined>>;
+  readonly signal?: AbortSignal;
+  readonly timeoutMs?: number;
+  readonly body?: Routes[R] extends { takes: infer Body } ? Body : never;
+};
+
+const TIMEOUT_MS = 30_000;
+
+/** Sends a request and returns the response with its body unread. Rejects with ApiError. */
+export async function open<R extends Route>(route: R, input: Input<R> = {}): Promise<Response> {
+  const [method = "", pattern = ""] = route.split(" ");
+  const path = pattern.replaceAll(/:(\w+)/g, (_, name: string) =>
+    encodeURIComponent(input.parameters?.[name] ?? ""),
+  );
+  const query = new URLSearchParams();
+  for (const [name, value] of Object.entries(input.query ?? {})) {
+    if (value !== undefined) query.set(name, String(value));
+  }
+  const sent = token.peek();
+  const response = await fetch(`${path}?${query}`, {
+    method,
+    headers: { authorization: `Bearer ${sent}`, "content-type": "application/json" },
+    body: input.body === undefined ? null : JSON.stringify(input.body),
+    cache: "no-store",
+    signal: input.signal ?? null,
+  }).catch(() => {
+    const hint = method === "GET" ? undefined : "The change may have been made; check first.";
+    throw new ApiError(0, "The cluster does not respond.", hint);
+  });
+  if (response.ok) return response;
+  const { error } = (await response.json().catch(() => ({}))) as Partial<ErrorBody>;
+  const message = error?.message ?? `HTTP ${response.status}`;
+  if (response.status === 401 && sent === token.peek()) logOut(message);
+  throw new ApiError(response.status, message, error?.hint);
+}
+
+/** Calls a route that returns JSON or nothing. */
+export async function call<R extends Route>(
+  route: R,
+  input: Input<R> = {},
+): Promise<Routes[R]["gives"]> {
+  const text = await readText(route, input);
+  return text === "" ? null : JSON.parse(text);
+}
+
+/** Calls a route that returns a limited number of JSON lines. */
+export async function callForLines<R extends Route>(
+  route: R,
+  input: Input<R>,
+): Promise<Routes[R]["gives"][]> {
+  const lines = (await readText(route, input)).split("\n");
+  return lines.filter((line) => line !== "").map((line) => JSON.parse(line));
+}
+
+async function readText<R extends Route>(route: R, input: Input<R>): Promise<string> {
+  const timeout = AbortSignal.timeout(input.timeoutMs ?? TIMEOUT_MS);
+  const signal = input.signal ? AbortSignal.any([input.signal, timeout]) : timeout;
+  return (await open(route, { ...input, signal })).text();
+}
+
+/** For `catch`: turns "not found" into undefined. */
+export function ifNotFound(error: unknown): undefined {
+  if (error instanceof ApiError && error.status === 404) return undefined;
+  throw error;
+}

@@ -1,0 +1,129 @@
+import type { ComponentChildren, VNode } from "preact";
+import { useEffect } from "preact/hooks";
+import { ApiError } from "../api/http.js";
+import { ago } from "../format.js";
+import { now } from "../state/browser.js";
+import { machineName } from "../state/cluster.js";
+import { type Condition, shortName } from "../state/model.js";
+import { href } from "../state/route.js";
+import type { Query } from "../state/use-query.js";
+
+export function Badge({ tone, label }: Pick<Condition, "tone" | "label">): VNode {
+  return <span class={`badge ${tone}`}>{label}</span>;
+}
+
+export function UnitLink({ name }: { readonly name: string }): VNode {
+  return <a href={href("units", name)}>{shortName(name)}</a>;
+}
+
+export function MachineLink({ id }: { readonly id: string }): VNode {
+  return <a href={`${href("units")}?machine=${encodeURIComponent(id)}`}>{machineName(id)}</a>;
+}
+
+export function Ago({ time }: { readonly time: number | undefined }): VNode {
+  if (time === undefined) return <span class="muted">–</span>;
+  return <time title={new Date(time).toLocaleString()}>{ago(time, now.value)}</time>;
+}
+
+/** The first few items with commas, and the number of the others. */
+export function Few({ items }: { readonly items: readonly ComponentChildren[] }): VNode {
+  if (items.length === 0) return <span class="muted">–</span>;
+  return (
+    <>
+      {items.slice(0, 4).flatMap((item, i) => (i === 0 ? [item] : [", ", item]))}
+      {items.length > 4 && <span class="muted"> and {items.length - 4} more</span>}
+    </>
+  );
+}
+
+export function Empty({ children }: { readonly children: ComponentChildren }): VNode {
+  return <p class="empty">{children}</p>;
+}
+
+export function Loading(): VNode {
+  return (
+    <p class="empty" role="status">
+      Loading…
+    </p>
+  );
+}
+
+export function ErrorNote({ error }: { readonly error: Error }): VNode {
+  return (
+    <div class="note bad" role="alert">
+      <p>{error.message}</p>
+      {error instanceof ApiError && error.hint && <p class="muted">Hint: {error.hint}</p>}
+    </div>
+  );
+}
+
+/** Shows a query's loading state, its error and its last result. */
+export function Loaded<T>(props: {
+  readonly query: Query<T>;
+  readonly children: (data: T) => ComponentChildren;
+}): VNode {
+  const { data, error } = props.query;
+  return (
+    <>
+      {error && <ErrorNote error={error} />}
+      {data === undefined ? !error && <Loading /> : props.children(data)}
+    </>
+  );
+}
+
+export function Section(props: {
+  readonly title: string;
+  readonly aside?: ComponentChildren;
+  readonly children: ComponentChildren;
+}): VNode {
+  return (
+    <section aria-label={props.title}>
+      <div class="section-head">
+        <h2>{props.title}</h2>
+        {props.aside}
+      </div>
+      {props.children}
+    </section>
+  );
+}
+
+export function PageHead(props: {
+  readonly title: string;
+  readonly condition?: Condition;
+  readonly subtitle?: ComponentChildren;
+  /** Buttons. */
+  readonly children?: ComponentChildren;
+}): VNode {
+  useEffect(() => {
+    document.title = `${props.title} · Flotilla`;
+  }, [props.title]);
+  return (
+    <div class="page-head">
+      <div>
+        <div class="title">
+          <h1>{props.title}</h1>
+          {props.condition && <Badge {...props.condition} />}
+        </div>
+        {props.subtitle && <p class="muted">{props.subtitle}</p>}
+      </div>
+      <div class="buttons">{props.children}</div>
+    </div>
+  );
+}
+
+export function Meter(props: {
+  readonly label: string;
+  readonly fraction: number;
+  readonly text: string;
+}): VNode {
+  const { label, fraction, text } = props;
+  return (
+    <div class="meter">
+      <span class="muted">{label}</span>
+      <span class={fraction > 0.9 ? "bar full" : "bar"}>
+        <span style={{ width: `${Math.min(100, 100 * fraction)}%` }} />
+      </span>
+      <span>{text}</span>
+    </div>
+  );
+}

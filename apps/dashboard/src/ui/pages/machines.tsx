@@ -1,0 +1,57 @@
+import type { VNode } from "preact";
+import { ActionButtons } from "../actions/dialog.js";
+import { machineActions } from "../actions/machines.js";
+import { Badge, MachineLink, PageHead } from "../components/basics.js";
+import { Table } from "../components/table.js";
+import { machinesOf } from "../components/unit-table.js";
+import { bytes, count } from "../format.js";
+import { hasRole, units } from "../state/cluster.js";
+import { type Machine, useMachines } from "../state/machines.js";
+import { groupBy } from "../state/model.js";
+
+function metadataOf({ info }: Machine): string {
+  return Object.entries(info?.metadata ?? {})
+    .map(([key, value]) => `${key}=${value}`)
+    .join(", ");
+}
+
+function capacityOf({ info }: Machine): string {
+  const { cpus, memoryBytes } = info?.capacity ?? {};
+  return [cpus && count(cpus, "core"), memoryBytes && bytes(memoryBytes)]
+    .filter(Boolean)
+    .join(", ");
+}
+
+export function MachinesPage(): VNode {
+  const machines = useMachines();
+  const placed = groupBy((units.value ?? []).flatMap(machinesOf), (id) => id);
+  return (
+    <>
+      <PageHead title="Machines" subtitle={count(machines.length, "machine")} />
+      <Table
+        label="Machines"
+        rows={machines}
+        keyOf={({ id }) => id}
+        textOf={(one) =>
+          [one.name, one.ip, one.info?.version, one.condition.label, metadataOf(one)].join(" ")
+        }
+        empty="No machine has registered."
+        columns={{
+          Name: ({ id }) => <MachineLink id={id} />,
+          Status: ({ condition }) => <Badge {...condition} />,
+          Address: ({ ip }) => ip,
+          Role: ({ member }) => member?.role ?? "–",
+          Version: ({ info }) => (info ? `${info.version} ${info.architecture ?? ""}` : "–"),
+          Capacity: (machine) => capacityOf(machine) || "–",
+          Units: ({ id }) => placed.get(id)?.length ?? 0,
+          Metadata: (machine) => metadataOf(machine) || "–",
+          ...(hasRole("admin") && {
+            Actions: ({ info }: Machine) => (
+              <div class="buttons">{info && <ActionButtons actions={machineActions(info)} />}</div>
+            ),
+          }),
+        }}
+      />
+    </>
+  );
+}

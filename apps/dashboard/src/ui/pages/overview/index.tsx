@@ -1,0 +1,110 @@
+import type { ClusterInfo } from "@flotilla/client";
+import type { VNode } from "preact";
+import { call } from "../../api/http.js";
+import { ApplicationTable } from "../../components/application-table.js";
+import { PageHead, Section } from "../../components/basics.js";
+import { EventTable } from "../../components/event-table.js";
+import { machinesOf } from "../../components/unit-table.js";
+import { count } from "../../format.js";
+import { events, units } from "../../state/cluster.js";
+import { type Machine, useMachines } from "../../state/machines.js";
+import {
+  groupApplications,
+  isTemplate,
+  summarize,
+  type Tone,
+  type Unit,
+} from "../../state/model.js";
+import { href } from "../../state/route.js";
+import { useQuery } from "../../state/use-query.js";
+import { MachineCard } from "./machine-card.js";
+import { Problems } from "./problems.js";
+
+const MACHINES_MAX = 24;
+const ROWS_MAX = 8;
+
+export function Overview(): VNode {
+  const cluster = useQuery((signal) => call("GET /flotilla/v1/cluster", { signal })).data;
+  const machines = useMachines();
+  const instances = (units.value ?? []).filter(({ name }) => !isTemplate(name));
+  const applications = groupApplications(units.value ?? []);
+  const unitsOn = new Map<string, Unit[]>(machines.map(({ id }) => [id, []]));
+  for (const unit of instances) for (const id of machinesOf(unit)) unitsOn.get(id)?.push(unit);
+  const up = machines.filter(({ info }) => info).length;
+  const running = summarize(instances);
+  return (
+    <>
+      <PageHead
+        title="Overview"
+        subtitle={cluster ? `Cluster ${cluster.clusterId}, as seen by ${cluster.name}` : "Cluster"}
+      />
+      <div class="tiles">
+        <Tile
+          label="Machines"
+          value={`${up}/${machines.length} up`}
+          tone={up < machines.length ? "bad" : undefined}
+          note={count(new Set(machines.flatMap(({ info }) => info?.version ?? [])).size, "version")}
+        />
+        <Tile
+          label="Units"
+          value={instances.length === 0 ? "None" : running.label}
+          tone={running.tone === "good" ? undefined : running.tone}
+          note={`in ${count(applications.length, "application")}`}
+        />
+        <Tile label="Store" {...quorumOf(cluster, machines)} />
+      </div>
+      <Problems units={instances} />
+      <Section title="Machines" aside={<a href={href("machines")}>All machines</a>}>
+        <div class="machines">
+          {machines.slice(0, MACHINES_MAX).map((machine) => (
+            <MachineCard key={machine.id} machine={machine} units={unitsOn.get(machine.id) ?? []} />
+          ))}
+        </div>
+      </Section>
+      <Section title="Applications" aside={<a href={href("applications")}>All applications</a>}>
+        <ApplicationTable label="Applications" applications={applications.slice(0, ROWS_MAX)} />
+      </Section>
+      <Section title="Recent events" aside={<a href={href("events")}>All events</a>}>
+        <EventTable events={events.value.slice(0, ROWS_MAX)} />
+      </Section>
+    </>
+  );
+}
+
+interface Figure {
+  readonly value: string;
+  readonly note: string;
+  readonly tone?: Tone | undefined;
+}
+
+function Tile({ label, value, note, tone }: Figure & { readonly label: string }): VNode {
+  return (
+    <div class={`card tile ${tone ?? ""}`}>
+      <div class="muted">{label}</div>
+      <strong>{value}</strong>
+      <div class="muted">{note}</div>
+    </div>
+  );
+}
+
+function quorumOf(cluster: ClusterInfo | undefined, machines: readonly Machine[]): Figure {
+  if (cluster === undefined) return { value: "–", note: "Loading…" };
+  const { kind, members, leader, endpoints } = cluster.store;
+  const listed = machines.filter(({ member }) => member?.store === "voter");
+  // A worker has no store member of its own, and knows the voters from the member list.
+  if (kind === "external" && listed.length === 0) {
+    return { value: "External", note: count(endpoints.length, "etcd endpoint") };
+  }
+  if (kind === "embedded" && leader === undefined) {
+    return { value: "No quorum", tone: "bad", note: "No leader; changes are refused" };
+  }
+  const voters = kind === "embedded" ? members.filter(({ learner }) => !learner) : listed;
+  const down = new Set(machines.filter(({ info }) => !info).map(({ name }) => name));
+  const up = voters.filter(({ name }) => !down.has(name)).length;
+  const spare = up - Math.floor(voters.length / 2) - 1;
+  return {
+    value: `${up}/${voters.length} voters`,
+    tone: up < voters.length ? "busy" : undefined,
+    note: `Quorum; tolerates ${spare > 0 ? count(spare, "failure") : "no failure"}${leader ? `; leader ${leader}` : ""}`,
+  };
+}

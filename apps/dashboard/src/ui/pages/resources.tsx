@@ -1,0 +1,91 @@
+import type { SecretInfo } from "@flotilla/client";
+import type { VNode } from "preact";
+import { call } from "../api/http.js";
+import { Ago, Few, Loaded, MachineLink, PageHead, UnitLink } from "../components/basics.js";
+import { Table } from "../components/table.js";
+import { bytes, shortDigest } from "../format.js";
+import { useQuery } from "../state/use-query.js";
+
+function Users({ units }: { readonly units: readonly string[] }): VNode {
+  return <Few items={units.map((name) => <UnitLink key={name} name={name} />)} />;
+}
+
+export function ImagesPage(): VNode {
+  const query = useQuery((signal) => call("GET /flotilla/v1/images", { signal }));
+  return (
+    <>
+      <PageHead title="Images" subtitle="Container images that the cluster holds" />
+      <Loaded query={query}>
+        {(images) => (
+          <Table
+            label="Images"
+            rows={images}
+            keyOf={({ digest }) => digest}
+            textOf={({ tags, digest }) => [...tags, digest].join(" ")}
+            empty={
+              <>
+                No images. <code>flotilla image build</code> or <code>flotilla image pull</code>{" "}
+                adds one.
+              </>
+            }
+            columns={{
+              Name: ({ tags }) => tags.join(", ") || <span class="muted">untagged</span>,
+              Digest: ({ digest }) => <code>{shortDigest(digest)}</code>,
+              Size: ({ size }) => bytes(size),
+              Built: ({ createdAt }) => <Ago time={createdAt || undefined} />,
+              Machines: ({ machines }) => (
+                <Few items={machines.map((id) => <MachineLink key={id} id={id} />)} />
+              ),
+              "Used by": ({ units }) => <Users units={units} />,
+            }}
+          />
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+export function VolumesPage(): VNode {
+  return <PageHead title="Volumes" />;
+}
+
+export function SecretsPage(): VNode {
+  const query = useQuery(async (signal): Promise<(SecretInfo & { readonly type: string })[]> => {
+    const [secrets, configs] = await Promise.all([
+      call("GET /flotilla/v1/secrets", { signal }),
+      call("GET /flotilla/v1/configs", { signal }),
+    ]);
+    return [
+      ...secrets.map((one) => ({ ...one, type: "Secret" })),
+      ...configs.map((one) => ({ ...one, type: "Config file" })),
+    ];
+  });
+  return (
+    <>
+      <PageHead title="Secrets" subtitle="Names only; the dashboard never loads a value" />
+      <Loaded query={query}>
+        {(secrets) => (
+          <Table
+            label="Secrets"
+            rows={secrets}
+            keyOf={({ type, name }) => `${type}/${name}`}
+            textOf={({ name }) => name}
+            empty={
+              <>
+                No secrets. <code>flotilla secret set NAME</code> adds one.
+              </>
+            }
+            columns={{
+              Name: ({ name }) => name,
+              Type: ({ type }) => type,
+              Version: ({ version }) => version,
+              Updated: ({ updatedAt }) => <Ago time={updatedAt} />,
+              "Used by": ({ units }) => <Users units={units} />,
+              "On an older version": ({ outdated }) => <Users units={outdated} />,
+            }}
+          />
+        )}
+      </Loaded>
+    </>
+  );
+}

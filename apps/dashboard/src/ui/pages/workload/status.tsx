@@ -1,0 +1,90 @@
+import type { UnitStatusReport } from "@flotilla/client";
+import type { ComponentChildren, VNode } from "preact";
+import { call, ifNotFound } from "../../api/http.js";
+import { Ago, Empty, Loaded, MachineLink, Section } from "../../components/basics.js";
+import { shortDigest } from "../../format.js";
+import type { Unit } from "../../state/model.js";
+import { href } from "../../state/route.js";
+import { useQuery } from "../../state/use-query.js";
+
+const MACHINES_MAX = 20;
+
+/** What the unit's machines report, with the last log lines if it is failing. */
+export function Status({ unit }: { readonly unit: Unit }): VNode {
+  const query = useQuery(async (signal) => {
+    const input = { parameters: { name: unit.name }, signal };
+    const [reports = [], detail] = await Promise.all([
+      call("GET /flotilla/v1/units/:name/status", input).catch(ifNotFound),
+      call("GET /flotilla/v1/units/:name", input),
+    ]);
+    return { reports, awaits: detail.awaits };
+  });
+  const { detail, tone } = unit.condition;
+  return (
+    <Section title="Status">
+      {detail && <p class={`note ${tone}`}>{detail}</p>}
+      <Loaded query={query}>
+        {({ reports, awaits }) => (
+          <>
+            {awaits && <p class="note busy">Waiting for: {awaits}</p>}
+            {reports.length === 0 && <Empty>The unit is not on any machine.</Empty>}
+            {reports.slice(0, MACHINES_MAX).map((report) => (
+              <Report key={report.machine} unit={unit} report={report} />
+            ))}
+          </>
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
+function Report({
+  unit,
+  report,
+}: {
+  readonly unit: Unit;
+  readonly report: UnitStatusReport;
+}): VNode {
+  const { exitCode, exitSignal, healthFailure, imageDigest, mainPid } = report;
+  const health = unit.states.find(({ machine }) => machine === report.machine)?.health;
+  const facts: Readonly<Record<string, ComponentChildren>> = {
+    Machine: <MachineLink id={report.machine} />,
+    State: `${report.active} (${report.sub})`,
+    Changed: <Ago time={report.changedAt || undefined} />,
+    "Health check": health ?? (report.active === "active" ? "none defined" : "not running"),
+    Restarts: String(report.restarts + (healthFailure?.restarts ?? 0)),
+    "Main process": mainPid > 0 && String(mainPid),
+    Result: report.result !== "success" && report.result,
+    "Last exit": exitSignal ?? (exitCode !== undefined && `code ${exitCode}`),
+    Image: imageDigest && <code>{shortDigest(imageDigest)}</code>,
+    Message: report.statusText,
+  };
+  return (
+    <>
+      <dl class="card facts">
+        {Object.entries(facts).map(
+          ([label, value]) =>
+            value && (
+              <div key={label}>
+                <dt>{label}</dt>
+                <dd>{value}</dd>
+              </div>
+            ),
+        )}
+      </dl>
+      {healthFailure && (
+        <p class={health === "healthy" ? "note idle" : "note bad"}>
+          Last failed health check, <Ago time={healthFailure.at} />: {healthFailure.reason}
+        </p>
+      )}
+      {unit.condition.tone === "bad" && report.journal.length > 0 && (
+        <div class="card code">
+          {report.journal.map(({ cursor, message }) => (
+            <div key={cursor}>{message.slice(0, 500)}</div>
+          ))}
+          <a href={href("units", unit.name, "logs")}>All logs</a>
+        </div>
+      )}
+    </>
+  );
+}

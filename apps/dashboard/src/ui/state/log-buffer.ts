@@ -1,0 +1,68 @@
+import type { JournalLine } from "@flotilla/client";
+
+/** The lines that a log view keeps. */
+export const LINES_MAX = 2_000;
+/** The lines that one request asks for. A unit that writes more between two requests leaves a gap. */
+export const BATCH_LINES = 500;
+const MESSAGE_CHARACTERS_MAX = 2_000;
+/** How far the clocks of two machines may differ without losing lines. */
+const CLOCK_SKEW_MS = 5_000;
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it matches terminal colour codes
+const COLOUR_CODES = /\u001b\[[\d;]*[A-Za-z]/g;
+
+export interface LogLine extends JournalLine {
+  readonly id: number;
+  /** Lines before this one were not fetched. */
+  readonly afterGap: boolean;
+}
+
+export interface LogBuffer {
+  readonly lines: readonly LogLine[];
+  /** The newest line by unit and machine. */
+  readonly newest: ReadonlyMap<string, ReadonlyMap<string, JournalLine>>;
+  readonly nextId: number;
+}
+
+export const EMPTY_LOG: LogBuffer = { lines: [], newest: new Map(), nextId: 0 };
+
+/** The time from which to ask for a unit's lines, or undefined for the first request. */
+export function resumeTime(buffer: LogBuffer, unit: string): number | undefined {
+  const times = [...(buffer.newest.get(unit)?.values() ?? [])].map(({ timestamp }) => timestamp);
+  return times.length === 0
+    ? undefined
+    : Math.max(0, Math.floor(Math.max(...times)) - CLOCK_SKEW_MS);
+}
+
+/** Adds the lines that are new, and drops the oldest beyond {@link LINES_MAX}. */
+export function appendLines(
+  buffer: LogBuffer,
+  unit: string,
+  batch: readonly JournalLine[],
+): LogBuffer {
+  const known = buffer.newest.get(unit);
+  const fresh = batch.filter(({ machine, cursor, timestamp }) => {
+    const last = known?.get(machine);
+    // A machine that lost its journal starts its cursors again.
+    return last === undefined || cursor > last.cursor || timestamp > last.timestamp;
+  });
+  if (fresh.length === 0) return buffer;
+  const hasGap = known !== undefined && fresh.length >= BATCH_LINES;
+  const added = fresh.map((line, i) => ({
+    ...line,
+    message: shorten(line.message.replace(COLOUR_CODES, "")),
+    id: buffer.nextId + i,
+    afterGap: hasGap && i === 0,
+  }));
+  const newest = new Map([...(known ?? []), ...added.map((line) => [line.machine, line] as const)]);
+  return {
+    lines: [...buffer.lines, ...added].sort((a, b) => a.timestamp - b.timestamp).slice(-LINES_MAX),
+    newest: new Map(buffer.newest).set(unit, newest),
+    nextId: buffer.nextId + added.length,
+  };
+}
+
+function shorten(message: string): string {
+  if (message.length <= MESSAGE_CHARACTERS_MAX) return message;
+  // A slice would keep the whole string in memory.
+  return `${[...message.slice(0, MESSAGE_CHARACTERS_MAX)].join("")}…`;
+}

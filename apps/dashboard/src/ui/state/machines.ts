@@ -1,0 +1,67 @@
+import type { DownMachine, MachineInfo, MachineReport, MemberInfo } from "@flotilla/client";
+import { call, ifNotFound } from "../api/http.js";
+import { machines, rememberNames } from "./cluster.js";
+import type { Condition } from "./model.js";
+import { useQuery } from "./use-query.js";
+
+/** Everything that is known about one machine, up or down. */
+export interface Machine {
+  readonly id: string;
+  readonly name: string;
+  readonly ip: string;
+  readonly condition: Condition;
+  /** Absent if it is down. */
+  readonly info?: MachineInfo;
+  readonly down?: DownMachine;
+  readonly report?: MachineReport | undefined;
+  /** Absent in a cluster that was not set up with `flotillad init`. */
+  readonly member?: MemberInfo | undefined;
+}
+
+/** Machines that are down come first. */
+export function useMachines(): Machine[] {
+  const { data } = useQuery(async (signal) => {
+    const [down = [], members = []] = await Promise.all([
+      call("GET /flotilla/v1/machines/down", { signal }).catch(ifNotFound),
+      call("GET /flotilla/v1/members", { signal }).catch(() => undefined),
+    ]);
+    rememberNames(down);
+    return { down, members: new Map(members.map((member) => [member.id, member])) };
+  });
+  const reports = useQuery((signal) => call("GET /flotilla/v1/reports", { signal }), {
+    intervalMs: 10_000,
+    onChange: false,
+  }).data;
+  const reportOf = new Map(reports?.reports.map((report) => [report.machine, report]));
+  const up = machines.value.map((info): Machine => {
+    const { id, name, ip, availability } = info;
+    const silent = reports?.silent.find(({ machine }) => machine === id);
+    const condition: Condition =
+      availability !== "active"
+        ? { tone: "busy", label: availability }
+        : silent
+          ? { tone: "busy", label: "not responding", detail: silent.reason }
+          : { tone: "good", label: "up" };
+    return {
+      id,
+      name,
+      ip,
+      condition,
+      info,
+      report: reportOf.get(id),
+      member: data?.members.get(id),
+    };
+  });
+  const isUp = new Set(up.map(({ id }) => id));
+  const down = (data?.down ?? [])
+    .filter(({ id }) => !isUp.has(id))
+    .map(
+      (one): Machine => ({
+        ...one,
+        condition: { tone: "bad", label: "down" },
+        down: one,
+        member: data?.members.get(one.id),
+      }),
+    );
+  return [...down, ...up];
+}

@@ -1,0 +1,132 @@
+import type { UnitInfo, UnitStateInfo } from "@flotilla/client";
+
+export type Tone = "good" | "busy" | "bad" | "idle";
+
+/** A unit's condition in one or two words, and the reason if it is not running. */
+export interface Condition {
+  readonly tone: Tone;
+  readonly label: string;
+  readonly detail?: string;
+}
+
+/** A unit joined with its states on machines. */
+export interface Unit extends UnitInfo {
+  readonly states: readonly UnitStateInfo[];
+  readonly condition: Condition;
+  /** The template of an instance, such as `web@.service`. */
+  readonly template: string | undefined;
+}
+
+/** The units of a Compose project, the instances of a template, or one unit. */
+export interface Application {
+  readonly name: string;
+  readonly kind: "project" | "template" | "unit";
+  readonly units: readonly Unit[];
+  readonly condition: Condition;
+}
+
+const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, busy: 1, good: 2, idle: 3 };
+const collator = new Intl.Collator("en", { numeric: true });
+
+export function isTemplate(name: string): boolean {
+  return /@\.[a-z]+$/.test(name);
+}
+
+export function templateOf(name: string): string | undefined {
+  const match = /^([^@]+@).+(\.[a-z]+)$/.exec(name);
+  return match === null ? undefined : `${match[1]}${match[2]}`;
+}
+
+/** The name without `.service`, which nearly all units share. */
+export function shortName(name: string): string {
+  return name.replace(/\.service$/, "");
+}
+
+/** Sorts problems first, then by name with numbers in order. */
+export function byCondition(
+  a: { readonly name: string; readonly condition: Condition },
+  b: { readonly name: string; readonly condition: Condition },
+): number {
+  return (
+    SEVERITY[a.condition.tone] - SEVERITY[b.condition.tone] || collator.compare(a.name, b.name)
+  );
+}
+
+export function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition {
+  const { active, sub, health, progress, notStarted } = state;
+  if (active === "failed") return { tone: "bad", label: "failed" };
+  if (sub.startsWith("auto-restart")) return { tone: "bad", label: "restarting" };
+  if (active === "activating") {
+    return { tone: "busy", label: "starting", ...(progress && { detail: progress }) };
+  }
+  if (active === "deactivating") return { tone: "busy", label: "stopping" };
+  if (active === "inactive") {
+    if (unit.desired !== "launched") return { tone: "idle", label: "stopped" };
+    if (notStarted)
+      return { tone: "bad", label: "not started", detail: `Start job: ${notStarted}` };
+    return state.launched ? { tone: "idle", label: "exited" } : { tone: "busy", label: "waiting" };
+  }
+  if (health === "unhealthy") return { tone: "bad", label: health };
+  if (health === "starting" || health === "unready") return { tone: "busy", label: health };
+  return { tone: "good", label: health ?? (sub === "running" ? sub : "active") };
+}
+
+export function conditionOf(unit: UnitInfo, states: readonly UnitStateInfo[]): Condition {
+  if (unit.finished) return { tone: "idle", label: "completed" };
+  if (unit.unplaced !== undefined) return { tone: "bad", label: "unplaced", detail: unit.unplaced };
+  const [worst] = states
+    .map((state) => stateCondition(state, unit))
+    .sort((a, b) => SEVERITY[a.tone] - SEVERITY[b.tone]);
+  if (worst !== undefined) return worst;
+  if (unit.desired === "launched") return { tone: "busy", label: "pending" };
+  return { tone: "idle", label: isTemplate(unit.name) ? "template" : "stopped" };
+}
+
+export function joinUnits(units: readonly UnitInfo[], states: readonly UnitStateInfo[]): Unit[] {
+  const statesOf = groupBy(states, ({ name }) => name);
+  return units
+    .map((unit) => {
+      const own = statesOf.get(unit.name) ?? [];
+      const condition = conditionOf(unit, own);
+      return { ...unit, states: own, condition, template: templateOf(unit.name) };
+    })
+    .sort(byCondition);
+}
+
+/** Sums up units as "2/3 running". Stopped and completed units do not count. */
+export function summarize(units: readonly Unit[]): Condition {
+  const tones = units.map(({ condition }) => condition.tone).filter((tone) => tone !== "idle");
+  if (tones.length === 0) {
+    const isDone = units.length > 0 && units.every(({ finished }) => finished);
+    return { tone: "idle", label: isDone ? "completed" : "stopped" };
+  }
+  const running = tones.filter((tone) => tone === "good").length;
+  const tone = tones.includes("bad") ? "bad" : running < tones.length ? "busy" : "good";
+  return { tone, label: `${running}/${tones.length} running` };
+}
+
+/** Groups units by project, or else by template. With `byProject` false, projects are ignored. */
+export function groupApplications(units: readonly Unit[], byProject = true): Application[] {
+  const groups = groupBy(units, ({ compose, template, name }) =>
+    byProject && compose ? `/${compose.project}` : (template ?? name),
+  );
+  return [...groups]
+    .map(([key, members]): Application => {
+      const kind = key.startsWith("/") ? "project" : isTemplate(key) ? "template" : "unit";
+      const instances = members.filter(({ name }) => !isTemplate(name));
+      const condition = kind === "unit" ? members[0]!.condition : summarize(instances);
+      return { name: kind === "project" ? key.slice(1) : key, kind, units: instances, condition };
+    })
+    .sort(byCondition);
+}
+
+export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [item]);
+    else group.push(item);
+  }
+  return groups;
+}
