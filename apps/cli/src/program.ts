@@ -2,6 +2,7 @@ import { createRequire } from "node:module";
 import { Command, Help } from "commander";
 import { addCompletion } from "./commands/completion.js";
 import { addContexts } from "./commands/context.js";
+import { addDashboard } from "./commands/dashboard/index.js";
 import { addRollouts } from "./commands/deploy.js";
 import { discoveryCommand } from "./commands/discovery.js";
 import { addDoctor } from "./commands/doctor.js";
@@ -56,6 +57,7 @@ export function createProgram(environment: Environment): Command {
   addLists(program, context);
   addEvents(program, context);
   addTop(program, context);
+  addDashboard(program, context, environment);
   program.commandsGroup("Images:");
   addImages(program, context, environment);
   program.commandsGroup("Secrets:");

@@ -25,7 +25,17 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 };
 
 /** Verbs added since the first release. They never make one of its abbreviations ambiguous. */
-const LATER_VERBS = ["commit", "config", "diff", "image", "ingress", "machine", "run", "secret"];
+const LATER_VERBS = [
+  "commit",
+  "config",
+  "dashboard",
+  "diff",
+  "image",
+  "ingress",
+  "machine",
+  "run",
+  "secret",
+];
 
 /**
  * The command line with its verb in full: as of fleetctl's a beginning will do that no other has. Throws for one
