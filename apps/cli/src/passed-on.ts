@@ -17,14 +17,15 @@ export function separatePassedOn(program: Command, argv: readonly string[]): str
     if (word === "--") break;
     if (word.startsWith("-")) {
       if (command.name() === "ssh" && IN_PLACE.includes(word.replace(/=.*/s, ""))) left = 0;
-      const option = [...command.options, ...program.options].find(
-        ({ long, short }) => long === word || short === word,
-      );
+      const option = [command, command.parent, program]
+        .flatMap((each) => each?.options ?? [])
+        .find(({ long, short }) => long === word || short === word);
       if (option?.required) at++;
     } else if (left === undefined) {
-      command = program.commands.find((each) => each.name() === word) ?? program;
+      command = command.commands.find((each) => each.name() === word) ?? program;
       left = ARGUMENTS_BEFORE[word];
-      if (left === undefined) break;
+      // `compose exec` is one level down.
+      if (left === undefined && word !== "compose") break;
     } else if (left-- === 0) return [...argv.slice(0, at), "--", ...argv.slice(at)];
   }
   return [...argv];

@@ -22,7 +22,8 @@ export function clusterState(view: ClusterView, models: UnitModels): ClusterStat
 
 /** The machine as the scheduler wants it. */
 export function machineOf(record: MachineRecord): Machine {
-  const metadata = withFacts(record);
+  // Spread=flotilla.machine distributes instances over machines.
+  const metadata = { ...withFacts(record), "flotilla.machine": record.id };
   const { id, schedulable, capacity, availability: asked = "active" } = record;
   const availability = schedulable ? asked : "leaving";
   return { id, metadata, availability, ...(capacity === undefined ? {} : { capacity }) };

@@ -8,7 +8,8 @@ import { getMachine } from "../../ssh/find-machine.js";
 import { unitArgument } from "../../units/unit-source.js";
 import { OwnInput, terminalSize } from "./own-input.js";
 
-interface ExecOptions {
+/** Options of `flotilla exec`. */
+export interface ExecOptions {
   readonly machine?: string;
   readonly interactive?: boolean;
   readonly tty?: boolean;
@@ -28,7 +29,8 @@ export function execCommand(context: (command: Command) => Context): Command {
     });
 }
 
-async function exec(
+/** Runs a command in a unit, and exits with its code. */
+export async function exec(
   { api, warn }: Context,
   unit: string,
   argv: readonly string[],
