@@ -2,6 +2,16 @@
 # Installs the Debian programs that tests compare with, where that can be done: as root, with apt-get.
 # Elsewhere the tests that need them say so and are skipped.
 set -u
+
+# Debian 12 has only Compose v1, so the version that packages/compose is compared with comes from conda-forge.
+compose="$(cd "$(dirname "$0")/.." && pwd)/.cache/docker-compose-5.5.1"
+if [ ! -x "$compose/bin/docker-compose" ] && command -v micromamba >/dev/null 2>&1; then
+  echo "installing docker-compose from conda-forge"
+  timeout 120 micromamba create --yes --quiet --prefix "$compose" --override-channels --channel conda-forge \
+    docker-compose=5.5.1 >/dev/null ||
+    echo "could not install docker-compose: the tests that need it are skipped"
+fi
+
 missing=""
 need() { command -v "$1" >/dev/null 2>&1 || missing="$missing $2"; }
 need etcdctl etcd-client
