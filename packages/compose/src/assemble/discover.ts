@@ -5,6 +5,7 @@ import type { Lookup } from "../document/interpolate.js";
 import type { Scalar } from "../document/node.js";
 import { ComposeError, type SourceLocation } from "../errors.js";
 import type { LoadOptions } from "../options.js";
+import { localOnly } from "../schema/shape.js";
 import type { Session } from "../session.js";
 
 const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
@@ -31,7 +32,7 @@ export async function discover(options: LoadOptions, session: Session): Promise<
     if (value !== undefined) variables.set(name, value);
   }
   const absolute = (paths: readonly string[] = []): string[] =>
-    paths.filter(Boolean).map((path) => (path === "-" ? path : resolve(cwd, path)));
+    paths.filter(Boolean).map((path) => (path === "-" ? path : resolve(cwd, localOnly(path))));
   const directoryOf = (files: readonly string[]): string =>
     resolve(cwd, options.projectDirectory || dirname(files.find((file) => file !== "-") ?? "-"));
 

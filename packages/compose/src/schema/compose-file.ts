@@ -12,7 +12,7 @@ import {
   strings,
   textOrEmpty,
 } from "./collections.js";
-import { boolean, count, filePath, kept, string } from "./scalars.js";
+import { boolean, composePath, count, filePath, kept, string } from "./scalars.js";
 import { service } from "./service.js";
 import { invalid, merge, type Shape } from "./shape.js";
 
@@ -115,7 +115,11 @@ const model = object(
   { required: ["model"] },
 );
 
-const paths = oneOrMore(listOf(filePath));
+const include = object({
+  path: oneOrMore(listOf(composePath)),
+  project_directory: filePath,
+  env_file: oneOrMore(listOf(filePath)),
+});
 
 /** The top-level keys that hold named definitions. */
 export const SECTIONS = [
@@ -131,11 +135,7 @@ export const SECTIONS = [
 export const composeFile: Shape = object({
   version: anything,
   name: string,
-  include: listOf(
-    short(object({ path: paths, project_directory: filePath, env_file: paths }), (path) => ({
-      path,
-    })),
-  ),
+  include: listOf(short(include, (path) => ({ path }))),
   services: section(service),
   networks: section(resource(network)),
   volumes: section(resource(volume)),

@@ -4,7 +4,7 @@ import { locating } from "../session.js";
 import { suggest } from "../suggest.js";
 import { normalizeBytes } from "../syntax/bytes.js";
 import { normalizeDuration } from "../syntax/duration.js";
-import { absolutePath, invalid, mismatch, type Scope, type Shape } from "./shape.js";
+import { absolutePath, invalid, localOnly, mismatch, type Scope, type Shape } from "./shape.js";
 
 type Convert = (node: Scalar, path: KeyPath, scope: Scope) => Scalar["value"];
 
@@ -45,6 +45,9 @@ export const text: Shape = scalarShape("a string or a number", (node, path, { se
 });
 
 export const filePath: Shape = stringOf((value, scope) => value && absolutePath(value, scope));
+
+/** The path of another Compose file. */
+export const composePath: Shape = stringOf((value, scope) => absolutePath(localOnly(value), scope));
 
 export const duration: Shape = scalarShape("a duration", (node, path) =>
   locating(node.at, formatPath(path), () => normalizeDuration(node.text)),

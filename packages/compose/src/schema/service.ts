@@ -22,6 +22,7 @@ import { command, envFiles, environment, healthcheck, hook, ulimits } from "./pr
 import {
   boolean,
   bytes,
+  composePath,
   count,
   duration,
   filePath,
@@ -71,6 +72,12 @@ const pullPolicy = stringOf((policy, _, node, path) => {
   }
   const hint = "use always, never, missing, build, daily, weekly or every_DURATION";
   throw invalid(node, path, `cannot be "${policy}"`, hint);
+});
+
+const containerName = stringOf((name, _, node, path) => {
+  if (/[a-z\d][\w.-]/i.test(name)) return name;
+  const hint = 'use at least two letters, digits, ".", "_" or "-"';
+  throw invalid(node, path, `cannot be "${name}"`, hint);
 });
 
 const watchRule = object(
@@ -125,7 +132,7 @@ export const service: Shape = object(
     cpu_shares: integer,
     command,
     configs: fileReferences(""),
-    container_name: string,
+    container_name: containerName,
     credential_spec: object({ config: string, file: string, registry: string }),
     depends_on: dependsOn,
     deploy: orNull(deploy),
@@ -140,7 +147,7 @@ export const service: Shape = object(
     environment,
     env_file: envFiles,
     expose: textSet,
-    extends: short(object({ file: filePath, service: string }), (name) => ({ service: name })),
+    extends: short(object({ file: composePath, service: string }), (name) => ({ service: name })),
     external_links: stringSet,
     extra_hosts: extraHosts,
     group_add: textSet,

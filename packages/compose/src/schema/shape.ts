@@ -71,3 +71,11 @@ export function absolutePath(path: string, { directory, lookup }: Scope): string
   if (!path.startsWith("~")) return posix.resolve(directory, path);
   return posix.resolve(lookup("HOME") ?? homedir(), `./${path.slice(1)}`);
 }
+
+/** Returns the path of a Compose file, and refuses a Git or OCI address. */
+export function localOnly(path: string): string {
+  if (!/^([a-z][a-z+]+:\/\/|git@)/.test(path)) return path;
+  throw new ComposeError("unsupported", "remote Compose files are not supported", {
+    hint: "download the file, and give its path",
+  });
+}
