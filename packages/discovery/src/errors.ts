@@ -8,6 +8,8 @@ export type DiscoveryErrorCode =
   | "lease-lost"
   /** The check of a registration failed: its endpoint is not in the store until it passes again. */
   | "unhealthy"
+  /** A request was made to a service that has no endpoint. */
+  | "no-endpoint"
   /** Another process has the port. */
   | "address-in-use"
   /** The system refuses to listen there: no such address, or no right to a low port. */

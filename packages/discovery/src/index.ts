@@ -3,6 +3,7 @@ export {
   type DiscoveryServiceOptions,
   startDiscoveryService,
 } from "./bootstrap/discovery-service.js";
+export { configOf, readConfig, watchConfig } from "./config.js";
 export { type DnsServer, type DnsServerOptions, startDnsServer } from "./dns/dns-server.js";
 export { DiscoveryError, type DiscoveryErrorCode } from "./errors.js";
 export type * from "./key-value.js";
@@ -13,7 +14,7 @@ export {
   instanceLabel,
   servicePrefix,
 } from "./keys.js";
-export type { Endpoint, Protocol } from "./record.js";
+export type { Endpoint, Protocol, ServiceConfig } from "./record.js";
 export { type Registration, register } from "./register.js";
 export type { RegisterOptions } from "./register-options.js";
 export { type ResolveOptions, resolve } from "./resolve.js";

@@ -4,6 +4,9 @@ import type { KeyValue } from "./key-value.js";
 /** What an endpoint speaks: the `_tcp` or `_udp` of its SRV name. */
 export type Protocol = "tcp" | "udp";
 
+/** Settings that a service publishes for its dependants, such as a connection string. Not secret. */
+export type ServiceConfig = Readonly<Record<string, string>>;
+
 /** One instance of a service, as found in the store. */
 export interface Endpoint {
   readonly service: string;
@@ -18,6 +21,7 @@ export interface Endpoint {
   /** As SRV: the share among those of equal priority. */
   readonly weight: number;
   readonly text?: string;
+  readonly config?: ServiceConfig;
 }
 
 /** SkyDNS's service record, with its defaults applied. */
@@ -32,6 +36,7 @@ export interface ServiceRecord {
   /** Seconds, undefined when the record says nothing. */
   readonly ttl?: number;
   readonly text?: string;
+  readonly config?: ServiceConfig;
   /** Labels to cut from the left of a generated target name. */
   readonly targetStrip: number;
 }
@@ -62,6 +67,7 @@ export function parseRecord(value: Uint8Array): ServiceRecord | undefined {
   const id = textOf(fields["id"]);
   const ttl = integer(fields["ttl"], UINT31_MAX);
   const text = textOf(fields["text"]);
+  const config = configIn(fields["config"]);
   return {
     host: hostOf(textOf(fields["host"]) ?? ""),
     port: integer(fields["port"], UINT16_MAX),
@@ -72,6 +78,7 @@ export function parseRecord(value: Uint8Array): ServiceRecord | undefined {
     ...(id === undefined ? {} : { id }),
     ...(ttl === 0 ? {} : { ttl }),
     ...(text === undefined ? {} : { text }),
+    ...(config === undefined ? {} : { config }),
   };
 }
 
@@ -81,11 +88,11 @@ export function endpointsOf(
   pairs: Iterable<readonly [key: string, record: ServiceRecord]>,
 ): Endpoint[] {
   const found: (readonly [string, Endpoint])[] = [];
-  for (const [key, { id, host, port, protocol, priority, weight, text }] of pairs) {
+  for (const [key, { id, host, port, protocol, priority, weight, text, config }] of pairs) {
     if (host === "") continue;
     const name = id ?? key.slice(key.lastIndexOf("/") + 1);
     const endpoint = { service, id: name, host, port, protocol, priority, weight };
-    found.push([key, text === undefined ? endpoint : { ...endpoint, text }]);
+    found.push([key, { ...endpoint, ...(text && { text }), ...(config && { config }) }]);
   }
   return found
     .sort(([a, one], [b, other]) => one.priority - other.priority || (a < b ? -1 : 1))
@@ -100,6 +107,12 @@ export function keyOf({ key }: { readonly key: Uint8Array }): string {
 /** The zone in `fe80::1%eth0` means something to the machine alone that wrote it, and nothing to DNS. */
 function hostOf(text: string): string {
   return isIPv6(text) ? text.replace(/%.*/, "") : text;
+}
+
+function configIn(value: unknown): ServiceConfig | undefined {
+  if (typeof value !== "object" || value === null || Array.isArray(value)) return undefined;
+  const entries = Object.entries(value).filter(([, text]) => typeof text === "string");
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 function integer(value: unknown, max: number): number {

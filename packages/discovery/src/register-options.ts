@@ -1,7 +1,8 @@
 import { isIP } from "node:net";
+import { checkConfig } from "./config.js";
 import { DiscoveryError } from "./errors.js";
 import { DEFAULT_DOMAIN, instanceLabel, labels } from "./keys.js";
-import { DEFAULT_PRIORITY, DEFAULT_WEIGHT, type Protocol } from "./record.js";
+import { DEFAULT_PRIORITY, DEFAULT_WEIGHT, type Protocol, type ServiceConfig } from "./record.js";
 
 export const DEFAULT_TTL_SECONDS = 10;
 const TTL_SECONDS_MAX = 86_400;
@@ -31,6 +32,8 @@ export interface RegisterOptions {
   readonly targetStrip?: number;
   /** Served as TXT; up to 4,096 bytes. */
   readonly text?: string;
+  /** Settings for dependants; see `watchConfig`. At most 32 entries and 4,096 bytes. */
+  readonly config?: ServiceConfig;
   /** "flotilla.local" by default. */
   readonly domain?: string;
   /**
@@ -48,14 +51,14 @@ export interface RegisterOptions {
 }
 
 /**
- * SkyDNS's JSON; `id` and `protocol` are ours, and others ignore them.
+ * SkyDNS's JSON; `id`, `protocol` and `config` are ours, and others ignore them.
  *
  * @throws DiscoveryError "invalid-argument"
  */
 export function recordOf(options: RegisterOptions): string {
   const { service, id, host, port, protocol = "tcp", text, domain = DEFAULT_DOMAIN } = options;
   const { priority = DEFAULT_PRIORITY, weight = DEFAULT_WEIGHT } = options;
-  const { ttlSeconds = DEFAULT_TTL_SECONDS, targetStrip = 0 } = options;
+  const { ttlSeconds = DEFAULT_TTL_SECONDS, targetStrip = 0, config } = options;
   labels(service, "service");
   labels(domain, "domain");
   if (isIP(host) === 0 && /[:/]/.test(host ?? "")) {
@@ -71,6 +74,7 @@ export function recordOf(options: RegisterOptions): string {
   if (text !== undefined && Buffer.byteLength(text) > TEXT_BYTES_MAX) {
     throw new DiscoveryError("invalid-argument", `text has more than ${TEXT_BYTES_MAX} bytes.`);
   }
+  if (config !== undefined) checkConfig(config);
   return JSON.stringify({
     host,
     port,
@@ -80,6 +84,7 @@ export function recordOf(options: RegisterOptions): string {
     ...(text === undefined ? {} : { text }),
     ...(targetStrip === 0 ? {} : { targetstrip: targetStrip }),
     protocol,
+    ...(config === undefined ? {} : { config }),
     ...(instanceLabel(id) === id ? {} : { id }),
   });
 }

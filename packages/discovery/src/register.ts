@@ -1,6 +1,7 @@
 import { DiscoveryError } from "./errors.js";
 import type { KeyValue } from "./key-value.js";
 import { instanceKey } from "./keys.js";
+import type { ServiceConfig } from "./record.js";
 import { DEFAULT_TTL_SECONDS, type RegisterOptions, recordOf } from "./register-options.js";
 import { Backoff, sleep } from "./store/backoff.js";
 import { checkStore } from "./store/check-store.js";
@@ -17,6 +18,11 @@ export interface Registration extends AsyncDisposable {
   readonly problem: DiscoveryError | undefined;
   /** Resolves when it is; rejects when it was deregistered before. */
   ready(): Promise<void>;
+  /**
+   * Replaces the published configuration. Resolves once it is stored, or at once while the endpoint
+   * is not registered. After "store-unavailable" it is stored with a later renewal.
+   */
+  setConfig(config: ServiceConfig): Promise<void>;
   /**
    * Takes the endpoint back by revoking its lease. Never rejects: when the store is away it waits
    * up to 5 s, and the lease ends by itself after its TTL.
@@ -48,7 +54,10 @@ class LeasedRegistration implements Registration {
   readonly firstTry: Promise<void>;
   readonly #store: KeyValue;
   readonly #options: RegisterOptions;
-  readonly #value: string;
+  #value: string;
+  /** The value that the store has confirmed last. */
+  #stored: string | undefined;
+  #writing: Promise<unknown> = Promise.resolve();
   readonly #stop = new AbortController();
   readonly #done: Promise<void>;
   readonly #waiters = new Set<{ resolve: () => void; reject: (error: Error) => void }>();
@@ -87,6 +96,11 @@ class LeasedRegistration implements Registration {
     if (this.#registered) return Promise.resolve();
     if (this.#stop.signal.aborted) return Promise.reject(deregistered(this.key));
     return new Promise((resolve, reject) => this.#waiters.add({ resolve, reject }));
+  }
+
+  async setConfig(config: ServiceConfig): Promise<void> {
+    this.#value = recordOf({ ...this.#options, config });
+    if (this.#registered) await this.#write(this.#lease!);
   }
 
   deregister(): Promise<void> {
@@ -135,7 +149,7 @@ class LeasedRegistration implements Registration {
     }
     const lease = this.#lease;
     try {
-      await this.#call((signal) => this.#store.put(this.key, this.#value, { lease, signal }));
+      await this.#write(lease);
     } catch (error) {
       if (causeCode(error) === "lease-not-found") this.#lease = undefined;
       throw error;
@@ -152,6 +166,19 @@ class LeasedRegistration implements Registration {
     const remaining = await this.#call((signal) => this.#store.leaseKeepAlive(lease, { signal }));
     if (remaining <= 0) throw lost(this.key, "its lease has ended");
     this.#expiresAt = started + remaining * 1_000;
+    if (this.#stored !== this.#value) await this.#write(lease);
+  }
+
+  /** Writes go one at a time, so that an older value never replaces a newer one. */
+  #write(lease: bigint): Promise<void> {
+    const written = this.#writing.then(async () => {
+      const value = this.#value;
+      this.#stored = undefined;
+      await this.#call((signal) => this.#store.put(this.key, value, { lease, signal }));
+      this.#stored = value;
+    });
+    this.#writing = written.catch(() => undefined);
+    return written;
   }
 
   async #check(): Promise<void> {

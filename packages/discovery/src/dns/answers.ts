@@ -165,13 +165,15 @@ export function texts(
 ): Answer[] {
   const answers: Answer[] = [];
   for (const { record } of records) {
-    if (record.text === undefined) continue;
-    const bytes = Buffer.from(record.text);
-    const data: Buffer[] = [];
-    for (let at = 0; at < bytes.length; at += TXT_CHUNK_BYTES) {
-      data.push(bytes.subarray(at, at + TXT_CHUNK_BYTES));
+    const entries = Object.entries(record.config ?? {}).map((entry) => entry.join("="));
+    for (const text of record.text === undefined ? entries : [record.text, ...entries]) {
+      const bytes = Buffer.from(text);
+      const data: Buffer[] = [];
+      for (let at = 0; at < bytes.length; at += TXT_CHUNK_BYTES) {
+        data.push(bytes.subarray(at, at + TXT_CHUNK_BYTES));
+      }
+      answers.push({ type: "TXT", name, ttl: ttlOf(record, source), data });
     }
-    answers.push({ type: "TXT", name, ttl: ttlOf(record, source), data });
   }
   return answers;
 }
