@@ -1,0 +1,95 @@
+import { BlockList } from "node:net";
+import type { Client, Instance, NameTable } from "./table.js";
+
+/** As in Docker Swarm, `tasks.web` lists the instances of `web`. */
+const INSTANCES_PREFIX = "tasks.";
+
+/** Looks up names for a container. It sees only the networks that it is on. */
+export class Names {
+  readonly #clients: ReadonlyMap<string, Client>;
+  readonly #services: ReadonlyMap<string, string>;
+  /** The keys of these three are `NETWORK/NAME` or `NETWORK/ADDRESS`. */
+  readonly #byAlias = new Map<string, Instance[]>();
+  readonly #byName = new Map<string, Instance[]>();
+  readonly #nameByAddress = new Map<string, string>();
+  readonly #range = new BlockList();
+
+  constructor({ clients, instances, services, range }: NameTable) {
+    this.#clients = new Map(clients.map((client) => [client.address, client]));
+    this.#services = new Map(services);
+    for (const [key, address] of services) {
+      const [network, alias = ""] = key.split("/");
+      this.#nameByAddress.set(`${network}/${address}`, alias);
+    }
+    for (const instance of instances) this.#index(instance);
+    const [first, bits] = range?.split("/") ?? [];
+    if (first !== undefined) this.#range.addSubnet(first, Number(bits));
+  }
+
+  /** Returns the container of this machine that has an address. */
+  client(address: string): Client | undefined {
+    return this.#clients.get(address);
+  }
+
+  /**
+   * Returns the addresses of a lower-case name, or undefined if it is not a name on the client's
+   * networks. If several networks have the name, the first in the unit file wins.
+   */
+  addresses(client: Client, asked: string): readonly string[] | undefined {
+    const name = client.links.find(({ alias }) => alias === asked)?.service ?? asked;
+    for (const network of client.networks) {
+      const found = this.#on(network.name, name);
+      if (found !== undefined) return found;
+    }
+    for (const network of client.networks) {
+      const suffix = `.${network.name.toLowerCase()}`;
+      const found = name.endsWith(suffix) && this.#on(network.name, name.slice(0, -suffix.length));
+      if (found) return found;
+    }
+    return undefined;
+  }
+
+  /** Returns `NAME.NETWORK` for the address of a container or service on the client's networks. */
+  nameOf(client: Client, address: string): string | undefined {
+    for (const network of client.networks) {
+      const name = this.#nameByAddress.get(`${network.name}/${address}`);
+      if (name !== undefined) return `${name}.${network.name}`;
+    }
+    return undefined;
+  }
+
+  isClusterAddress(address: string): boolean {
+    return this.#range.check(address);
+  }
+
+  #on(network: string, name: string): readonly string[] | undefined {
+    const key = `${network}/${name}`;
+    const service = this.#services.get(key);
+    if (service !== undefined) return [service];
+    // A new alias has no service address until the leader has assigned one.
+    const instances = this.#instancesOf(key) ?? this.#byName.get(key);
+    if (instances !== undefined) return instances.map(({ address }) => address);
+    if (!name.startsWith(INSTANCES_PREFIX)) return undefined;
+    const serviceKey = `${network}/${name.slice(INSTANCES_PREFIX.length)}`;
+    const listed = this.#instancesOf(serviceKey)?.map(({ address }) => address);
+    return listed ?? (this.#services.has(serviceKey) ? [] : undefined);
+  }
+
+  /** The instances that the service address leads to: the healthy ones, or all if none is. */
+  #instancesOf(key: string): readonly Instance[] | undefined {
+    const all = this.#byAlias.get(key);
+    return all?.some(({ healthy }) => healthy) ? all.filter(({ healthy }) => healthy) : all;
+  }
+
+  #index(instance: Instance): void {
+    const add = (index: Map<string, Instance[]>, key: string): void => {
+      if (!index.get(key)?.push(instance)) index.set(key, [instance]);
+    };
+    const [hostName] = instance.names;
+    for (const { name: network, aliases } of instance.networks) {
+      for (const alias of aliases) add(this.#byAlias, `${network}/${alias}`);
+      for (const name of instance.names) add(this.#byName, `${network}/${name}`);
+      if (hostName) this.#nameByAddress.set(`${network}/${instance.address}`, hostName);
+    }
+  }
+}

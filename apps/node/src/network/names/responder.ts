@@ -1,0 +1,123 @@
+import { DEFAULT_DOMAIN, DEFAULT_DOMAIN_ALIAS } from "@flotilla/discovery";
+import {
+  addressOf,
+  answer,
+  answerRecursively,
+  decodeQuery,
+  domainPrefix,
+  encodeReply,
+  failure,
+  NOERROR,
+  NXDOMAIN,
+  REFUSED,
+  type Reply,
+  type Request,
+  type ResponderState,
+  Zone,
+} from "@flotilla/discovery/dns";
+import { Names } from "./names.js";
+import { Resolvers } from "./resolvers.js";
+import type { Client, ClusterRecords, NameTable } from "./table.js";
+
+/** Short, because a container's address changes when it restarts. */
+const TTL_SECONDS = 5;
+/** One container's queries that wait for other resolvers. More fail, so that others still get theirs. */
+const WAITING_MAX = 128;
+
+/** The settings of a {@link Responder}. */
+export interface ResponderSettings {
+  /** The address of the server itself. */
+  readonly address: string;
+  /** The domain of service discovery. */
+  readonly domain: string;
+  /** Resolvers to use in place of the host's, as `IP` or `IP:PORT`. */
+  readonly forward: readonly string[];
+}
+
+function replyOf(rcode: number, answers: Reply["answers"] = []): Reply {
+  return { rcode, authoritative: rcode !== REFUSED, answers, authorities: [], additionals: [] };
+}
+
+/** Answers the DNS queries of containers: from their networks, then discovery, then other resolvers. */
+export class Responder {
+  readonly #resolvers: Resolvers;
+  readonly #waiting = new Map<string, number>();
+  #names = new Names({ clients: [], instances: [], services: [], range: undefined });
+  #cluster: ResponderState;
+  #rotation = 0;
+
+  constructor({ address, domain, forward }: ResponderSettings) {
+    this.#resolvers = new Resolvers(forward);
+    const domains = domain === DEFAULT_DOMAIN ? [domain, DEFAULT_DOMAIN_ALIAS] : [domain];
+    const empty = { zone: undefined, revision: 0, stale: false };
+    this.#cluster = { ...empty, address, domain, domains, negativeTtl: TTL_SECONDS };
+  }
+
+  setTable(table: NameTable): void {
+    this.#names = new Names(table);
+  }
+
+  setClusterRecords({ records, revision }: ClusterRecords): void {
+    const zone = new Zone(domainPrefix(this.#cluster.domain), records);
+    this.#cluster = { ...this.#cluster, zone, revision };
+  }
+
+  /** Returns the response to a message from the address `source`, or undefined if it gets none. */
+  async respond(
+    message: Buffer,
+    transport: Request["transport"],
+    source: string,
+  ): Promise<Buffer | undefined> {
+    const query = decodeQuery(message);
+    if (query === undefined) return undefined;
+    const client = this.#names.client(source);
+    const request = { query, transport, recursionAvailable: client !== undefined };
+    const reply = client ? await this.#reply(message, request, client) : replyOf(REFUSED);
+    this.#rotation = (this.#rotation + 1) % 2 ** 31;
+    return Buffer.isBuffer(reply) ? reply : encodeReply(request, reply, this.#rotation);
+  }
+
+  async #reply(message: Buffer, request: Request, client: Client): Promise<Reply | Buffer> {
+    const fromCluster = answer(request.query, this.#cluster);
+    // Other codes than these two concern the form of the query, or a name in the cluster's domain.
+    const isOpen = fromCluster.rcode === REFUSED || fromCluster.rcode === NOERROR;
+    const own = isOpen ? this.#fromNetworks(request, client) : undefined;
+    if (own !== undefined) return own;
+    // Queries would carry data out of an internal network.
+    const { networks, address } = client;
+    const isInternal = networks.length > 0 && networks.every(({ internal }) => internal);
+    const forwarder = isInternal ? undefined : this.#resolvers.for(client.resolvers);
+    if (forwarder === undefined) {
+      return fromCluster.rcode === REFUSED ? replyOf(NXDOMAIN) : fromCluster;
+    }
+    const waiting = this.#waiting.get(address) ?? 0;
+    if (waiting >= WAITING_MAX) return fromCluster.rcode === REFUSED ? failure() : fromCluster;
+    this.#waiting.set(address, waiting + 1);
+    try {
+      return await answerRecursively(message, request, this.#cluster, forwarder);
+    } finally {
+      const left = (this.#waiting.get(address) ?? 1) - 1;
+      if (left > 0) this.#waiting.set(address, left);
+      else this.#waiting.delete(address);
+    }
+  }
+
+  #fromNetworks({ query }: Request, client: Client): Reply | undefined {
+    const [question] = query.questions ?? [];
+    if (question?.class !== "IN") return undefined;
+    const { name, type } = question;
+    const ttl = TTL_SECONDS;
+    const address = addressOf(name.toLowerCase());
+    if (address !== undefined && this.#names.isClusterAddress(address)) {
+      const data = this.#names.nameOf(client, address);
+      if (data === undefined) return replyOf(NXDOMAIN);
+      return replyOf(NOERROR, type === "PTR" ? [{ type, name, ttl, data }] : []);
+    }
+    const found = this.#names.addresses(client, name.toLowerCase());
+    // For AAAA the answer is empty, not NXDOMAIN: musl would discard the A records otherwise.
+    return (
+      found &&
+      replyOf(NOERROR, type === "A" ? found.map((data) => ({ type, name, ttl, data })) : [])
+    );
+  }
+}

@@ -1,0 +1,66 @@
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import type { Acknowledgement, ServerSettings, Update } from "./protocol.js";
+
+/** A server that takes longer to start or to apply an update is replaced, in milliseconds. */
+const ANSWER_MS = 30_000;
+
+/** The daemon's handle on one name server process. */
+export class ServerProcess {
+  /** Resolves with the reason when the process has exited. */
+  readonly exited: Promise<string>;
+  readonly #child: ChildProcess;
+  readonly #gone = new AbortController();
+  /** The parts of the last update as JSON, so that only changed parts are sent. */
+  readonly #sent = new Map<string, string>();
+
+  constructor(settings: ServerSettings) {
+    const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
+    const args = ["--max-semi-space-size=1", join(root, "dist/name-server.js")];
+    this.#child = spawn(process.execPath, [...args, JSON.stringify(settings)], {
+      detached: true,
+      cwd: "/",
+      env: {},
+      stdio: ["ignore", "ignore", "ignore", "ipc"],
+    });
+    this.exited = new Promise((resolve) => {
+      const end = (reason: string): void => {
+        this.#gone.abort(new Error(reason));
+        resolve(reason);
+      };
+      this.#child.on("error", (error) => end(error.message));
+      this.#child.on("close", (code, signal) =>
+        end(`it exited with ${signal ?? `status ${code}`}`),
+      );
+    });
+  }
+
+  /** Resolves when the server answers with this state. Do not call it again before that. */
+  async update(state: Update): Promise<void> {
+    const changed = Object.entries(state).filter(([part, value]) => {
+      const json = JSON.stringify(value);
+      return json !== this.#sent.get(part) && this.#sent.set(part, json);
+    });
+    if (changed.length === 0) return;
+    const { signal } = this.#gone;
+    const late = setTimeout(() => this.#child.kill("SIGKILL"), ANSWER_MS).unref();
+    try {
+      this.#child.send(Object.fromEntries(changed), () => {});
+      const [{ error }] = (await once(this.#child, "message", { signal })) as [Acknowledgement];
+      if (error !== undefined) throw new Error(error);
+    } catch (error) {
+      throw signal.aborted ? signal.reason : error;
+    } finally {
+      clearTimeout(late);
+    }
+  }
+
+  /** Leaves the process to itself. It exits once no container runs, or another has taken over. */
+  detach(): void {
+    this.#gone.abort(new Error("flotillad is stopping"));
+    if (this.#child.connected) this.#child.disconnect();
+    this.#child.unref();
+  }
+}
