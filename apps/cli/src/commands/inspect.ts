@@ -103,6 +103,7 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
     `    Machine: ${output.terminal ? `${nameText(report.machine, host, output)}, ${report.ip}` : machineLegend(report.machine, report.ip, output.wide)}`,
   ];
   if (report.imageDigest) lines.push(`      Image: ${report.imageDigest}`);
+  if (report.address) lines.push(`    Address: ${printable(report.address)}`);
   if (report.mainPid > 0) lines.push(`   Main PID: ${report.mainPid}`);
   else if (report.exitSignal) lines.push(`    Process: killed by ${report.exitSignal}`);
   else if (report.exitCode !== undefined)
@@ -115,7 +116,10 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
     const { reason, at, restarts } = report.healthFailure;
     const count = restarts === 1 ? "1 restart" : `${restarts} restarts`;
     const when = `last unhealthy ${ago(Date.now() - at)} ago`;
-    lines.push(`     Health: ${count} by health checks; ${when}: ${printable(reason)}`);
+    const now = report.health === undefined ? "" : `${report.health}; `;
+    lines.push(`     Health: ${now}${count} by health checks; ${when}: ${printable(reason)}`);
+  } else if (report.health) {
+    lines.push(`     Health: ${report.health}`);
   }
   if (report.tasks !== undefined) lines.push(`      Tasks: ${report.tasks}`);
   if (report.memoryBytes !== undefined) lines.push(`     Memory: ${bytes(report.memoryBytes)}`);

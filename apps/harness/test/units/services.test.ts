@@ -22,7 +22,7 @@ it("names the health check that restarted a unit, in its status and journal", as
     one.flotilla("journal", "--lines=1000", "ill.service"),
   ]);
   expect(status.stdout).toMatch(
-    RegExp(`Health: [1-9]\\d* restarts? by health checks; .*: ${reason}`),
+    RegExp(`Health: (\\w+; )?[1-9]\\d* restarts? by health checks; .*: ${reason}`),
   );
   expect(journal.stdout).toContain(`Unhealthy, restarting: ${reason}`);
 });

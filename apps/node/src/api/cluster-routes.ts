@@ -34,7 +34,15 @@ export function clusterRoutes(router: Router, options: ClusterRoutesOptions): vo
   const { view, store, domain } = options;
   const endpoints = async (service: string): Promise<ServiceInfo> => {
     const found = await resolve(store, service, { domain });
-    return { service, endpoints: found.map(({ id, host, port }) => ({ id, host, port })) };
+    return {
+      service,
+      endpoints: found.map(({ id, host, port, config }) => ({
+        id,
+        host,
+        port,
+        ...(config && { config }),
+      })),
+    };
   };
   router
     .on("GET /metrics", async ({ response }) => {

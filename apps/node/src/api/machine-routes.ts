@@ -114,11 +114,15 @@ async function localStatus(call: Call, options: MachineRoutesOptions): Promise<v
   for await (const entry of supervisor.journal(name, { lines: STATUS_LINES })) {
     lines.push({ machine: machineId, ...entry });
   }
-  const { stateChangedAt, diagnostics: _, healthCheck: _check, ...rest } = status;
+  const { stateChangedAt, diagnostics: _, healthCheck: _check, address, ...rest } = status;
+  const isUp = status.active === "active" || status.active === "reloading";
+  const health = view.states.get(name)?.get(machineId)?.value.health;
   const report: UnitStatusReport = {
     machine: machineId,
     ip: publicIp,
     ...rest,
+    ...(address !== undefined && status.mainPid > 0 && { address }),
+    ...(health !== undefined && isUp && { health }),
     statusText: status.statusText || (awaitedBy(name, view, models) ?? ""),
     changedAt: stateChangedAt,
     journal: lines,

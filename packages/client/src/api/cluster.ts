@@ -47,5 +47,7 @@ export interface ServiceInfo {
     readonly id: string;
     readonly host: string;
     readonly port: number;
+    /** The settings that this endpoint publishes. */
+    readonly config?: Readonly<Record<string, string>>;
   }[];
 }

@@ -99,6 +99,10 @@ export interface UnitStatusReport {
   readonly cpuUsec?: number;
   /** The digest of the image of a container unit's latest run. */
   readonly imageDigest?: string;
+  /** The address of a running container on the container network. */
+  readonly address?: string;
+  /** The present result of the health checks of an active unit that has any. */
+  readonly health?: "starting" | "healthy" | "unready" | "unhealthy";
   /** The latest time that its health checks found it unhealthy. */
   readonly healthFailure?: {
     /** The check and its error. */
