@@ -6,13 +6,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@flotilla/test-support";
 
 /** A proxy's listen addresses. */
-export interface Proxy {
+export interface Listener {
   readonly ip: string;
   readonly http: number;
   readonly https: number;
 }
 
-function open(proxy: Proxy, address: string, options: https.RequestOptions) {
+function open(proxy: Listener, address: string, options: https.RequestOptions) {
   const { protocol, hostname, pathname, search } = new URL(address);
   const isSecure = protocol === "https:";
   return (isSecure ? https : http).request({
@@ -27,7 +27,7 @@ function open(proxy: Proxy, address: string, options: https.RequestOptions) {
 }
 
 /** Sends a request for a URL to a proxy, as if the URL's host resolved to it. */
-export async function request(proxy: Proxy, address: string, { body, ...options } = {}) {
+export async function request(proxy: Listener, address: string, { body, ...options } = {}) {
   const method = body === undefined ? "GET" : "POST";
   const [response] = await once(open(proxy, address, { method, ...options }).end(body), "response");
   const serial = response.socket.getPeerCertificate?.().serialNumber;
@@ -37,7 +37,7 @@ export async function request(proxy: Proxy, address: string, { body, ...options 
 }
 
 /** Repeats a request until the answer is 200. */
-export function served(proxy: Proxy, address: string, options = {}) {
+export function served(proxy: Listener, address: string, options = {}) {
   return waitFor(`${address} on ${proxy.ip}`, async () => {
     const answer = await request(proxy, address, options);
     return answer.status === 200 && answer;
@@ -45,7 +45,7 @@ export function served(proxy: Proxy, address: string, options = {}) {
 }
 
 /** Opens an upgraded connection. `echo` resolves to the backend's reply, or to "closed". */
-export async function upgrade(proxy: Proxy, address: string, options = {}) {
+export async function upgrade(proxy: Listener, address: string, options = {}) {
   const headers = { connection: "Upgrade", upgrade: "websocket" };
   const [, socket] = await once(open(proxy, address, { ...options, headers }).end(), "upgrade");
   const closed = new Promise((resolve) => socket.on("close", resolve).on("error", resolve));
@@ -59,12 +59,12 @@ export async function upgrade(proxy: Proxy, address: string, options = {}) {
 }
 
 /** Sends GET and POST requests over persistent connections while `work` runs. Returns the failures. */
-export async function underLoad(proxies: Proxy[], address: string, options, work) {
+export async function underLoad(proxies: Listener[], address: string, options, work) {
   const agent = new https.Agent({ keepAlive: true });
   const failures: string[] = [];
   let answered = 0;
   let isOver = false;
-  const client = async (proxy: Proxy, body?: string): Promise<void> => {
+  const client = async (proxy: Listener, body?: string): Promise<void> => {
     while (!isOver) {
       const answer = await request(proxy, address, { ...options, agent, body }).catch(String);
       if (answer.status === 200 && answer.echo.body === (body ?? "")) answered++;

@@ -11,10 +11,11 @@ import { MachineProxy } from "../ingress/proxy/machine-proxy.js";
 import { ingressResolver } from "../ingress/resolver.js";
 import { rulesByHost } from "../ingress/routes.js";
 import type { Feature, FeatureContext } from "./feature.js";
+import { networkOf } from "./network.js";
 import { deliveryOf, sealerOf } from "./secrets.js";
 import { findProgram } from "./setup/prerequisites.js";
 
-/** Adds ingress to the daemon. It must be opened after secrets. */
+/** Adds ingress to the daemon. It must be opened after secrets and the network. */
 export async function openIngress(context: FeatureContext): Promise<Feature> {
   const { config, view, models } = context;
   const log = context.log.child({ part: "ingress" });
@@ -37,6 +38,7 @@ export async function openIngress(context: FeatureContext): Promise<Feature> {
       ? undefined
       : new MachineProxy({
           ...parts,
+          network: networkOf(context),
           program: resolve(program),
           http: config["ingress-http"],
           https: config["ingress-https"],

@@ -22,6 +22,11 @@ export function findProgram(name: string, path: string): string | undefined {
 /** Warns of each missing program that some units need. Throws if Perl is missing: no unit runs without it. */
 export function checkPrerequisites(path: string): void {
   const has = (name: string): boolean => findProgram(name, path) !== undefined;
+  if (!has("caddy")) {
+    warn(
+      "Caddy (caddy) is not on PATH, so this machine cannot serve Ingress= host names; install the package caddy",
+    );
+  }
   if (!has("crun") && !has("runc")) {
     warn(
       "crun (or runc) is not on PATH, so this machine cannot run containers; install the package crun",

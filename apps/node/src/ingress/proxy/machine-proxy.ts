@@ -33,7 +33,15 @@ export interface MachineProxyOptions {
   readonly https: string;
   /** Decrypts a private key, or gets it from a manager. */
   readonly fetchKey: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
+  /** Notices a dead machine before its lease expires. Absent if container networks are off. */
+  readonly network: Reachability | undefined;
   readonly log: Logger;
+}
+
+/** The machines that do not answer this one. */
+export interface Reachability {
+  readonly unreachable: ReadonlySet<string>;
+  onChange(listener: () => void): () => void;
 }
 
 type Problem = NonNullable<Records["ingressProxy"]["problem"]>;
@@ -86,7 +94,7 @@ export class MachineProxy {
 
   /** Starts the background tasks. `lease` returns the machine's current lease. */
   start(supervisor: Supervisor, lease: () => bigint | undefined): void {
-    const { view, log } = this.#options;
+    const { view, network, log } = this.#options;
     const passes = [() => this.#updateBackends(), () => this.#configure(lease)];
     this.#loops = passes.map((pass) => new PassLoop({ pass, intervalMs: RETRY_MS, log }));
     const wake = (): void => {
@@ -97,9 +105,10 @@ export class MachineProxy {
       this.#pid = status.active === "active" || status.active === "reloading" ? status.mainPid : 0;
       wake();
     };
-    for (const stop of [view.onChange(wake), supervisor.onChange(follow)]) {
-      this.#closing.signal.addEventListener("abort", stop);
-    }
+    const stops = [view.onChange(wake), supervisor.onChange(follow), network?.onChange(wake)];
+    this.#closing.signal.addEventListener("abort", () => {
+      for (const stop of stops) stop?.();
+    });
     supervisor.list().forEach(follow);
   }
 
@@ -121,10 +130,13 @@ export class MachineProxy {
 
   async #updateBackends(): Promise<void> {
     if (this.#pid === 0) return;
-    const { routes } = this.#options;
+    const { routes, network } = this.#options;
     const addresses = routes.table().routes.map((route): [string, string[]] => {
       const healthy = routes.backends(route).filter((backend) => backend.healthy);
-      return [routeId(routeName(route.rule)), healthy.flatMap(({ address }) => address ?? [])];
+      const reachable = healthy.filter(({ machine }) => !network?.unreachable.has(machine));
+      // If none seems reachable, the probes may be wrong.
+      const used = reachable.length > 0 ? reachable : healthy;
+      return [routeId(routeName(route.rule)), used.flatMap(({ address }) => address ?? [])];
     });
     await this.#files.update(new Map(addresses));
   }
