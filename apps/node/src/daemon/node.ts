@@ -31,7 +31,9 @@ import { openStore } from "../store/open-store.js";
 import { machineAccess } from "./access.js";
 import type { Feature } from "./feature.js";
 import { openImages } from "./images.js";
+import { openIngress } from "./ingress.js";
 import { openMembership } from "./membership.js";
+import { openNetwork } from "./network.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
 import { openSecrets } from "./secrets.js";
 
@@ -98,7 +100,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const peers = new Peers({ view, authenticator, tls: () => access.tls });
   authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
   const features: Feature[] = [];
-  for (const open of [openMembership, openImages, openSecrets]) {
+  for (const open of [openMembership, openImages, openSecrets, openNetwork, openIngress]) {
     const feature = await open({ ...known, directory, member: store, peers });
     closers.push({ what: open.name, close: async () => feature.close?.() });
     features.push(feature);

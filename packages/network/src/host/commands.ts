@@ -42,7 +42,8 @@ export function commandRunner(prefix: readonly string[] = []): Run {
 
 /** Runs shell lines in one process, up to the first failure. They may contain only validated values. */
 export function runScript(run: Run, lines: readonly string[]): Promise<string> {
-  return run(["sh", "-e"], `${lines.join("\n")}\n`);
+  // The braces keep the commands from reading the rest of the script as their input.
+  return run(["sh", "-e"], `{\n${lines.join("\n")}\n} </dev/null\n`);
 }
 
 /** Returns the shell lines that pipe text into a command. */

@@ -152,8 +152,7 @@ export class HostNetwork {
     );
     const hasLink = observed.links.some(({ name }) => name === TUNNEL_LINKS.wireguard);
     await runScript(this.#run, [
-      "read forwarding < /proc/sys/net/ipv4/ip_forward",
-      '[ "$forwarding" = 1 ] || echo 1 > /proc/sys/net/ipv4/ip_forward',
+      "echo 1 > /proc/sys/net/ipv4/ip_forward",
       ...this.#wireguardLines(state, hasLink),
       ...withInput("ip -batch -", [
         ...planLinks(wanted, observed),

@@ -1,0 +1,264 @@
+import { waitFor } from "@flotilla/test-support";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { commandRunner, HostNetwork } from "../src/index.js";
+import { ask, canRun, has, type Machine, type Place, Site, STORE_PORT } from "./site.js";
+
+const SERVICE = "10.210.240.1";
+const SILENT = { wait: 0.3 };
+const UDP = { protocol: "udp" } as const;
+
+describe.skipIf(!canRun)("containers on two machines", () => {
+  let site: Site;
+  let n1: Machine;
+  let n2: Machine;
+  let web: Place;
+  let db: Place;
+  let other: Place;
+  let hidden: Place;
+
+  async function balance(...backends: string[]): Promise<void> {
+    site.services = [{ address: SERVICE, backends }];
+    await site.apply();
+  }
+
+  beforeAll(async () => {
+    site = await Site.create(2);
+    [n1, n2] = site.machines;
+    await site.apply();
+    const ports = [
+      { host: 8080, container: 80, count: 1, protocol: "tcp" },
+      { host: 8080, container: 80, count: 1, protocol: "udp" },
+      { host: 9000, container: 80, count: 2, protocol: "tcp" },
+      { ip: "127.0.0.1", host: 8081, container: 80, count: 1, protocol: "tcp" },
+    ] as const;
+    web = await site.add("web", { address: "10.210.0.2", networks: ["front", "back"], ports });
+    other = await site.add("other", { address: "10.210.0.3", networks: ["other"] });
+    hidden = await site.add("hidden", {
+      address: "10.210.0.4",
+      networks: ["back"],
+      internal: true,
+    });
+    db = await site.add("db", { address: "10.210.1.2", networks: ["back"] });
+    await site.add("far", { address: "10.210.1.3", networks: ["other"] });
+    for (const host of [n1, n2, site.client]) await site.serve(host, "host", 7000, STORE_PORT);
+    await site.apply();
+  });
+  afterAll(() => site?.[Symbol.asyncDispose]());
+
+  it("reach those with which they share a network, from their own address", async () => {
+    expect(await ask(web, "10.210.1.2:80")).toBe("db 10.210.0.2");
+    expect(await ask(db, "10.210.0.2:80", UDP)).toBe("web 10.210.1.2");
+    expect(await ask(hidden, "10.210.0.2:80")).toBe("web 10.210.0.4");
+    expect(await ask(other, "10.210.1.3:80")).toBe("far 10.210.0.3");
+  });
+
+  it("are refused by all others, on the same machine too", async () => {
+    await balance("10.210.1.2");
+    for (const target of ["10.210.0.2", "10.210.1.2", SERVICE]) {
+      expect(await ask(other, `${target}:80`), target).toBe("refused");
+    }
+    expect(await ask(other, "10.210.0.2:80", UDP)).toBe("refused");
+  });
+
+  it("are refused by the receiver if the sender's machine has an outdated state", async () => {
+    const state = site.stateOf(n1);
+    const containers = state.containers.map((each) => ({ ...each, networks: ["same"] }));
+    await n1.network.apply({ ...state, containers });
+    expect(await ask(other, "10.210.0.2:80")).toBe("web 10.210.0.3");
+    expect(await ask(other, "10.210.1.2:80")).toBe("refused");
+    await site.apply();
+  });
+
+  it("cannot send from another container's address", async () => {
+    const received = async () =>
+      /^Udp: (\d+)/m.exec(await commandRunner(db.enter)(["cat", "/proc/net/snmp"]))![1];
+    const inOther = commandRunner(other.enter);
+    await inOther(["ip", "address", "add", "10.210.0.2/32", "dev", "lo"]);
+    const before = await received();
+    expect(await ask(other, "10.210.1.2:80", { ...UDP, ...SILENT, from: "10.210.0.2" })).toBe(
+      "silence",
+    );
+    expect(await received()).toBe(before);
+    await inOther(["ip", "address", "del", "10.210.0.2/32", "dev", "lo"]);
+  });
+
+  it("are reached by every host, but not by a neighbour that routes to them", async () => {
+    expect(await ask(n1, "10.210.0.3:80")).toBe("other 10.210.0.1");
+    expect(await ask(n1, "10.210.1.3:80")).toBe("far 10.210.0.1");
+    await site.client.run(["ip", "route", "add", "10.210.0.0/16", "via", n1.host.ip]);
+    for (const target of ["10.210.0.2:80", `${SERVICE}:80`, "10.210.0.1:7000"]) {
+      expect(await ask(site.client, target, SILENT), target).toBe("silence");
+    }
+  });
+
+  it("reach the outside through NAT, unless they are internal", async () => {
+    const outside = `${site.client.host.ip}:7000`;
+    expect(await ask(web, outside)).toBe(`host ${n1.host.ip}`);
+    expect(await ask(db, outside, UDP)).toBe(`host ${n2.host.ip}`);
+    expect(await ask(web, "10.210.0.1:7000")).toBe("host 10.210.0.2");
+    for (const target of [outside, "10.210.0.1:7000", `${n1.host.ip}:7000`]) {
+      expect(await ask(hidden, target), target).toBe("refused");
+    }
+  });
+
+  it("cannot reach the protected ports or the tunnel of any machine", async () => {
+    for (const address of [n1.host.ip, n2.host.ip, "10.210.0.1", "10.210.1.1"]) {
+      expect(await ask(web, `${address}:${STORE_PORT}`), address).toBe("refused");
+      expect(await ask(web, `${address}:8473`, UDP), address).toBe("refused");
+    }
+    expect(await ask(web, `${n2.host.ip}:7000`)).toBe(`host ${n1.host.ip}`);
+    expect(await ask(n1, `${n2.host.ip}:${STORE_PORT}`)).toBe(`host ${n1.host.ip}`);
+  });
+
+  it("cannot reach the host's loopback", async () => {
+    const run = commandRunner(web.enter);
+    await run(["sh", "-c", "echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet"]);
+    await run(["ip", "route", "add", "127.0.0.9", "via", "10.210.0.1", "table", "local"]);
+    expect(await ask(web, "127.0.0.9:7000", SILENT)).toBe("silence");
+  });
+
+  it("send DNS queries to the gateway's server, and hear nothing while there is none", async () => {
+    expect(await ask(hidden, "10.210.0.1:53", { ...UDP, ...SILENT })).toBe("silence");
+    await site.serve(n1, "dns", 553);
+    expect(await ask(hidden, "10.210.0.1:53", UDP)).toBe("dns 10.210.0.4");
+    expect(await ask(hidden, "10.210.0.1:53")).toBe("dns 10.210.0.4");
+  });
+
+  it("serve published ports, and see the client's address", async () => {
+    const { client } = site;
+    const at = (port: number) => `${n1.host.ip}:${port}`;
+    for (const port of [8080, 9000, 9001]) {
+      expect(await ask(client, at(port))).toBe(`web ${client.host.ip}`);
+    }
+    expect(await ask(client, at(8080), UDP)).toBe(`web ${client.host.ip}`);
+    expect(await ask(client, at(8081))).toBe("refused");
+    expect(await ask(client, `${n2.host.ip}:8080`)).toBe("refused");
+    expect(await ask(n1, at(8080))).toBe(`web ${n1.host.ip}`);
+    expect(await ask(n1, "127.0.0.1:8080")).toBe("web 10.210.0.1");
+    expect(await ask(n1, "127.0.0.1:8081")).toBe("web 10.210.0.1");
+    expect(await ask(web, at(8080))).toBe("web 10.210.0.1");
+    expect(await ask(other, at(8080))).toBe("web 10.210.0.3");
+    expect(await ask(db, at(8080))).toBe(`web ${n2.host.ip}`);
+  });
+
+  it("get the packets of a UDP client that started before the port was published", async () => {
+    const flow = site.flow(site.client, `${n2.host.ip}:7000`, UDP);
+    expect(await flow()).toMatch(/^host /);
+    const ports = [{ host: 7000, container: 80, count: 1, protocol: "udp" }] as const;
+    await site.add("late", { address: "10.210.1.9", networks: [], ports });
+    await site.apply();
+    expect(await flow()).toMatch(/^late /);
+  });
+
+  it("share a service's connections evenly, also a backend's own", async () => {
+    await balance("10.210.0.2", "10.210.1.2");
+    const answers = async (place: Place, options = {}) =>
+      [
+        await ask(place, `${SERVICE}:81`, options),
+        await ask(place, `${SERVICE}:81`, options),
+      ].sort();
+    expect(await answers(hidden)).toEqual(["db 10.210.0.4", "web 10.210.0.4"]);
+    expect(await answers(hidden, UDP)).toEqual(["db 10.210.0.4", "web 10.210.0.4"]);
+    expect(await answers(web)).toEqual(["db 10.210.0.2", "web 10.210.0.1"]);
+    expect(await answers(n2)).toEqual(["db 10.210.1.1", "web 10.210.1.1"]);
+  });
+
+  it("are refused by a service without backends", async () => {
+    await balance();
+    for (const place of [web, n1]) expect(await ask(place, `${SERVICE}:80`)).toBe("refused");
+    expect(await ask(web, `${SERVICE}:80`, UDP)).toBe("refused");
+  });
+
+  it("keep TCP connections to a withdrawn backend until it is gone, and move UDP flows at once", async () => {
+    await site.add("old", { address: "10.210.1.4", networks: ["back"] });
+    await balance("10.210.1.4");
+    const [tcp, udp] = [site.flow(web, `${SERVICE}:80`), site.flow(web, `${SERVICE}:80`, UDP)];
+    expect([await tcp(), await udp()]).toEqual(["old 10.210.0.2", "old 10.210.0.2"]);
+    await balance("10.210.1.2");
+    expect([await tcp(), await udp()]).toEqual(["old 10.210.0.2", "db 10.210.0.2"]);
+    site.containers.pop();
+    await site.apply();
+    expect(await tcp()).toBe("refused");
+  });
+
+  it("keep their connections when a new process takes over, which removes the rest", async () => {
+    const flow = site.flow(web, `${SERVICE}:80`);
+    expect(await flow()).toBe("db 10.210.0.2");
+    await n1.network.connect({ address: "10.210.0.77", networks: [] });
+    await site.apply({ repair: true });
+    const leftovers = async () =>
+      (await n1.run(["sh", "-c", "ip link; ls /run/netns"])).match(/flotillav77/g);
+    expect(await leftovers()).not.toBeNull();
+    for (const machine of [n1, n2]) {
+      machine.network = new HostNetwork({
+        id: "test",
+        run: machine.run,
+        wireguardPrivateKey: machine.key,
+      });
+    }
+    await site.apply();
+    expect(await leftovers()).toBeNull();
+    expect(await flow()).toBe("db 10.210.0.2");
+  });
+
+  it("get their rules and tunnel back after another program removed them", async () => {
+    await site.apply({ repair: true });
+    await n1.run(["sh", "-c", "nft flush ruleset; ip link delete flotilla-vx"]);
+    await site.apply({ repair: true });
+    expect(await ask(web, `${SERVICE}:80`)).toBe("db 10.210.0.2");
+    expect(await ask(other, "10.210.0.2:80")).toBe("refused");
+  });
+
+  it.for(["iptables-nft", "iptables-legacy"])(
+    "pass a forward policy of drop in %s",
+    async (iptables, { skip }) => {
+      skip(!has(iptables), "needs the package iptables");
+      const foreign = "-A FORWARD -s 192.0.2.1/32 -j ACCEPT";
+      await n2.run(["sh", "-c", `${iptables} -P FORWARD DROP; ${iptables} ${foreign}`]);
+      expect(await ask(web, "10.210.1.2:80", SILENT)).toBe("silence");
+      await site.apply({ repair: true }, [n2, n2]);
+      expect(await ask(web, "10.210.1.2:80")).toBe("db 10.210.0.2");
+      expect(await ask(db, `${site.client.host.ip}:7000`)).toBe(`host ${n2.host.ip}`);
+      expect(await ask(db, "10.210.1.3:80")).toBe("refused");
+      expect((await n2.run([iptables, "-S", "FORWARD"])).trim().split("\n")).toEqual([
+        "-P FORWARD DROP",
+        foreign,
+        "-A FORWARD -i flotilla+ -j ACCEPT",
+        "-A FORWARD -o flotilla+ -j ACCEPT",
+      ]);
+    },
+  );
+
+  it.skipIf(!has("wg") || !has("wireguard-go"))(
+    "keep their connections across a switch to WireGuard and back",
+    async () => {
+      const flow = site.flow(web, `${SERVICE}:80`);
+      expect(await flow()).toBe("db 10.210.0.2");
+      const tunnels = async () => (await n1.run(["ip", "-brief", "link"])).match(/flotilla-\w+/g);
+      site.backend = "wireguard";
+      await site.apply();
+      expect(await tunnels()).toEqual(["flotilla-wg"]);
+      expect(await flow()).toBe("db 10.210.0.2");
+      expect(await ask(other, "10.210.1.2:80")).toBe("refused");
+      await waitFor("a handshake", async () =>
+        /\t[1-9]/.test(await n1.run(["wg", "show", "flotilla-wg", "latest-handshakes"])),
+      );
+      await site.apply({ repair: true });
+      expect(await flow()).toBe("db 10.210.0.2");
+      site.backend = "vxlan";
+      await site.apply();
+      expect(await tunnels()).toEqual(["flotilla-vx"]);
+      expect(await flow()).toBe("db 10.210.0.2");
+    },
+  );
+
+  it("are not set up on a host that uses a part of the range", async () => {
+    const { run, network } = site.client;
+    const state = { ...site.stateOf(n1), subnet: "10.210.9.0/24" };
+    await expect(network.apply(state)).rejects.toMatchObject({
+      code: "range-clash",
+      message: "the container range 10.210.0.0/16 overlaps 10.210.0.0/16 on eth0",
+    });
+    expect(await run(["sh", "-c", "nft list tables; ip link"])).not.toContain("flotilla");
+  });
+});
