@@ -17,6 +17,7 @@ import { addLists } from "./commands/lists.js";
 import { addMachines } from "./commands/machines.js";
 import { addMember } from "./commands/member.js";
 import { addMembership } from "./commands/membership/index.js";
+import { addNetwork } from "./commands/network.js";
 import { addPlan } from "./commands/plan.js";
 import { addRaft } from "./commands/raft/index.js";
 import { addSecrets } from "./commands/secrets/index.js";
@@ -63,6 +64,7 @@ export function createProgram(environment: Environment): Command {
   program.commandsGroup("Secrets:");
   addSecrets(program, context, environment);
   program.commandsGroup("Networking:");
+  addNetwork(program, context);
   addIngress(program, context);
   program.commandsGroup("Machines:");
   addMembership(program, context);

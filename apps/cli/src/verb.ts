@@ -33,6 +33,7 @@ const LATER_VERBS = [
   "image",
   "ingress",
   "machine",
+  "network",
   "run",
   "secret",
 ];

@@ -9,6 +9,7 @@ import type {
   PutAvailability,
   Rebalancing,
 } from "./api/machines.js";
+import type { NetworkInfo } from "./api/network.js";
 import type { PlanRequest, PlanResult } from "./api/plan.js";
 import type { Reports } from "./api/reports.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
@@ -281,6 +282,11 @@ export class Client {
     ]);
     const findings = diagnose({ ...reports, cluster, units, states, now: Date.now() });
     return { findings, machinesChecked: reports.reports.length };
+  }
+
+  /** Returns the tunnel, subnets, container addresses and service addresses. */
+  network(options?: CallOptions): Promise<NetworkInfo> {
+    return this.#call("GET /flotilla/v1/network", options);
   }
 
   /** The tokens that hold, without their secrets. */

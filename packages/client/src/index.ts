@@ -17,6 +17,7 @@ export type {
   Rebalancing,
 } from "./api/machines.js";
 export * from "./api/membership.js";
+export type * from "./api/network.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult } from "./api/plan.js";
 export type { MachineReport, Reports, UnitUsage } from "./api/reports.js";
 export type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";

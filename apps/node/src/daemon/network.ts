@@ -1,9 +1,11 @@
 import { join } from "node:path";
 import type { PreparationHook } from "@flotilla/supervisor";
+import { networkRoutes } from "../api/network-routes.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import { NetworkController } from "../controllers/network/network-controller.js";
 import { messageOf } from "../errors.js";
 import { acquireHost } from "../network/availability.js";
+import { clusterFindings, errorFinding, machineFindings } from "../network/findings.js";
 import { MachineNetwork } from "../network/machine-network.js";
 import type { Feature, FeatureContext, RunningParts } from "./feature.js";
 
@@ -16,7 +18,7 @@ export function networkOf({ directory }: FeatureContext): MachineNetwork | undef
 
 /** Adds container networks to the daemon. With `network` off, it only leases addresses to other machines. */
 export async function openNetwork(context: FeatureContext): Promise<Feature> {
-  const { config, directory } = context;
+  const { config, directory, view } = context;
   const log = context.log.child({ part: "network" });
   let lock: Disposable | undefined;
   let unavailable: unknown;
@@ -33,7 +35,16 @@ export async function openNetwork(context: FeatureContext): Promise<Feature> {
   return {
     capabilities: network === undefined ? [] : ["network"],
     hooks: network === undefined ? [] : [networkHook(network)],
+    checks: {
+      cluster: () => clusterFindings(view),
+      machine() {
+        if (network !== undefined) return machineFindings(network, view, config.name);
+        if (unavailable === undefined || process.getuid?.() !== 0) return [];
+        return [errorFinding("warning", "network-unavailable", config.name, unavailable)];
+      },
+    },
     start(parts) {
+      networkRoutes(parts.router, view, network?.unreachable ?? new Set());
       parts.engine?.addDuty("network", new NetworkController({ ...context, log }));
       network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
     },

@@ -12,6 +12,7 @@ import type {
   Rebalancing,
 } from "./machines.js";
 import type { MembershipRoutes } from "./membership.js";
+import type { NetworkRoutes } from "./network.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
 import type { Reports } from "./reports.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
@@ -57,7 +58,12 @@ export interface RestartQuery {
  * input, 401 who are you, 403 you may not, 404 not there, 409 in conflict with what is there, 503 when
  * the store cannot be reached.
  */
-export interface Routes extends ImageRoutes, IngressRoutes, MembershipRoutes, SecretRoutes {
+export interface Routes
+  extends ImageRoutes,
+    IngressRoutes,
+    MembershipRoutes,
+    NetworkRoutes,
+    SecretRoutes {
   /** Whether the node is well: 200, or 503 with the same body. Needs no authentication. */
   "GET /health": { role: "none"; gives: Health };
   /** Prometheus' text format. */
