@@ -6,6 +6,7 @@ export default defineConfig(
     index: "src/index.ts",
     main: "src/daemon/main.ts",
     "image-service": "src/images/service/main.ts",
+    "acme-worker": "src/ingress/certificates/acme/main.ts",
     "name-server": "src/network/names/main.ts",
     "etcd/main": "src/etcd/main.ts",
   }),
