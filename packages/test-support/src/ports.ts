@@ -15,8 +15,10 @@ export async function freePorts(count: number): Promise<number[]> {
   for (let tries = 0; ports.length < count; tries++) {
     if (tries > LAST - FIRST) throw new Error("no free port on loopback");
     next = next >= LAST ? FIRST : next + 1;
+    // A concurrent call changes `next`.
+    const port = next;
     // In this order: to look whether one is free takes it for a moment.
-    if ((await reserve(next)) && (await isFree(next))) ports.push(next);
+    if ((await reserve(port)) && (await isFree(port))) ports.push(port);
   }
   return ports;
 }
