@@ -38,6 +38,8 @@ export class MachinePresence {
   /** The lease of the process before this one: what it left hangs on it. */
   #predecessor: bigint | undefined;
   #lease: bigint | undefined;
+  /** The revision of this process's last registration. */
+  #registeredAt = 0;
   #lastContactMs = 0;
   #problem: string | undefined;
   #record: MachineRecord;
@@ -169,10 +171,11 @@ export class MachinePresence {
   async #beat(): Promise<void> {
     const { store, ttlSeconds, log } = this.#options;
     const signal = this.#abort.signal;
-    const intervalMs = (ttlSeconds * 1_000) / 4;
+    // Frequent heartbeats leave more of a long TTL for an election in the store.
+    const intervalMs = Math.min(ttlSeconds / 4, Math.max(1, ttlSeconds / 10)) * 1_000;
     while (!signal.aborted) {
-      if (this.#lease !== undefined) await sleep(intervalMs, signal);
-      else await sleep(RETRY_MS, signal);
+      const isOverdue = this.#lease === undefined || this.silentMs > 2 * intervalMs;
+      await sleep(isOverdue ? RETRY_MS : intervalMs, signal);
       if (signal.aborted) return;
       try {
         const lease = this.#lease;
@@ -238,8 +241,11 @@ export class MachinePresence {
     const known = await store.get(key, { signal: attempt });
     const other = known === null ? undefined : decodeRecord("machine", known.value);
     const foreign = other !== undefined && other.directoryId !== directoryId;
+    // A record from before this process registered has come back with a restored store.
+    const restored = known !== null && known.modRevision < this.#registeredAt;
     const twin = which === "again" && other !== undefined && other.bootId !== bootId;
-    if (foreign || twin || (other !== undefined && mayBeOriginal(other, this.#record))) {
+    const isCopy = twin || (other !== undefined && mayBeOriginal(other, this.#record));
+    if (other !== undefined && (foreign || (isCopy && !restored))) {
       throw new NodeError(
         "duplicate-machine",
         `machine ID ${machine} is in use by ${other.name} (${other.api})`,
@@ -266,6 +272,7 @@ export class MachinePresence {
     // This process knows itself what it has; the first of a machine has yet to find out.
     if (which === "again") await this.forgetPredecessor();
     this.#told = record;
+    this.#registeredAt = result.revision;
     this.#lease = id;
     this.#contact(sent);
     log.info({ machine, ttlSeconds }, "registered");

@@ -1,13 +1,16 @@
+import { isDeepStrictEqual } from "node:util";
 import type { Compare, KeyValue } from "@flotilla/kv";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
 import { limited } from "../limited.js";
 import { sleep } from "../sleep.js";
-import { type GuardedWrite, nested, outcomes } from "../state/guarded-writes.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import { type GuardedWrite, guardedLimits, nested, outcomes } from "../state/guarded-writes.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { encodeRecord, type StateRecord } from "../state/records.js";
 import { deleteOp, putOp } from "../state/registry.js";
+import { txnOpsMax } from "../store/txn-limit.js";
 import { type Completion, endedLaunch, whyNotStarted } from "./completion.js";
 import type { HealthState } from "./health/health-monitor.js";
 import type { MachinePresence } from "./machine-presence.js";
@@ -66,6 +69,8 @@ export class StatePublisher implements AsyncDisposable {
   readonly #options: StatePublisherOptions;
   readonly #dirty = new Set<string>();
   readonly #published = new Map<string, string>();
+  /** Units whose record in the store differs from the published one. */
+  readonly #stale = new Set<string>();
   readonly #abort = new AbortController();
   readonly #stopListening: () => void;
   #running: Promise<void> | undefined;
@@ -112,6 +117,18 @@ export class StatePublisher implements AsyncDisposable {
     }
   }
 
+  /** Corrects this machine's states if the store has others, as it does after a restore. */
+  reconcile(states: ClusterView["states"]): void {
+    if (this.#abort.signal.aborted) return;
+    for (const name of new Set([...this.#published.keys(), ...states.keys()])) {
+      const published = this.#published.get(name);
+      const stored = states.get(name)?.get(this.#options.machineId)?.value;
+      if (isDeepStrictEqual(published && JSON.parse(published), stored)) continue;
+      this.#stale.add(name);
+      this.changed(name);
+    }
+  }
+
   /** Something about this unit is new. */
   changed(name: string): void {
     this.#dirty.add(name);
@@ -141,7 +158,8 @@ export class StatePublisher implements AsyncDisposable {
       const lease = this.#options.presence.lease;
       // Without a lease there is nobody to tell; registering wakes this again.
       if (lease === undefined) return;
-      const names = [...this.#dirty].slice(0, AT_ONCE);
+      const { writes } = guardedLimits(txnOpsMax(this.#options.store));
+      const names = [...this.#dirty].slice(0, Math.min(AT_ONCE, writes));
       for (const name of names) this.#dirty.delete(name);
       try {
         const refused = await this.#publish(names, lease, signal);
@@ -173,6 +191,7 @@ export class StatePublisher implements AsyncDisposable {
     const written = outcomes(told.length, result);
     let claimed = false;
     for (const { name, record } of told.filter((_, i) => written[i])) {
+      this.#stale.delete(name);
       // An answer that comes after the lease was lost tells of a key that went with it.
       if (record === undefined || presence.lease !== lease) continue;
       claimed ||= !this.#published.has(name);
@@ -211,7 +230,7 @@ export class StatePublisher implements AsyncDisposable {
     });
     const known = this.#published.get(name);
     const completion = completionOf(status, loaded);
-    if (completion === undefined && known === record) return undefined;
+    if (completion === undefined && known === record && !this.#stale.has(name)) return undefined;
     const isClaim = known === undefined && loaded.launch === undefined;
     return {
       name,

@@ -95,3 +95,9 @@ describe("loadConfig", () => {
     expect(unknownVariables(environment)).toEqual(["FLOTILLA_LISTN_API"]);
   });
 });
+
+it("gives an external etcd time for an election, unless the TTL is set", () => {
+  const ttl = (flags) => loadConfig({ flags, environment: {} })["machine-ttl"];
+  const store = "etcd://127.0.0.1:2379";
+  expect([ttl({}), ttl({ store }), ttl({ store, "machine-ttl": "3" })]).toEqual([3, 10, 3]);
+});

@@ -41,6 +41,12 @@ export function unknownVariables(environment: ConfigSources["environment"]): rea
 /** What only a machine has that keeps the store itself. */
 const OF_MEMBERS: readonly OptionName[] = ["initial-cluster", "discovery", "join"];
 
+/**
+ * An election in etcd takes up to 2 s by default, and twice that after a split vote. Units with
+ * WhenCutOff=stop are stopped after two thirds of the TTL without a heartbeat.
+ */
+const EXTERNAL_STORE_DEFAULTS = { "machine-ttl": "10" };
+
 /** Flags > environment > file > defaults. Throws NodeError `bad-option` naming place and mend. */
 export function loadConfig(sources: ConfigSources): Config {
   const file: Partial<Record<OptionName, string>> = {
@@ -52,9 +58,11 @@ export function loadConfig(sources: ConfigSources): Config {
     (name) => flags[name] !== undefined || environment[environmentName(name)] !== undefined,
   );
   if (isMember && file.store === FLEET_STORE) delete file.store;
+  const isExternal = choose("store", sources, file)[0] !== "embedded";
+  const defaults = { ...(isExternal && EXTERNAL_STORE_DEFAULTS), ...sources.defaults };
   const config: Record<string, unknown> = {};
   for (const name of names) {
-    const [text, place] = choose(name, sources, file);
+    const [text, place] = choose(name, { ...sources, defaults }, file);
     const parsed = v.safeParse(OPTIONS[name].schema, text);
     if (!parsed.success) {
       const { message } = parsed.issues[0];

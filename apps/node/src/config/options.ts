@@ -190,6 +190,15 @@ export const OPTIONS = {
     default: "5",
     help: "seconds that an existing etcd may take for a request, other members that are tried included",
   },
+  "store-keep-revisions": {
+    schema: v.pipe(
+      number(0, 1e9),
+      v.integer("must be a whole number"),
+      v.check((count) => count === 0 || count >= 100, "must be 0, or at least 100"),
+    ),
+    default: "0",
+    help: "compact an external etcd to this many revisions, for all of its users; 0 leaves compaction to etcd",
+  },
   "key-prefix": {
     schema: v.pipe(v.string(), v.regex(/^\/[^\s]*$/, "must start with /")),
     default: "/flotilla/",
@@ -295,7 +304,7 @@ export const OPTIONS = {
   "machine-ttl": {
     schema: v.pipe(number(2, 3_600), v.integer("must be a whole number")),
     default: "3",
-    help: "seconds until a silent machine counts as dead",
+    help: "seconds until a silent machine counts as dead; with an external --store, the default is 10",
   },
   "engine-interval": {
     schema: number(0.1, 3_600),

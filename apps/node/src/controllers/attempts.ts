@@ -8,6 +8,7 @@ const MOST_MS = 60_000;
 interface Failure {
   readonly count: number;
   readonly until: number;
+  readonly reason: string;
 }
 
 /**
@@ -51,10 +52,17 @@ export class Attempts {
     return wait;
   }
 
+  /** The names whose last two attempts both failed. */
+  get failing(): { readonly name: string; readonly reason: string }[] {
+    return [...this.#failures].flatMap(([name, { count, reason }]) =>
+      count > 1 ? { name, reason } : [],
+    );
+  }
+
   #failed(name: string, error: unknown): void {
     const count = (this.#failures.get(name)?.count ?? 0) + 1;
     const retryMs = Math.min(MOST_MS, FIRST_MS * 2 ** (count - 1));
-    this.#failures.set(name, { count, until: this.#now() + retryMs });
+    this.#failures.set(name, { count, until: this.#now() + retryMs, reason: messageOf(error) });
     this.#log.warn({ name, reason: messageOf(error), count, retryMs }, "failed, is tried again");
   }
 }

@@ -1,13 +1,16 @@
-import type { KeyValue } from "@flotilla/kv";
+import { type KeyValue, KvError } from "@flotilla/kv";
 import type { Action } from "@flotilla/scheduler";
 import type { Logger } from "pino";
 import type { MachinePresence } from "../agent/machine-presence.js";
+import { messageOf } from "../errors.js";
 import { PassLoop } from "../pass-loop.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { nested, outcomes, transactions } from "../state/guarded-writes.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { deleteOp, putOp, sameCreation, touchOp, unchanged } from "../state/registry.js";
+import { REQUEST_BYTES } from "../store/node-store.js";
+import { txnOpsMax } from "../store/txn-limit.js";
 import { Attempts } from "./attempts.js";
 import { type Decision, decisions } from "./placement/decisions.js";
 
@@ -37,6 +40,9 @@ export interface LeaderDuty {
 /** Plans in a row that come to nothing before the next one waits: each may just have been overtaken. */
 const IN_VAIN_MAX = 3;
 
+/** Plans are not split further than this, in bytes. */
+const REQUEST_BYTES_MIN = 4_096;
+
 /** Node's timers take no more. */
 const WAKE_MS_MAX = 2 ** 31 - 1;
 
@@ -59,10 +65,15 @@ export class Engine implements AsyncDisposable {
   readonly #duties = new Map<string, LeaderDuty>();
   readonly #attempts: Attempts;
   #alarm: NodeJS.Timeout | undefined;
+  /** Lowered if the store has a smaller --max-request-bytes. */
+  #requestBytes: number;
+  /** The consecutive passes whose plan could not be made or written, and the last cause. */
+  #failures = { count: 0, reason: "" };
 
   constructor(options: EngineOptions) {
     this.#options = options;
     const { intervalMs, log } = options;
+    this.#requestBytes = options.requestBytes ?? REQUEST_BYTES;
     this.#attempts = new Attempts(log);
     this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs, log });
     this.#stopListening = options.view.onChange(() => this.#loop.wake());
@@ -81,6 +92,18 @@ export class Engine implements AsyncDisposable {
   /** Decisions written since the start. */
   get decisions(): number {
     return this.#decisions;
+  }
+
+  /** Why placement makes no progress, or undefined if it does. */
+  get stall(): string | undefined {
+    if (this.#failures.count > 1) return this.#failures.reason;
+    const isPaused = performance.now() < this.#pausedUntil;
+    return isPaused ? "the store rejects every decision as outdated" : undefined;
+  }
+
+  /** The duties that keep failing. */
+  get failingDuties(): Attempts["failing"] {
+    return this.#attempts.failing;
   }
 
   /** Stops deciding and lets another engine lead at once. */
@@ -110,13 +133,28 @@ export class Engine implements AsyncDisposable {
     if (view.engine === undefined || this.#leaderIsOlder()) await this.#campaign(presence.lease);
     const leadership = this.leading ? view.engine?.createRevision : undefined;
     if (leadership === undefined) return;
-    await this.carryOut(this.#options.planner.current().plan().actions, leadership);
+    await this.#place(leadership);
     const wait = await this.#attempts.each(this.#duties.keys(), async (name) =>
       this.#duties.get(name)?.run(leadership),
     );
     clearTimeout(this.#alarm);
     const ms = Math.min(wait ?? Infinity, WAKE_MS_MAX);
     this.#alarm = setTimeout(() => this.#loop.wake(), ms).unref();
+  }
+
+  async #place(leadership: number): Promise<void> {
+    try {
+      await this.carryOut(this.#options.planner.current().plan().actions, leadership);
+      this.#failures.count = 0;
+    } catch (error) {
+      this.#failures = { count: this.#failures.count + 1, reason: messageOf(error) };
+      const code = KvError.is(error) ? error.code : undefined;
+      if (code === "request-too-large" && this.#requestBytes > REQUEST_BYTES_MIN) {
+        this.#requestBytes /= 2;
+        this.#loop.wake();
+      }
+      throw error;
+    }
   }
 
   /**
@@ -147,7 +185,7 @@ export class Engine implements AsyncDisposable {
    * next plan knows better. Only what is too much for one request of the store takes several transactions.
    */
   async carryOut(actions: readonly Action[], leadership: number): Promise<void> {
-    const { view, requestBytes, intervalMs } = this.#options;
+    const { view, store, intervalMs } = this.#options;
     // The loop comes by again, changes or not.
     if (performance.now() < this.#pausedUntil) return;
     const decided = decisions(actions, this.#options);
@@ -155,7 +193,7 @@ export class Engine implements AsyncDisposable {
     if (decided.length === 0 || held?.createRevision !== leadership) return;
     let revision = held.modRevision;
     const before = this.#decisions;
-    for (const part of transactions(decided, requestBytes)) {
+    for (const part of transactions(decided, this.#requestBytes, txnOpsMax(store))) {
       const written = await this.#write(part, revision);
       if (written === undefined) return;
       revision = written;

@@ -16,6 +16,8 @@ export interface ClusterViewOptions {
   readonly keys: RegistryKeys;
   /** First and longest pause before the store is asked again, milliseconds; 100 and 1,000. */
   readonly retryMs?: { readonly first: number; readonly max: number };
+  /** If false, the view lists again after every reconnect, in case the store was restored. True by default. */
+  readonly resume?: boolean;
   readonly onError?: (error: unknown) => void;
 }
 
@@ -58,6 +60,8 @@ export class ClusterView implements AsyncDisposable {
   connected = false;
   /** There was a first listing: what the view shows was true once. */
   listed = false;
+  /** Counts the listings that began a watch. The store may have been restored before each. */
+  watches = 0;
 
   readonly #options: ClusterViewOptions;
   readonly #listeners = new Set<Listener>();
@@ -169,12 +173,14 @@ export class ClusterView implements AsyncDisposable {
     if (listing.revision < this.revision) {
       listing = await store.range(keys.prefix, { prefix: true, signal });
     }
+    this.watches++;
     this.#reset(listing.kvs, listing.revision);
     onListed();
     const batches = store.watch(keys.prefix, {
       prefix: true,
       startRevision: listing.revision + 1,
       progressNotify: true,
+      resume: this.#options.resume ?? true,
       signal,
     });
     for await (const batch of batches) {

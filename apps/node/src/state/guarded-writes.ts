@@ -1,8 +1,6 @@
 import type { Compare, RequestOp, ResponseOp, TxnResult } from "@flotilla/kv";
 import { REQUEST_BYTES } from "../store/node-store.js";
-
-/** Operations that etcd takes in one transaction by default (--max-txn-ops), and conditions likewise. */
-export const TXN_OPS_MAX = 128;
+import { TXN_OPS_MAX } from "../store/txn-limit.js";
 
 /** How many transactions lie side by side in one, and in how many levels. */
 const WIDTH = 30;
@@ -10,6 +8,19 @@ const LEVELS = 3;
 
 /** Conditions of one write: what the levels around it leave, and a few for the whole. */
 export const GUARDS_MAX = 32;
+
+/**
+ * Returns how many writes fit into one transaction, and how many conditions each may have. If the store has
+ * a lower --max-txn-ops than the default, the writes are not nested further, and get half of the limit.
+ */
+export function guardedLimits(opsMax: number): {
+  readonly writes: number;
+  readonly guards: number;
+} {
+  if (opsMax >= TXN_OPS_MAX) return { writes: WIDTH ** LEVELS, guards: GUARDS_MAX };
+  const half = Math.floor(opsMax / 2);
+  return { writes: Math.max(1, Math.min(WIDTH, half - 1)), guards: Math.min(GUARDS_MAX, half) };
+}
 
 /** What a condition, an operation or a transaction takes beside keys and values at most, bytes. */
 const WRAPPING_BYTES = 24;
@@ -45,12 +56,14 @@ export function outcomes(count: number, { responses }: Pick<TxnResult, "response
 export function transactions<T extends GuardedWrite>(
   writes: readonly T[],
   bytesMax: number = REQUEST_BYTES,
+  opsMax: number = TXN_OPS_MAX,
 ): T[][] {
+  const writesMax = guardedLimits(opsMax).writes;
   const all: T[][] = [];
   let bytes = Infinity;
   for (const write of writes) {
     const size = bytesOf(write);
-    if (bytes + size > bytesMax || all.at(-1)?.length === WIDTH ** LEVELS) {
+    if (bytes + size > bytesMax || all.at(-1)?.length === writesMax) {
       all.push([]);
       bytes = 1024; // What the transaction has for itself.
     }

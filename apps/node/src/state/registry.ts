@@ -1,6 +1,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../errors.js";
+import { deletionsMax } from "../store/txn-limit.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { RegistryKeys } from "./keys.js";
 import { isDown } from "./launch.js";
@@ -62,9 +63,6 @@ export function noneUnder(prefix: string): Compare {
   end[end.length - 1]! += 1;
   return { key: utf8(prefix), rangeEnd: end, target: "create", result: "equal", revision: 0 };
 }
-
-/** Keys deleted along with a write: an etcd takes 128 operations at once by default. */
-const DELETIONS_MAX = 100;
 
 /** How often a change is tried that others overtake. */
 const ATTEMPTS_MAX = 10;
@@ -232,7 +230,9 @@ export class Registry {
     token: TokenRecord,
     { instead }: { readonly instead: readonly string[] },
   ): Promise<void> {
-    const forgotten = instead.slice(0, DELETIONS_MAX).map((old) => deleteOp(this.#keys.token(old)));
+    const forgotten = instead
+      .slice(0, deletionsMax(this.#store))
+      .map((old) => deleteOp(this.#keys.token(old)));
     const success = [putOp(this.#keys.token(id), encodeRecord("token", token)), ...forgotten];
     const { revision } = await this.#store.txn({ compare: [], success });
     await this.#view.reaches(revision);

@@ -58,6 +58,7 @@ export function openExternalStore(
   const { client } = follower;
   return {
     keyValue: client,
+    client,
     members: client.cluster,
     isWorker,
     requestBytes: REQUEST_BYTES,

@@ -1,5 +1,6 @@
 import type { ClusterInfo } from "@flotilla/client";
 import type { Authorizer, KeyValue, MemberAdmin, StoreMember, StoreMemberInfo } from "@flotilla/kv";
+import type { KeyValueClient } from "@flotilla/kv/client";
 import type { Logger } from "pino";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
@@ -14,6 +15,8 @@ export interface NodeStore {
   readonly members: MemberAdmin;
   /** The member in this process; absent with an external store. */
   readonly member?: StoreMember;
+  /** The connection to an external store. */
+  readonly client?: KeyValueClient;
   /** This machine uses the managers' store and may write only its own records. */
   readonly isWorker: boolean;
   /** What it takes in one request, bytes. */

@@ -37,6 +37,8 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
   readonly #caller: Caller;
   readonly #request: Omit<WatchCreateRequest, "startRevision">;
   readonly #progress: boolean;
+  readonly #resume: boolean;
+  #wasLost = false;
   readonly #signal: AbortSignal | undefined;
   readonly #abort = (): void => this.#finish(null);
   readonly #queue = new WatchQueue(() => this.#stream?.resume());
@@ -59,6 +61,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     this.#caller = caller;
     this.#next = options.startRevision ?? 0;
     this.#progress = options.progressNotify === true;
+    this.#resume = options.resume !== false;
     this.#signal = options.signal;
     const filters = options.filters ?? [];
     this.#request = {
@@ -159,6 +162,11 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
 
   /** A watch can go on only in the store that it was in. */
   #created({ clusterId, revision }: ResponseHeader): void {
+    if (this.#wasLost && !this.#resume) {
+      const message = "the watch was interrupted: list the keys again, and watch from there";
+      this.#finish(new KvError("compacted", message, { compactRevision: 1 }));
+      return;
+    }
     if (clusterId !== 0n) {
       if (this.#clusterId !== 0n && clusterId !== this.#clusterId) {
         this.#finish(begunAnew(this.#next - 1));
@@ -218,6 +226,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
   #lost(failure: CallFailure): void {
     this.#drop();
     if (this.#queue.done) return;
+    this.#wasLost = true;
     if (this.#renewsLogin(failure)) {
       this.#reauthorized = true;
       this.#caller.forget(this.#token);

@@ -62,6 +62,12 @@ export interface WatchOptions extends CallOptions, KeySelector {
   /** Ask for empty batches that tell the newest revision when nothing happens. */
   readonly progressNotify?: boolean;
   readonly filters?: readonly ("no-put" | "no-delete")[];
+  /**
+   * If false, the watch throws `compacted` after a reconnect, so that the caller lists the keys again. An etcd
+   * that was restored from a snapshot keeps its cluster ID, and cannot be recognised once its revision has
+   * caught up. True by default.
+   */
+  readonly resume?: boolean;
 }
 
 /** Everything of one or more whole revisions, in order; no revision is split over two batches. */

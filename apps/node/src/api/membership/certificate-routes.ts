@@ -6,14 +6,13 @@ import { keyFingerprint } from "../../pki/fingerprint.js";
 import { managerAddresses } from "../../state/member-view.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import { deletionsMax } from "../../store/txn-limit.js";
 import { checked } from "../checked.js";
 import { sendJson } from "../http-errors.js";
 import { type Router, readJson } from "../router.js";
 import type { MembershipContext } from "./context.js";
 
 const TTL_MS_MAX = 3_653 * 86_400_000;
-/** Records of expired certificates that are deleted along with each new one. */
-const DELETIONS_MAX = 100;
 /** A revocation outlasts its certificate by this much, for machines whose clocks are slow. */
 const KEEP_EXPIRED_MS = 86_400_000;
 
@@ -62,7 +61,7 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
       const record = { name, role, expiresAt: now + ttlMs };
       const expired = [...view.records.client]
         .filter(([each, { value }]) => each !== id && value.expiresAt + KEEP_EXPIRED_MS < now)
-        .slice(0, DELETIONS_MAX)
+        .slice(0, deletionsMax(store))
         .map(([each]) => deleteOp(keys.of("client", each)));
       const key = keys.of("client", id);
       const success = [putOp(key, encodeRecord("client", record)), ...expired];

@@ -6,14 +6,13 @@ import { createJoinToken, JOIN_TOKEN_TTL_MS } from "../../pki/join-token.js";
 import { decodeJoinToken, joinTokenKey } from "../../state/member-table.js";
 import { managerAddresses } from "../../state/member-view.js";
 import { deleteOp, putOp } from "../../state/registry.js";
+import { deletionsMax } from "../../store/txn-limit.js";
 import { checked } from "../checked.js";
 import { sendJson } from "../http-errors.js";
 import { type Router, readJson } from "../router.js";
 import type { MembershipContext } from "./context.js";
 
 const TTL_MS_MAX = 366 * 86_400_000;
-/** Expired tokens that are deleted along with each new one. */
-const DELETIONS_MAX = 100;
 
 const PostSchema = v.strictObject({
   role: v.picklist(["manager", "worker", "auto"]),
@@ -55,7 +54,7 @@ export function joinTokenRoutes(router: Router, context: MembershipContext): voi
       const { id, text, record } = createJoinToken({ fingerprint, apis, role, now, ttlMs });
       const expired = (await listTokens(context, signal))
         .filter(({ expiresAt }) => expiresAt <= now)
-        .slice(0, DELETIONS_MAX)
+        .slice(0, deletionsMax(store))
         .map((each) => deleteOp(joinTokenKey(keys, each.id)));
       const put = putOp(joinTokenKey(keys, id), JSON.stringify(record));
       await store.txn({ compare: [], success: [put, ...expired] }, { signal });

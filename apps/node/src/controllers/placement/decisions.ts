@@ -1,12 +1,13 @@
-import type { Compare } from "@flotilla/kv";
+import type { Compare, KeyValue } from "@flotilla/kv";
 import type { Action } from "@flotilla/scheduler";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { recordDeparture } from "../../state/departures.js";
-import { GUARDS_MAX, type GuardedWrite } from "../../state/guarded-writes.js";
+import { GUARDS_MAX, type GuardedWrite, guardedLimits } from "../../state/guarded-writes.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
 import { unreadableOfMachine, unreadableOfUnit } from "../../state/unreadable.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
 
 /** What becomes of one unit's place, as the store is to take it. */
 export interface Decision extends GuardedWrite {
@@ -18,6 +19,8 @@ export interface Decision extends GuardedWrite {
 export interface DecisionContext {
   readonly view: ClusterView;
   readonly keys: RegistryKeys;
+  /** Limits the conditions of a decision. */
+  readonly store?: KeyValue;
 }
 
 /**
@@ -29,7 +32,8 @@ export interface DecisionContext {
  * whoever needs it beside itself. Nobody else waits for them.
  */
 export function decisions(actions: readonly Action[], context: DecisionContext): Decision[] {
-  const { view, keys } = context;
+  const { view, keys, store } = context;
+  const guardsMax = store === undefined ? GUARDS_MAX : guardedLimits(txnOpsMax(store)).guards;
   const decided = new Map<string, Decision>();
   const later = new Set<string>();
   const guardsOf = machineGuards(context);
@@ -54,7 +58,7 @@ export function decisions(actions: readonly Action[], context: DecisionContext):
     ]);
     const waits = view.states.has(unit) || after.some((leader) => later.has(leader));
     // With so many leaders it comes by the next plan, when they are there.
-    if (waits || compare.size > GUARDS_MAX) {
+    if (waits || compare.size > guardsMax) {
       later.add(unit);
       continue;
     }

@@ -1,6 +1,7 @@
 import type { KeyValue } from "@flotilla/kv";
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
-import { nested, outcomes } from "../../state/guarded-writes.js";
+import { nested, outcomes, transactions } from "../../state/guarded-writes.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
 import { type DecisionContext, decisions } from "./decisions.js";
 
 /** A unit that leaves one machine for another. */
@@ -26,10 +27,14 @@ export async function rebalance(
   );
   const leaving = actions.filter(({ type }) => type === "unschedule");
   const decided = decisions(leaving, context);
-  const result = await store.txn({ compare: [], success: nested(decided) });
-  const written = outcomes(decided.length, result);
-  // The revision of what wrote nothing may be one that the view never hears of.
-  if (written.includes(true)) await view.reaches(result.revision);
+  const written: boolean[] = [];
+  for (const part of transactions(decided, undefined, txnOpsMax(store))) {
+    const result = await store.txn({ compare: [], success: nested(part) });
+    const ofPart = outcomes(part.length, result);
+    written.push(...ofPart);
+    // The revision of what wrote nothing may be one that the view never hears of.
+    if (ofPart.includes(true)) await view.reaches(result.revision);
+  }
   return leaving
     .filter((_, i) => written[i])
     .map(({ unit, machine }) => ({ unit, from: machine, to: to.get(unit) ?? "" }));

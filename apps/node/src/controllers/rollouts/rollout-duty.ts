@@ -3,13 +3,13 @@ import type { Logger } from "pino";
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { givenIn } from "../../state/file-on.js";
-import { TXN_OPS_MAX } from "../../state/guarded-writes.js";
 import { instancesOf } from "../../state/instances.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { noneUnder, putOp, sameCreation, unchanged } from "../../state/registry.js";
 import { baseOf } from "../../state/rollout-history.js";
 import type { UnitModels } from "../../state/unit-models.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
 import { ImageGate } from "./image-gate.js";
@@ -146,7 +146,8 @@ export class RolloutDuty implements LeaderDuty {
 
   /** Gives units the file that the rollout wants them to have: as many as fit into one transaction. */
   #replace(units: readonly string[], record: RolloutRecord, reservedBytes = 0): Write {
-    const { keys, view } = this.#options;
+    const { keys, view, store } = this.#options;
+    const opsMax = txnOpsMax(store);
     const given: string[] = [];
     const compare: Compare[] = [];
     const success: RequestOp[] = [];
@@ -158,7 +159,7 @@ export class RolloutDuty implements LeaderDuty {
       const file = encodeRecord("unit", { content, hash });
       bytes += Buffer.byteLength(file);
       // Those that are left have their turn in the next pass. Two comparisons are the transaction's own.
-      if (compare.length + 2 === TXN_OPS_MAX || (bytes > BYTES_MAX && given.length > 0)) break;
+      if (compare.length + 2 >= opsMax || (bytes > BYTES_MAX && given.length > 0)) break;
       given.push(unit);
       compare.push(unchanged(keys.unit(unit), view.units.get(unit)?.modRevision ?? 0));
       success.push(putOp(keys.unit(unit), file));

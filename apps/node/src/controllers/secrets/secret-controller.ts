@@ -9,6 +9,7 @@ import type { RegistryKeys } from "../../state/keys.js";
 import { newRollout } from "../../state/new-rollout.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged, unitHash } from "../../state/registry.js";
+import { deletionsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
 import { nextUpdate, type UnitGroup } from "./next-update.js";
@@ -23,8 +24,6 @@ export interface SecretControllerOptions {
 
 /** The defaults of `flotilla deploy`. */
 const STRATEGY = { atOnce: 1, healthyMs: 5_000, deadlineMs: 300_000 };
-/** Versions deleted in one transaction. */
-const DELETIONS_MAX = 100;
 
 /** Rolls units whose secrets changed, and deletes versions that nothing needs. It needs no key. */
 export class SecretController implements LeaderDuty {
@@ -102,7 +101,9 @@ export class SecretController implements LeaderDuty {
         const reference = referenceOf(kind, name);
         const needed = new Set(uses.get(reference)?.map(({ version }) => version));
         const old = value.versions.slice(0, -1);
-        const unused = old.filter((version) => !needed.has(version)).slice(0, DELETIONS_MAX);
+        const unused = old
+          .filter((version) => !needed.has(version))
+          .slice(0, deletionsMax(this.#options.store));
         if (unused.length === 0) continue;
         const versions = value.versions.filter((version) => !unused.includes(version));
         const key = keys.of(kind, name);

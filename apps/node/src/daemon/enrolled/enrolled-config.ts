@@ -1,6 +1,6 @@
 import { advertised, formatAddress, parseAddress } from "../../address.js";
 import { loadConfig } from "../../config/load-config.js";
-import type { Config, OptionName } from "../../config/options.js";
+import { type Config, OPTIONS, type OptionName } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { isSameAddresses, type MachineAddresses } from "../../pki/protocol.js";
@@ -62,7 +62,8 @@ export function enrolledConfig(
   const config = loadConfig({
     flags: { ...flags, ...UNSET, ...roleOptions(enrollment, saved.options["name"] ?? "") },
     environment,
-    defaults: saved.options,
+    // A worker reaches the store over the network, but has the same TTL as a manager.
+    defaults: { "machine-ttl": OPTIONS["machine-ttl"].default, ...saved.options },
     ...(file === undefined ? {} : { file }),
   });
   const belongsTo = `${config["data-dir"]} belongs to machine ${saved.options["name"]}`;

@@ -1,0 +1,62 @@
+import type { KeyValue } from "@flotilla/kv";
+import type { Logger } from "pino";
+import type { Config } from "../config/options.js";
+import { messageOf } from "../errors.js";
+import { limited } from "../limited.js";
+import { sleep } from "../sleep.js";
+import { DiscoverySpace } from "./discovery-space.js";
+import type { NodeStore } from "./node-store.js";
+import { observed } from "./observed-store.js";
+import { RefusedWrites } from "./refused-writes.js";
+import { TxnLimit } from "./txn-limit.js";
+
+const ATTEMPT_MS = 5_000;
+const RETRY_MS = 250;
+
+/** The store as all parts of the daemon use it. */
+export interface DaemonStore {
+  readonly keyValue: KeyValue;
+  readonly refused: RefusedWrites;
+  /** The store is an etcd that others configure, restore and may share. */
+  readonly isForeign: boolean;
+  /** Adapts to a foreign store, and waits for it if necessary. Call it before the first write. */
+  prepare(signal: AbortSignal): Promise<void>;
+}
+
+/** Adds the tracking of refused writes and, for a foreign etcd, its transaction limit and discovery space. */
+export function daemonStore(
+  store: NodeStore,
+  {
+    config,
+    prefix,
+    log,
+  }: { readonly config: Config; readonly prefix: string; readonly log: Logger },
+): DaemonStore {
+  const refused = new RefusedWrites();
+  const keyValue = observed(store.keyValue, refused);
+  if (store.member !== undefined || store.isWorker) {
+    return { keyValue, refused, isForeign: false, prepare: async () => undefined };
+  }
+  const space = new DiscoverySpace(keyValue, { prefix, domain: config.domain });
+  const limit = new TxnLimit(space.store, `${prefix}cluster`);
+  async function prepare(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      try {
+        const attempt = limited(signal, ATTEMPT_MS);
+        await Promise.all([space.choose(attempt), limit.measure(attempt)]);
+        break;
+      } catch (error) {
+        signal.throwIfAborted();
+        log.info({ reason: messageOf(error) }, "waiting for the store");
+        await sleep(RETRY_MS, signal);
+      }
+    }
+    if (space.root === "") return;
+    const path = `${space.root}/skydns`;
+    log.info(
+      { path },
+      "another cluster has this domain in /skydns, so discovery uses a separate path",
+    );
+  }
+  return { keyValue: limit.store, refused, isForeign: true, prepare };
+}
