@@ -157,7 +157,14 @@ class Reader {
     this.#copied += source.entries.size;
     if (this.#copied > LIMITS.values) this.#session.spend("values", this.#copied, source.at);
     for (const [key, value] of source.entries) {
-      if (!target.entries.has(key)) target.entries.set(key, value);
+      const own = target.entries.get(key);
+      if (own === undefined) target.entries.set(key, value);
+      else if (own.tag === "reset" && value.tag !== "reset") {
+        // Docker Compose removes the key before it applies merge keys.
+        const message = `!reset does not remove the ${key} that << supplies`;
+        this.#session.warn(`${message}; write an empty value instead`, own.at);
+        target.entries.set(key, { ...value, tag: "override" });
+      }
     }
   }
 }

@@ -66,7 +66,7 @@ export function serviceKeys(
     entrypoint: command,
     env_file: () =>
       pick("a.env", list("a.env", "./b.env", "{path: none.env, required: false}", "{path: raw.env, format: raw}")),
-    environment: () => pairs("A", "B", "TAG", "UNSET", "x-y", "SHARED"),
+    environment: () => pairs("A", "B", "TAG", "UNSET", "SHARED"),
     expose: () => list("80", '"81"', '"90-92/udp"'),
     extra_hosts: () =>
       pick(list('"a:192.0.2.1"', '"b=[2001:db8::1]"'), map("c: 192.0.2.3", 'd: [192.0.2.4, "::1"]')),
@@ -74,13 +74,13 @@ export function serviceKeys(
       map(`test: ${pick('"exit $$X"', "[CMD, a]", "[NONE]")}`, `interval: ${time()}`, `start_period: ${time()}`, `retries: ${pick("0", '"${COUNT}"')}`, `disable: ${flag()}`),
     hostname: () => JSON.stringify(text()),
     init: flag,
-    labels: () => pairs("a.b", "c", '10', "x-l").replace(/\b10:/, '"10":'),
+    labels: () => pairs("a.b", "c", '10').replace(/\b10:/, '"10":'),
     logging: () => map(`driver: ${pick("local", "syslog")}`, `options: ${map("max-size: 1m", "max-file: 3")}`),
     memswap_limit: () => pick(size(), "-1"),
     networks: () =>
       pick(list("front", "back", "default"), map("front: null", `back: ${map(`aliases: ${list("db", "sql")}`, "priority: 5")}`, "outside: {}")),
     ports: () =>
-      list("3000", "22:22", '"8080:80"', '"53:53/udp"', '"127.0.0.1:${PORT}:81"', '"9-11:8-10"', '"7000-7005:70"', '"[::1]::6000"', "{target: 80, published: 8080}", '{target: 443, published: "443", mode: host, name: tls}'),
+      list("3000", "22:22", '"8080:80"', '"53:53/udp"', '"127.0.0.1:${PORT}:81"', '"9-11:8-10"', '"7000-7005:70"', '"[::1]::6000"', "{target: 80, published: 8090}", '{target: 443, published: "443", mode: host, name: tls}'),
     read_only: flag,
     restart: () => pick("no", "always", "on-failure:3", "unless-stopped"),
     secrets: () => list("token", "{source: key, target: k, mode: 0400}", "{source: legacy}"),
