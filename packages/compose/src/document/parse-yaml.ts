@@ -5,6 +5,7 @@ import { checkEncoding, type Session } from "../session.js";
 import { suggest } from "../suggest.js";
 import { type Dict, dict, isNull, list, type Node, scalar, sizeOf } from "./node.js";
 import { resolvePlain } from "./plain-scalar.js";
+import { repairYaml } from "./repair-yaml.js";
 
 const QUOTE = "put the value in quotes if it contains ': ' or starts with a symbol";
 const HINTS: Partial<Record<yaml.ErrorCode, string>> = {
@@ -15,13 +16,19 @@ const HINTS: Partial<Record<yaml.ErrorCode, string>> = {
 
 /** Parses the documents of a Compose file, and resolves aliases and merge keys. */
 export function parseYaml(text: string, file: string, session: Session): Dict[] {
-  const reader = new Reader(file, session);
-  // Scalars are resolved by `resolvePlain`. The library's check for duplicate keys is quadratic.
-  const composer = new yaml.Composer({ schema: "failsafe", uniqueKeys: false, merge: false });
+  let syntax = parseSyntax(text, file);
+  if (syntax.error !== undefined) {
+    const repaired = repairYaml(text);
+    const retried = repaired === text ? syntax : parseSyntax(repaired, file);
+    // The first error is reported, because a repair of a missing quote moves the error elsewhere.
+    if (retried.error !== undefined) throw syntax.error;
+    syntax = retried;
+  }
+  const reader = new Reader(syntax.at, session);
   const documents: Dict[] = [];
-  for (const document of composer.compose(reader.tokens(text))) {
+  for (const document of syntax.documents) {
     const root = reader.document(document);
-    if (documents.length > 0) session.spend("files", 1, root.at);
+    if (document !== syntax.documents[0]) session.spend("files", 1, root.at);
     if (root.kind === "dict") documents.push(root);
     else if (!isNull(root)) {
       throw new ComposeError("invalid-value", "the top level must be a mapping", {
@@ -33,45 +40,59 @@ export function parseYaml(text: string, file: string, session: Session): Dict[] 
   return documents;
 }
 
+type Locator = (offset: number) => SourceLocation;
+
+interface Syntax {
+  readonly documents: readonly yaml.Document.Parsed[];
+  readonly at: Locator;
+  readonly error?: ComposeError;
+}
+
+function parseSyntax(text: string, file: string): Syntax {
+  const lines = new yaml.LineCounter();
+  const at: Locator = (offset) => ({ file, line: lines.linePos(offset).line });
+  // One lexeme at a time, to refuse deep nesting before anything recurses into it.
+  function* tokens(): Generator<yaml.CST.Token> {
+    const parser = new yaml.Parser(lines.addNewLine);
+    lines.addNewLine(0);
+    for (const lexeme of new yaml.Lexer().lex(text)) {
+      yield* parser.next(lexeme);
+      if (parser.stack.length > LIMITS.depth + 2) throw tooDeep(at(parser.offset));
+    }
+    yield* parser.end();
+  }
+  // Scalars are resolved by `resolvePlain`. The library's check for duplicate keys is quadratic.
+  const composer = new yaml.Composer({ schema: "failsafe", uniqueKeys: false, merge: false });
+  const documents = [...composer.compose(tokens())];
+  const first = documents
+    .flatMap(({ errors }) => errors)
+    // Docker Compose accepts a comment directly after a closing quote or bracket.
+    .find(({ message }) => !message.startsWith("Comments must be separated"));
+  if (first === undefined) return { documents, at };
+  const hint = HINTS[first.code] ?? `check the indentation, and ${QUOTE}`;
+  const message = `invalid YAML: ${first.message}`;
+  return { documents, at, error: failure("syntax", message, at(first.pos[0]), hint) };
+}
+
 class Reader {
-  readonly #file: string;
+  readonly #at: Locator;
   readonly #session: Session;
-  readonly #lines = new yaml.LineCounter();
   /** An anchor maps to `undefined` while its own value is being read. */
   readonly #anchors = new Map<string, Node | undefined>();
   /** Entries that merge keys have copied. Copying takes time before a size can be measured. */
   #copied = 0;
 
-  constructor(file: string, session: Session) {
-    this.#file = file;
+  constructor(at: Locator, session: Session) {
+    this.#at = at;
     this.#session = session;
   }
 
-  /** Runs the parser one lexeme at a time, to refuse deep nesting before recursing into it. */
-  *tokens(text: string): Generator<yaml.CST.Token> {
-    const parser = new yaml.Parser(this.#lines.addNewLine);
-    this.#lines.addNewLine(0);
-    for (const lexeme of new yaml.Lexer().lex(text)) {
-      yield* parser.next(lexeme);
-      if (parser.stack.length > LIMITS.depth + 2) throw tooDeep(this.#at(parser.offset));
-    }
-    yield* parser.end();
-  }
-
-  document({ errors: [error], contents }: yaml.Document.Parsed): Node {
-    if (error !== undefined) {
-      const hint = HINTS[error.code] ?? `check the indentation, and ${QUOTE}`;
-      throw failure("syntax", `invalid YAML: ${error.message}`, this.#at(error.pos[0]), hint);
-    }
+  document({ contents }: yaml.Document.Parsed): Node {
     const root = this.#read(contents, this.#at(contents?.range[0] ?? 0));
     const { values, characters } = sizeOf(root);
     this.#session.spend("values", values, root.at);
     this.#session.spend("characters", characters, root.at);
     return root;
-  }
-
-  #at(offset: number): SourceLocation {
-    return { file: this.#file, line: this.#lines.linePos(offset).line };
   }
 
   #read(source: yaml.ParsedNode | null, at: SourceLocation): Node {

@@ -29,7 +29,7 @@ export const anything: Shape = {
       return mergeEntries(base, override, () => anything);
     }
     if (base.kind !== "list" || override.kind !== "list") return override;
-    return list([...base.items, ...override.items], override.at);
+    return append(base, override);
   },
   write(node, path) {
     if (node.kind === "scalar") return node.value;
@@ -97,7 +97,7 @@ export function mapOf(shape: Shape): Shape {
 }
 
 /**
- * A list. Merging appends. If `identify` is given, an item replaces the earlier item with the same
+ * A list. Merging appends new items. If `identify` is given, an item replaces the earlier item with the same
  * identity, in that item's position.
  */
 export function listOf(shape: Shape, identify?: (item: Node) => string): Shape {
@@ -114,7 +114,9 @@ export function listOf(shape: Shape, identify?: (item: Node) => string): Shape {
       return list(distinct(items), node.at);
     },
     merge: (base, override) =>
-      list(distinct([...(base as List).items, ...(override as List).items]), override.at),
+      identify === undefined
+        ? append(base as List, override as List)
+        : list(distinct([...(base as List).items, ...(override as List).items]), override.at),
     write: (node, path) => (node as List).items.map((item, i) => write(shape, item, [...path, i])),
   };
 }
@@ -217,6 +219,15 @@ function mergeEntries(base: Dict, override: Dict, shapeOf: (key: string) => Shap
     result.entries.set(key, merge(shapeOf(key), base.entries.get(key), value));
   }
   return result;
+}
+
+/** Appends the items that the list does not have yet. */
+function append(base: List, override: List): List {
+  const identify = (item: Node): string => JSON.stringify(anything.write(item, []));
+  const known = new Set(base.items.map(identify));
+  const added = new Map(override.items.map((item) => [identify(item), item]));
+  const items = [...added].filter(([key]) => !known.has(key)).map(([, item]) => item);
+  return list([...base.items, ...items], override.at);
 }
 
 function sorted({ entries }: Dict): [string, Node][] {

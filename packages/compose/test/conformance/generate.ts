@@ -39,7 +39,10 @@ configs:
 `;
 
 /** Generates a valid project with anchors, an override file, `extends`, `include` and profiles. */
-export function generate(seed: number): { files: Record<string, string>; options: Partial<LoadOptions> } {
+export function generate(seed: number): {
+  files: Record<string, string>;
+  options: Partial<LoadOptions>;
+} {
   const numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 5003 });
   let drawn = 0;
   const below = (bound: number) => numbers[drawn++ % numbers.length]! % bound;
@@ -76,16 +79,34 @@ export function generate(seed: number): { files: Record<string, string>; options
       `x-three: &three\n  stop_signal: SIGQUIT\n${body("  ")}`,
       "services:\n",
       service("db", some("<<: *two")),
-      service("web", [pick("<<: *one", "<<: [*three, *two]"), dependsOn("db", "queue"), ...some('links: ["db:sql"]')], true),
-      service("worker", [`extends: ${pick("db", "{service: db}", "{file: lib/base.yaml, service: child}")}`], true),
-      service("debug", ["profiles: [debug, tools]", dependsOn("web"), ...some("volumes_from: [db]", 'pid: "service:db"')]),
+      service(
+        "web",
+        [
+          pick("<<: *one", "<<: [*three, *two]"),
+          dependsOn("db", "queue"),
+          ...some('links: ["db:sql"]'),
+        ],
+        true,
+      ),
+      service(
+        "worker",
+        [`extends: ${pick("db", "{service: db}", "{file: lib/base.yaml, service: child}")}`],
+        true,
+      ),
+      service("debug", [
+        "profiles: [debug, tools]",
+        dependsOn("web"),
+        ...some("volumes_from: [db]", 'pid: "service:db"'),
+      ]),
       RESOURCES,
     ].join(""),
     "compose.override.yaml": [
       "services:\n",
       service("web", [dependsOn("db", "worker")], true),
       ...some(service("worker", [], true), service("queue", [], true)),
-      ...some("networks: {front: {labels: {c: d}}, back: {ipam: {config: [{subnet: 192.0.2.0/24, ip_range: 192.0.2.0/25}]}}}\n"),
+      ...some(
+        "networks: {front: {labels: {c: d}}, back: {ipam: {config: [{subnet: 192.0.2.0/24, ip_range: 192.0.2.0/25}]}}}\n",
+      ),
     ].join(""),
     "lib/base.yaml": `services:\n${service("parent", [])}${service("child", ["extends: parent"])}`,
     "sub/compose.yaml": `services:\n${service("queue", [])}`,
@@ -99,8 +120,18 @@ export function generate(seed: number): { files: Record<string, string>; options
   return {
     files: { ...files, ...Object.fromEntries(envFiles) },
     options: {
-      environment: { HOME: "/home/user", SHELL_ONLY: "$shell", ...pick({}, { TAG: "9" }, { COMPOSE_PROFILES: "tools" }) },
-      ...pick({}, {}, { profiles: ["debug"] }, { name: "other" }, { services: [pick("web", "debug")] }),
+      environment: {
+        HOME: "/home/user",
+        SHELL_ONLY: "$shell",
+        ...pick({}, { TAG: "9" }, { COMPOSE_PROFILES: "tools" }),
+      },
+      ...pick(
+        {},
+        {},
+        { profiles: ["debug"] },
+        { name: "other" },
+        { services: [pick("web", "debug")] },
+      ),
     },
   };
 }

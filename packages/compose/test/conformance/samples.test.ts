@@ -5,7 +5,9 @@ import { expect, it } from "vitest";
 import { formatProject, loadProject } from "../../src/index.js";
 import { dockerConfig, NO_ORACLE } from "../support/oracle.js";
 
-const SAMPLES = fileURLToPath(new URL("../../../../../shared/conformance/compose", import.meta.url));
+const SAMPLES = fileURLToPath(
+  new URL("../../../../../shared/conformance/compose", import.meta.url),
+);
 
 it("prints the same JSON as Docker Compose for the awesome-compose samples", async ({ skip }) => {
   if (NO_ORACLE) skip(NO_ORACLE);

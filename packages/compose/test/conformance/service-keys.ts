@@ -7,7 +7,8 @@ export function serviceKeys(
 ): Record<string, () => string> {
   const list = (...items: string[]) => `[${some(...items).join(", ")}]`;
   const map = (...entries: string[]) => `{${some(...entries).join(", ")}}`;
-  const flag = () => pick("true", "false", '"true"', '"${FLAG}"', '"${UNSET:-false}"', "yes", "off");
+  const flag = () =>
+    pick("true", "false", '"true"', '"${FLAG}"', '"${UNSET:-false}"', "yes", "off");
   const size = () => pick("64m", "1.5g", '"512kb"', "1GiB", '"1048576"', '"${SIZE}"', "2G");
   const time = () => pick("30s", "90s", "1m30s", "1h", "500ms", "1.5s", "0s", '"${UNSET:-5m}"');
   const text = () =>
@@ -22,7 +23,19 @@ export function serviceKeys(
     pick(
       JSON.stringify(text()),
       JSON.stringify(text()),
-      pick("1", "true", "no", "22:22", "0440", "0x1F", "1.50", "1e7", "1_000", "null", "2024-02-03"),
+      pick(
+        "1",
+        "true",
+        "no",
+        "22:22",
+        "0440",
+        "0x1F",
+        "1.50",
+        "1e7",
+        "1_000",
+        "null",
+        "2024-02-03",
+      ),
     );
   const pairs = (...names: string[]) =>
     pick(
@@ -32,9 +45,14 @@ export function serviceKeys(
   const command = () =>
     pick(
       ...["[]", '""', "null", `[run, ${JSON.stringify(text())}]`, "npm run start"],
-      ...["sh -c 'echo $$A && b'", 'a "b c" d\\ e', "a $$(b c) `d e`", "a && b", "a 2>x", "a\n b ''"].map(
-        (line) => JSON.stringify(line),
-      ),
+      ...[
+        "sh -c 'echo $$A && b'",
+        'a "b c" d\\ e',
+        "a $$(b c) `d e`",
+        "a && b",
+        "a 2>x",
+        "a\n b ''",
+      ].map((line) => JSON.stringify(line)),
     );
   const update = () =>
     map("parallelism: 0", `delay: ${time()}`, "order: start-first", "max_failure_ratio: 0.3");
@@ -44,11 +62,27 @@ export function serviceKeys(
       pick(
         "./app",
         '"https://example.invalid/app.git#main"',
-        map("context: ../app", "dockerfile: D.prod", `args: ${pairs("TAG", "UNSET", "A")}`, "target: prod", "secrets: [token]", `labels: ${pairs("a")}`, "cache_from: [a]", "tags: [t]", "additional_contexts: {lib: ./lib}", `no_cache: ${flag()}`),
+        map(
+          "context: ../app",
+          "dockerfile: D.prod",
+          `args: ${pairs("TAG", "UNSET", "A")}`,
+          "target: prod",
+          "secrets: [token]",
+          `labels: ${pairs("a")}`,
+          "cache_from: [a]",
+          "tags: [t]",
+          "additional_contexts: {lib: ./lib}",
+          `no_cache: ${flag()}`,
+        ),
       ),
     cap_add: () => list("NET_ADMIN", "SYS_TIME"),
     command,
-    configs: () => list("site", "{source: inline, target: /etc/a, mode: 0440}", "{source: site, target: /b, uid: '1'}"),
+    configs: () =>
+      list(
+        "site",
+        "{source: inline, target: /etc/a, mode: 0440}",
+        "{source: site, target: /b, uid: '1'}",
+      ),
     cpu_shares: () => pick("512", '"73"', "0"),
     deploy: () =>
       map(
@@ -65,22 +99,58 @@ export function serviceKeys(
     dns_search: () => pick("example.invalid", list("a.invalid", "b.invalid")),
     entrypoint: command,
     env_file: () =>
-      pick("a.env", list("a.env", "./b.env", "{path: none.env, required: false}", "{path: raw.env, format: raw}")),
+      pick(
+        "a.env",
+        list(
+          "a.env",
+          "./b.env",
+          "{path: none.env, required: false}",
+          "{path: raw.env, format: raw}",
+        ),
+      ),
     environment: () => pairs("A", "B", "TAG", "UNSET", "SHARED"),
     expose: () => list("80", '"81"', '"90-92/udp"'),
     extra_hosts: () =>
-      pick(list('"a:192.0.2.1"', '"b=[2001:db8::1]"'), map("c: 192.0.2.3", 'd: [192.0.2.4, "::1"]')),
+      pick(
+        list('"a:192.0.2.1"', '"b=[2001:db8::1]"'),
+        map("c: 192.0.2.3", 'd: [192.0.2.4, "::1"]'),
+      ),
     healthcheck: () =>
-      map(`test: ${pick('"exit $$X"', "[CMD, a]", "[NONE]")}`, `interval: ${time()}`, `start_period: ${time()}`, `retries: ${pick("0", '"${COUNT}"')}`, `disable: ${flag()}`),
+      map(
+        `test: ${pick('"exit $$X"', "[CMD, a]", "[NONE]")}`,
+        `interval: ${time()}`,
+        `start_period: ${time()}`,
+        `retries: ${pick("0", '"${COUNT}"')}`,
+        `disable: ${flag()}`,
+      ),
     hostname: () => JSON.stringify(text()),
     init: flag,
-    labels: () => pairs("a.b", "c", '10').replace(/\b10:/, '"10":'),
-    logging: () => map(`driver: ${pick("local", "syslog")}`, `options: ${map("max-size: 1m", "max-file: 3")}`),
+    labels: () => pairs("a.b", "c", "10").replace(/\b10:/, '"10":'),
+    logging: () =>
+      map(`driver: ${pick("local", "syslog")}`, `options: ${map("max-size: 1m", "max-file: 3")}`),
     memswap_limit: () => pick(size(), "-1"),
     networks: () =>
-      pick(list("front", "back", "default"), map("front: null", `back: ${map(`aliases: ${list("db", "sql")}`, "priority: 5")}`, "outside: {}")),
+      pick(
+        list("front", "back", "default"),
+        map(
+          "front: null",
+          `back: ${map(`aliases: ${list("db", "sql")}`, "priority: 5")}`,
+          "outside: {}",
+        ),
+      ),
     ports: () =>
-      list("3000", "22:22", '"8080:80"', '"53:53/udp"', '"127.0.0.1:${PORT}:81"', '"9-11:8-10"', '"7000-7005:70"', '"[::1]::6000"', "{target: 80, published: 8090}", '{target: 443, published: "443", mode: host, name: tls}'),
+      list(
+        "3000",
+        "22:22",
+        '"8080:80"',
+        '"53:53/udp"',
+        '"127.0.0.1:${PORT}:81"',
+        '"9-11:8-10"',
+        '"7000-7005:70"',
+        '"[::1]::6000"',
+        "{target: 80, published: 8090}",
+        '{target: 443, published: "443", mode: host, name: tls}',
+      ),
     read_only: flag,
     restart: () => pick("no", "always", "on-failure:3", "unless-stopped"),
     secrets: () => list("token", "{source: key, target: k, mode: 0400}", "{source: legacy}"),
@@ -88,12 +158,18 @@ export function serviceKeys(
     stop_grace_period: time,
     sysctls: () => pairs("net.a", "net.b"),
     tmpfs: () => pick("/run", list("/run", '"/tmp:size=1m,mode=1777"')),
-    ulimits: () => map(`nproc: ${pick("100", '"${COUNT}"')}`, `nofile: ${pick("-1", "{soft: 1, hard: 2}")}`),
+    ulimits: () =>
+      map(`nproc: ${pick("100", '"${COUNT}"')}`, `nofile: ${pick("-1", "{soft: 1, hard: 2}")}`),
     user: () => pick('"1000"', "1000:1000", "www"),
     volumes: () =>
       list(
         ...["data:/data", "/anonymous/", "./conf:/etc/conf:ro", "../up:/up:z,rshared", "~/x:/x"],
-        ...["cache:/cache:nocopy", '"${UNSET:-./files}:/data2"', "/var/log/:/log:cached", "bound:/bound"],
+        ...[
+          "cache:/cache:nocopy",
+          '"${UNSET:-./files}:/data2"',
+          "/var/log/:/log:cached",
+          "bound:/bound",
+        ],
         `{type: bind, source: rel, target: /rel, read_only: ${flag()}, bind: ${map("create_host_path: false")}}`,
         "{type: volume, source: cache, target: /sub, volume: {subpath: a}}",
         `{type: tmpfs, target: /mem, tmpfs: {size: ${size()}, mode: 0755}}`,
