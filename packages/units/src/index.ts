@@ -46,6 +46,7 @@ export type {
   ValueProblem,
   ValueType,
 } from "./keys/value-type.js";
+export { unitDropIns } from "./load/drop-ins.js";
 export { memoryFileSystem, type UnitFileSystem } from "./load/file-system.js";
 export { folderNames, SYSTEM_UNIT_PATHS } from "./load/search-path.js";
 export { type StoredUnit, UnitStore, type UnitStoreOptions } from "./load/unit-store.js";

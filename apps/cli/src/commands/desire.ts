@@ -1,4 +1,4 @@
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import {
   type DesiredState,
   type PutUnit,
@@ -6,10 +6,12 @@ import {
   type UnitDetail,
   type UnitInfo,
 } from "@flotilla/client";
+import { serviceNameOf } from "@flotilla/units";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { attemptAll } from "../units/attempt-all.js";
 import { instanceContent } from "../units/instance-content.js";
+import { dropInsOf, isIncluded } from "../units/local-drop-ins.js";
 import {
   attempt,
   placeOf,
@@ -18,6 +20,8 @@ import {
   type UnitOutcome,
 } from "../units/outcome.js";
 import {
+  dropInOwner,
+  hasContainerSection,
   isContainerPath,
   readUnitFile,
   type UnitArgument,
@@ -171,6 +175,14 @@ export async function wish(
   if (file !== undefined) {
     const how = isBusy ? `${VERBS[known.desired]} --replace` : "--replace";
     warn(`WARNING: unit ${name} in the cluster differs from ${unit.path}; ${how} takes the file`);
+  } else {
+    // Shared drop-ins, such as a template's, say nothing about this unit in particular.
+    const unused = dropInsOf(dropInOwner(unit, hasContainerSection(known.content))).find(
+      (path) =>
+        serviceNameOf(basename(dirname(path), ".d")) === name && !isIncluded(known.content, path),
+    );
+    if (unused !== undefined)
+      warn(`WARNING: ${unused} is not applied: no unit file lies beside it`);
   }
   return { body: { desired: wanted }, known };
 }

@@ -13,7 +13,7 @@ import { numberOption } from "../number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { machineNames, type SayMachine } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
-import { readUnitFile, unitArgument } from "../units/unit-source.js";
+import { readDeployedFile, unitArgument } from "../units/unit-source.js";
 import { wish } from "./desire.js";
 import { instancesToScale } from "./scale.js";
 
@@ -81,7 +81,7 @@ async function requestOf(
       return { destroy: names.map((name) => unitArgument(name).name.name) };
     case "deploy": {
       const unit = unitArgument(only(names, verb));
-      const content = readUnitFile(unit);
+      const content = readDeployedFile(unit);
       if (content === undefined) throw new CliError(`there is no file ${unit.path}`);
       return { deploy: { name: unit.name.name, content } };
     }

@@ -1,7 +1,13 @@
 import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
 import { parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";
-import { readTemplateFile, type UnitArgument } from "./unit-source.js";
+import { instanceDropIns, withDropIns } from "./local-drop-ins.js";
+import {
+  dropInOwner,
+  hasContainerSection,
+  readTemplateFile,
+  type UnitArgument,
+} from "./unit-source.js";
 
 /** The units at the time of a command's first question. `scale` asks once for each instance. */
 const listed = new WeakMap<Client, Promise<readonly UnitInfo[]>>();
@@ -14,7 +20,10 @@ export async function instanceContent(api: Client, unit: UnitArgument): Promise<
   const { name, template } = unit.name;
   if (template !== undefined) {
     const stored = await api.findUnit(template);
-    if (stored !== undefined) return stored.content;
+    if (stored !== undefined) {
+      const owner = dropInOwner(unit, hasContainerSection(stored.content));
+      return withDropIns(name, stored.content, instanceDropIns(owner));
+    }
     const local = readTemplateFile(unit);
     if (local !== undefined) return withSiblingPins(api, template, local);
   }

@@ -43,3 +43,13 @@ export function checkUnitSize(name: string, bytes: number): void {
 export function limitedFileSystem(options: { readonly root?: string } = {}): UnitFileSystem {
   return nodeFileSystem({ ...options, beforeRead: checkUnitSize });
 }
+
+/** As {@link readUnitBytes}, decoded. A byte order mark is kept. */
+export function readUnitText(path: string): string {
+  const bytes = readUnitBytes(path);
+  try {
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch (error) {
+    throw new CliError(`${path}: not UTF-8`, { code: "bad-unit", cause: error });
+  }
+}

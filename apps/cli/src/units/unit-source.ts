@@ -9,7 +9,14 @@ import {
   type UnitName,
 } from "@flotilla/units";
 import { CliError, messageOf } from "../errors.js";
-import { readUnitBytes } from "./unit-file-limit.js";
+import {
+  type DropInOwner,
+  dropInsOf,
+  dropInsOfInstances,
+  instanceDropIns,
+  withDropIns,
+} from "./local-drop-ins.js";
+import { readUnitText } from "./unit-file-limit.js";
 
 /** What a command-line argument names: a unit, and a file that may hold it. */
 export interface UnitArgument {
@@ -32,16 +39,48 @@ export function unitArgument(text: string): UnitArgument {
   }
 }
 
-/** The unit's own file, where there is one. */
-export function readUnitFile({ path }: UnitArgument): string | undefined {
-  return readEither(path);
+/**
+ * Returns the unit's local file with its drop-ins. An instance that has drop-ins of its own is made from
+ * the local template, because it differs from the other instances.
+ */
+export function readUnitFile(unit: UnitArgument): string | undefined {
+  const own = readEither(unit, unit.path);
+  if (own !== undefined) return own;
+  const isSpecial = [false, true].some((is) => instanceDropIns(dropInOwner(unit, is)).length > 0);
+  return isSpecial ? readTemplateFile(unit) : undefined;
 }
 
-/** The template's file beside it, where there is one. */
-export function readTemplateFile({ name, path }: UnitArgument): string | undefined {
+/** Returns the template's file beside an instance, with the drop-ins of both. */
+export function readTemplateFile(unit: UnitArgument): string | undefined {
+  const { name, path } = unit;
   if (name.template === undefined) return undefined;
   const own = isContainerPath(path) ? containerNameOf(name.template) : undefined;
-  return readEither(join(dirname(path), own ?? name.template));
+  return readEither(unit, join(dirname(path), own ?? name.template));
+}
+
+/** As {@link readUnitFile}. A rollout gives all instances one file, so it refuses to drop their own drop-ins. */
+export function readDeployedFile(unit: UnitArgument): string | undefined {
+  const content = readUnitFile(unit);
+  if (content === undefined) return undefined;
+  const [lost] = dropInsOfInstances(dropInOwner(unit, hasContainerSection(content)));
+  if (lost === undefined) return content;
+  throw new CliError(`cannot deploy ${unit.name.name}: ${lost} applies to only one instance`, {
+    code: "bad-unit",
+    hint: "a rollout gives all instances the same file; move the setting to the template's drop-ins (%i is the instance), or update each instance with flotilla start --replace",
+  });
+}
+
+/** Says where the drop-ins of an argument are looked for. */
+export function dropInOwner({ name, path }: UnitArgument, isContainer: boolean): DropInOwner {
+  return { name, folder: dirname(path), isContainer };
+}
+
+/** Whether a unit file describes a container. */
+export function hasContainerSection(text: string): boolean {
+  return (
+    text.includes("[Container]") &&
+    parseUnitFile(text).sections.some(({ name }) => name === "Container")
+  );
 }
 
 /** Tells whether an argument was written with `.container`. */
@@ -50,26 +89,16 @@ export function isContainerPath(path: string): boolean {
 }
 
 /** A service without a `.service` file may have a `.container` file. */
-function readEither(path: string): string | undefined {
+function readEither(unit: UnitArgument, path: string): string | undefined {
   const found = [path, containerNameOf(path)].find((one) => one !== undefined && existsSync(one));
   if (found === undefined) return undefined;
-  const text = read(found);
-  const isSection = ({ name }: { readonly name: string }): boolean => name === "Container";
+  const text = readUnitText(found);
   // The cluster sees only the service's name, and would run an ExecStart= on the host.
-  if (isContainerPath(found) && !parseUnitFile(text).sections.some(isSection)) {
+  if (isContainerPath(found) && !hasContainerSection(text)) {
     throw new CliError(`${found} has no [Container] section`, {
       code: "bad-unit",
       hint: "add [Container] with an Image=, or rename the file to end in .service",
     });
   }
-  return text;
-}
-
-function read(path: string): string {
-  const bytes = readUnitBytes(path);
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (error) {
-    throw new CliError(`${path}: not UTF-8`, { code: "bad-unit", cause: error });
-  }
+  return withDropIns(unit.name.name, text, dropInsOf(dropInOwner(unit, hasContainerSection(text))));
 }

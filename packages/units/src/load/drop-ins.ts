@@ -1,4 +1,5 @@
 import { resolveLink, type UnitFileSystem } from "./file-system.js";
+import { folderNames } from "./search-path.js";
 
 /**
  * The drop-ins in some folders, the most specific first, in the order in which they count: by base name, of the same
@@ -17,6 +18,25 @@ export function findDropIns(
     }
   }
   return [...found].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, path]) => path);
+}
+
+/**
+ * Returns the paths of a unit's drop-ins in one folder, in the order in which systemd applies them. For
+ * `a-b@1.service` they come from `a-b@1.service.d`, `a-b@.service.d`, `a-.service.d` and `service.d`, among others.
+ *
+ * @example
+ * ```ts
+ * const dropIns = unitDropIns("web.service", "/etc/systemd/system", nodeFileSystem());
+ * ```
+ */
+export function unitDropIns(
+  name: string,
+  folder: string,
+  fileSystem: UnitFileSystem,
+): readonly string[] {
+  const owners = [...folderNames(name), name.slice(name.lastIndexOf(".") + 1)];
+  const folders = owners.map((owner) => `${folder}/${owner}.d`);
+  return findDropIns(fileSystem, folders).filter((path) => !isMasked(fileSystem, path));
 }
 
 /** Whether a file is a link to /dev/null, by which it takes back another of its name. */
