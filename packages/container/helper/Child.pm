@@ -84,7 +84,7 @@ sub prepare {
   for my $procs (@{ $given->{join} }) {
     join_cgroup($procs) or $fail->('CGROUP', 219, "$procs: $!");
   }
-  adjust_oom_score($spec->{oom}, $given->{oom_adjust}, $fail);
+  adjust_oom_score($spec->{oom}, $given->{oom_adjust}, $report, $fail);
   my $waits = $spec->{wait};
   clean_terminal($spec->{terminal}) if defined $spec->{terminal};
   # Before it is unblocked, which waiting for a terminal does, too: it may have come already.
@@ -180,10 +180,14 @@ sub open_output {
 
 # What is asked for, or what this process had before the helper spared itself.
 sub adjust_oom_score {
-  my ($wanted, $inherited, $fail) = @_;
-  my $score = $wanted // $inherited // return;
-  spew('/proc/self/oom_score_adj', $score) or !defined $wanted
-    or $fail->('OOM_ADJUST', 206, "OOM score $wanted: $!");
+  my ($wanted, $inherited, $report, $fail) = @_;
+  if (defined $wanted) {
+    return if spew('/proc/self/oom_score_adj', $wanted);
+    # Lowering it takes CAP_SYS_RESOURCE, which containers lack. systemd continues without it too.
+    $! == EACCES || $! == EPERM or $fail->('OOM_ADJUST', 206, "OOM score $wanted: $!");
+    syswrite $report, pack '(N/a)*', 'warning', 'OOM_ADJUST', 206, "OOM score $wanted: $!";
+  }
+  spew('/proc/self/oom_score_adj', $inherited) if defined $inherited;
 }
 
 # The sockets of systemd.socket(5), and what earlier processes left, as descriptors 3 and up, with the

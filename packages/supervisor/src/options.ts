@@ -28,6 +28,11 @@ export interface SupervisorOptions {
   /** The variables that PassEnvironment= can pass on, such as `process.env`; none by default. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /**
+   * Variables that every command gets, unless its unit sets them. If given, they also stand in for a missing
+   * `/etc/environment`. A container gets them only if its unit names them or that file.
+   */
+  readonly machineEnvironment?: Readonly<Record<string, string>>;
+  /**
    * Units beside the well-known targets that are known to be active without being loaded, such as
    * `docker.service` of the host: requiring them is no error. What has `has` is asked each time.
    */

@@ -297,6 +297,7 @@ export class UnitSupervisor implements LocalSupervisor {
       whenNoJobs: (run) => this.#jobs.whenNone(run),
       onImage: (image) => this.#remembrance.state(entry.name, image),
       environment: this.#options.environment ?? {},
+      machineEnvironment: this.#options.machineEnvironment,
       triggering: this.#triggering,
       tables: this.#tables,
       groups: this.#groups,

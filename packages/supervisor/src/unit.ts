@@ -25,6 +25,8 @@ export interface UnitDefinition {
 export interface UnitSurroundings {
   readonly runtime: Runtime;
   readonly clock: Clock;
+  /** See `machineEnvironment` of `SupervisorOptions`. */
+  readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
   /** What PassEnvironment= takes from. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Appends to the unit's journal. */

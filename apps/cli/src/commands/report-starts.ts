@@ -74,6 +74,9 @@ async function failure(
   return new CliError(`${unit} ${what}: ${reason}`, {
     code: "unit-failed",
     details: report === undefined ? [] : lastLines(report),
-    hint: `flotilla status ${unit} tells more; flotilla restart ${unit} tries again`,
+    hint:
+      notStarted === "missing"
+        ? "start the required unit, in the cluster or with systemctl on that machine; this unit then starts by itself"
+        : `flotilla status ${unit} tells more; flotilla restart ${unit} tries again`,
   });
 }

@@ -48,7 +48,9 @@ ExecStart=/bin/sleep 1000
       journal.some(({ message }) => message.includes("late.service")),
     );
     const { awaits } = await one.member.api.unit("early.service");
-    expect(awaits).toBe("it requires late.service, which its machine does not have");
+    expect(awaits).toBe(
+      "it requires late.service, which is neither loaded on its machine nor active in the host's systemd",
+    );
     await one.launch(
       "late.service",
       "[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/true\n[X-Fleet]\nMachineOf=early.service\n",

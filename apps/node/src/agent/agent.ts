@@ -22,6 +22,7 @@ import type { UnitModels } from "../state/unit-models.js";
 import { unreadableOfUnit } from "../state/unreadable.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
 import { isFrozen } from "./frozen-target.js";
+import type { HostUnits } from "./host-units.js";
 import type { MachinePresence } from "./machine-presence.js";
 import type { LaunchMemory } from "./unit-host.js";
 import { type LoadedUnit, type UnitTarget, UnitWorker } from "./unit-worker.js";
@@ -36,6 +37,8 @@ export interface AgentOptions {
   /** Knows which global units are for this machine. */
   readonly planner: ClusterPlanner;
   readonly machineId: string;
+  /** The host's own systemd units. Without it, none of them counts. */
+  readonly hostUnits?: HostUnits;
   /** The cluster knows that the unit is here, and gives it to no other machine: see `StatePublisher`. */
   readonly hasClaimed: (name: string) => boolean;
   /** Called before a unit is stopped; the stop waits for it. */
@@ -237,11 +240,14 @@ export class Agent implements AsyncDisposable {
     await this.#prepare(targets);
     if (!this.#mayAct(lease)) return;
     const unclaimed = this.#unclaimed();
+    const knowsHost = this.#refreshHostUnits(targets);
+    const loads = this.#loads + (this.#options.hostUnits?.activations ?? 0);
     for (const [name, worker] of socketsFirst(this.#workers)) {
       const target = targets.get(name);
       const isUnknown = worker.loaded?.launch === undefined && unclaimed.has(name);
+      if (!knowsHost && startsNext(worker, target)) continue;
       const waits = paused.has(name) || isUnknown || this.#awaitsOthers(name, worker, targets);
-      if (!waits) worker.launch(target, this.#loads + this.#neededElsewhere(name, worker));
+      if (!waits) worker.launch(target, loads + this.#neededElsewhere(name, worker));
     }
     for (const name of this.#heldSince.keys()) if (!targets.has(name)) this.#heldSince.delete(name);
     for (const [name, worker] of this.#workers) {
@@ -283,6 +289,14 @@ export class Agent implements AsyncDisposable {
     return paused;
   }
 
+  /** Returns whether the state of the host's units is recent enough to start a unit on. */
+  #refreshHostUnits(targets: ReadonlyMap<string, UnitTarget>): boolean {
+    const isUrgent = [...this.#workers].some(([name, worker]) =>
+      startsNext(worker, targets.get(name)),
+    );
+    return this.#options.hostUnits?.refresh(() => this.#modelsHere(), isUrgent) ?? true;
+  }
+
   /** How many units that one has yet to start with are other machines'. */
   #neededElsewhere(name: string, { loaded }: UnitWorker): number {
     const { view, models, machineId } = this.#options;
@@ -318,12 +332,13 @@ export class Agent implements AsyncDisposable {
     const { needed, earlier } = awaitedElsewhere(model, machineId, view, (other) =>
       targets.has(other),
     );
-    if (needed.length + earlier.length === 0) return false;
+    const onHost = this.#options.hostUnits?.starting(model) ?? [];
+    if (needed.length + earlier.length + onHost.length === 0) return false;
     const since = this.#heldSince.get(name);
     const now = performance.now();
     if (since === undefined) {
       this.#heldSince.set(name, now);
-      log.info({ unit: name, needed, earlier }, "waits for units of other machines");
+      log.info({ unit: name, needed, earlier, onHost }, "waiting for dependencies");
     }
     return needed.length > 0 || now - (since ?? now) < EARLIER_MS;
   }
@@ -405,6 +420,11 @@ export class Agent implements AsyncDisposable {
       }),
     );
   }
+}
+
+/** Whether the worker has yet to start the launch that is wanted. */
+function startsNext({ loaded }: UnitWorker, target: UnitTarget | undefined): boolean {
+  return target?.launch !== undefined && !target.finished && loaded?.launch !== target.launch;
 }
 
 /** A service that is started with its socket gets that only when it is there. */

@@ -20,6 +20,7 @@ import { gaveUp } from "./gave-up.js";
 import { HealthMonitor } from "./health/health-monitor.js";
 import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
+import { HostUnits } from "./host-units.js";
 import { LeavingUnits } from "./leaving-units.js";
 import type { MachinePresence } from "./machine-presence.js";
 import { ServiceRegistrar } from "./service-registrar.js";
@@ -65,11 +66,17 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
   const { config, directory, store, keys, view, models, planner, presence, log } = options;
   const { machineId } = directory;
   const held = new HeldStarts();
+  let wakeAgent = (): void => {};
+  const hostUnits = new HostUnits({
+    isInCluster: (name) => view.units.has(name),
+    onAnswer: () => wakeAgent(),
+    log,
+  });
   const host = await startUnitHost({
     config,
     directory,
     presence,
-    isElsewhere: (name) => isElsewhere(name, machineId, view),
+    isElsewhere: (name) => isElsewhere(name, machineId, view) || hostUnits.isActive(name),
     mayStart: (name, signal) => held.ask(name, signal),
     hooks: options.hooks,
     log,
@@ -131,6 +138,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     launches,
     models,
     planner,
+    hostUnits,
     machineId,
     onLoaded(name) {
       const loaded = agent.loadedUnit(name);
@@ -145,6 +153,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     intervalMs: 2_000,
     log: log.child({ part: "agent" }),
   });
+  wakeAgent = () => agent.wake();
   const publisher: StatePublisher = new StatePublisher({
     store,
     keys,

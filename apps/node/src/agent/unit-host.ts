@@ -7,6 +7,7 @@ import {
 import type { Logger } from "pino";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
+import { coreosVariables } from "./coreos-variables.js";
 import type { MachinePresence } from "./machine-presence.js";
 
 /**
@@ -43,7 +44,7 @@ export async function startUnitHost(options: {
   readonly config: Config;
   readonly directory: DataDirectory;
   readonly presence: MachinePresence;
-  /** A unit is another machine's: whoever requires it was held back until it was active there. */
+  /** A unit counts as active without being loaded: it is another machine's, or the host's systemd runs it. */
   readonly isElsewhere: (unit: string) => boolean;
   readonly mayStart: NonNullable<SupervisorOptions["mayStart"]>;
   readonly hooks?: SupervisorOptions["hooks"];
@@ -66,6 +67,7 @@ export async function startUnitHost(options: {
     runtime,
     directory: directory.units,
     environment: process.env,
+    machineEnvironment: coreosVariables(config["public-ip"], process.env),
     specifiers: { m: directory.machineId, H: config.name, l: config.name },
     activeUnits: { has: isElsewhere },
     mayStart,

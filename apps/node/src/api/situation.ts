@@ -61,7 +61,7 @@ export function awaitedBy(name: string, view: ClusterView, models: UnitModels): 
     if (value.notStarted !== "missing") continue;
     const required = model === undefined ? [] : namedBy(model, NEEDS);
     const missing = required.filter((other) => view.states.get(other)?.has(machine) !== true);
-    return `it requires ${missing.join(", ") || "a unit"}, which its machine does not have`;
+    return `it requires ${missing.join(", ") || "a unit"}, which is neither loaded on its machine nor active in the host's systemd`;
   }
   return undefined;
 }

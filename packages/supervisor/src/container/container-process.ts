@@ -24,7 +24,12 @@ export async function containerProcess(
   const { config } = image;
   // Volume= may name a StateDirectory= or a RuntimeDirectory=.
   await makeDirectories(settings, undefined);
-  const variables = await containerVariables(service, container, config);
+  const variables = await containerVariables(
+    service,
+    container,
+    config,
+    context.machineEnvironment,
+  );
   const argv = commandOf(container, config, (words) => expandWords(words, variables.known));
   const { mounts, credentials } = await filesOf(context);
   const listeners = context.listeners();

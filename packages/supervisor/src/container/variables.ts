@@ -1,7 +1,11 @@
 import { readFile } from "node:fs/promises";
 import { type ContainerSection, type ServiceSection, splitWords } from "@flotilla/units";
 import type { ImageRunConfig } from "../preparation/hook.js";
-import { fileVariables } from "../service/environment.js";
+import {
+  fileVariables,
+  isMissingMachineFile,
+  MACHINE_ENVIRONMENT_FILE,
+} from "../service/environment.js";
 
 /** Environment variables by name. */
 export type Variables = Readonly<Record<string, string>>;
@@ -19,15 +23,17 @@ export async function containerVariables(
   service: ServiceSection,
   container: ContainerSection,
   config: ImageRunConfig,
+  machine?: Variables,
 ): Promise<ContainerVariables> {
-  const host = { ...service.environment, ...(await fileVariables(service)) };
+  const host = { ...machine, ...service.environment, ...(await fileVariables(service, machine)) };
   const environment: Record<string, string> = {};
   const set = (name: string, value = lookUp(host, name)): void => {
     if (value !== undefined) environment[name] = value;
   };
   for (const entry of config.Env ?? []) if (entry.indexOf("=") > 0) set(...split(entry));
   for (const path of container.environmentFiles) {
-    for (const line of await readLines(path)) set(...split(line));
+    if (path === MACHINE_ENVIRONMENT_FILE) Object.assign(environment, machine);
+    for (const line of await readLines(path, machine)) set(...split(line));
   }
   const inherited = { ...environment, ...host };
   for (const [name, value] of Object.entries(container.environment)) {
@@ -64,8 +70,9 @@ function split(entry: string): [name: string, value: string | undefined] {
 }
 
 /** Podman's and Docker's format: one assignment per line, and quotes are part of the value. */
-async function readLines(path: string): Promise<readonly string[]> {
+async function readLines(path: string, machine: Variables | undefined): Promise<readonly string[]> {
   const text = await readFile(path, "utf8").catch((error: Error) => {
+    if (machine && isMissingMachineFile(path, error)) return "";
     throw new Error(`Failed to load environment file ${path}: ${error.message}`, { cause: error });
   });
   // trimStart() also removes a byte order mark.

@@ -63,6 +63,8 @@ export interface ActivationOptions {
   readonly log: UnitSurroundings["log"];
   readonly roomInLog: UnitSurroundings["roomInLog"];
   readonly post: (event: ServiceEvent) => void;
+  /** See `machineEnvironment` of `SupervisorOptions`. */
+  readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
   /** What PassEnvironment= takes from. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Variables that tell why it is started. */

@@ -10,6 +10,9 @@ import { terminalVariables } from "./terminal-variables.js";
 /** Where bare command names are looked for, as systemd's default on Debian. */
 const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
+/** CoreOS wrote the machine's addresses here, so units from there name this file. */
+export const MACHINE_ENVIRONMENT_FILE = "/etc/environment";
+
 /** What a command's environment depends on beside the unit. */
 export interface EnvironmentContext {
   readonly section: ExecSection;
@@ -21,6 +24,8 @@ export interface EnvironmentContext {
   readonly settings: UnitSettings;
   /** Of a dynamic user, which no file knows. */
   readonly userName: string | undefined;
+  /** See `machineEnvironment` of `SupervisorOptions`. */
+  readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
   /** What PassEnvironment= takes from. */
   readonly passed: Readonly<Record<string, string | undefined>>;
   /** RUNTIME_DIRECTORY and its kin. */
@@ -40,6 +45,7 @@ export async function buildEnvironment(
   const search = context.settings.words("Service", "ExecSearchPath");
   const environment: Record<string, string> = {
     PATH: search.flatMap((word) => word.split(":")).join(":") || DEFAULT_PATH,
+    ...context.machineEnvironment,
     INVOCATION_ID: context.invocationId,
     ...(await userVariables(service, context.userName)),
     ...terminalVariables(context.settings),
@@ -48,7 +54,7 @@ export async function buildEnvironment(
     ...context.directories,
     ...passedVariables(context),
     ...service.environment,
-    ...(await fileVariables(service)),
+    ...(await fileVariables(service, context.machineEnvironment)),
   };
   for (const word of context.settings.words("Service", "UnsetEnvironment")) {
     const [name = "", ...value] = word.split("=");
@@ -99,7 +105,10 @@ function stateVariables(
 }
 
 /** Reads the files of EnvironmentFile=. */
-export async function fileVariables(service: ServiceSection): Promise<Record<string, string>> {
+export async function fileVariables(
+  service: ServiceSection,
+  machineEnvironment: EnvironmentContext["machineEnvironment"],
+): Promise<Record<string, string>> {
   const variables: Record<string, string> = {};
   const files = service.environmentFiles.flatMap(({ path: pattern, optional }) => {
     const found = globPaths(pattern);
@@ -111,7 +120,7 @@ export async function fileVariables(service: ServiceSection): Promise<Record<str
     try {
       text = await readFile(path, "utf8");
     } catch (error) {
-      if (optional) continue;
+      if (optional || (machineEnvironment && isMissingMachineFile(path, error))) continue;
       throw new Error(`Failed to load environment file ${path}: ${(error as Error).message}`, {
         cause: error,
       });
@@ -119,4 +128,9 @@ export async function fileVariables(service: ServiceSection): Promise<Record<str
     Object.assign(variables, parseEnvironmentFile(text).variables);
   }
   return variables;
+}
+
+/** Whether reading `path` failed only because the host has no /etc/environment. */
+export function isMissingMachineFile(path: string, error: unknown): boolean {
+  return path === MACHINE_ENVIRONMENT_FILE && (error as NodeJS.ErrnoException).code === "ENOENT";
 }

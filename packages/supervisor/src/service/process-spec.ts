@@ -34,6 +34,8 @@ export interface CommandContext {
   readonly privateTmp: PrivateTmp;
   readonly credentials: Credentials;
   readonly account: Account;
+  /** See `machineEnvironment` of `SupervisorOptions`. */
+  readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
   /** What PassEnvironment= takes from. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Variables that tell why it is started. */
@@ -76,6 +78,7 @@ export async function processSpec(
   const environment = await buildEnvironment(service, {
     settings,
     passed: context.environment,
+    machineEnvironment: context.machineEnvironment,
     directories: directoryVariables(settings),
     section,
     invocationId,

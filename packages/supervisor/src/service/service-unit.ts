@@ -449,6 +449,7 @@ export class ServiceUnit implements ManagedUnit {
       log: this.#options.log,
       roomInLog: this.#options.roomInLog,
       environment: this.#options.environment,
+      machineEnvironment: this.#options.machineEnvironment,
       post: (event) => this.#post(event, activation),
       listeners: () => [...this.#options.triggering.listenersOf(this.name), ...this.#store.handed],
       slices: this.#options.slicesAround(this.#definition),
