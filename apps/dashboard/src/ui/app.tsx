@@ -94,8 +94,9 @@ function Shell(): VNode {
       <main ref={main} tabIndex={-1} key={page} class="stack">
         {failure.value && (
           <p class="note bad" role="alert">
-            <strong>Disconnected.</strong> {failure.value.message}{" "}
-            {units.value && "This page shows the last known state. "}Retrying…
+            <strong>Disconnected; retrying.</strong>{" "}
+            {units.value && "This page shows the last known state. "}
+            Cause: {failure.value.message}
           </p>
         )}
         {units.value ? <Content section={section} name={name} /> : !failure.value && <Loading />}

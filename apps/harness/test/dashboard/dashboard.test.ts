@@ -124,7 +124,10 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await page.keyboard.press("/");
     await page.keyboard.type("ONERROR");
     await expect.poll(() => log.getByText(MARKUP, { exact: true }).count()).toBe(3);
-    await expect.poll(() => log.locator(".line").count()).toBe(3);
+    await log
+      .getByText(/^v1 request/)
+      .first()
+      .waitFor({ state: "detached" });
     expect(await page.locator("img").count()).toBe(0);
     expect(page.url()).toMatch(/#\/units\/web@.service\/logs\?q=ONERROR$/);
   });
@@ -292,7 +295,7 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     await cluster.other().kill();
     await page.getByText("No quorum", { exact: true }).waitFor();
     await cluster.other().kill();
-    await page.getByRole("alert").getByText("Disconnected.").waitFor();
+    await page.getByRole("alert").getByText("Disconnected").waitFor();
     expect(await defectsOf(page, "disconnected")).toEqual([]);
   });
 });

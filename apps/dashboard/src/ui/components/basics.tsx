@@ -3,7 +3,7 @@ import { useEffect } from "preact/hooks";
 import { ApiError } from "../api/http.js";
 import { ago } from "../format.js";
 import { now } from "../state/browser.js";
-import { machineName } from "../state/cluster.js";
+import { failure, machineName } from "../state/cluster.js";
 import { type Condition, shortName } from "../state/model.js";
 import { href } from "../state/route.js";
 import type { Query } from "../state/use-query.js";
@@ -65,7 +65,7 @@ export function Loaded<T>(props: {
   const { data, error } = props.query;
   return (
     <>
-      {error && <ErrorNote error={error} />}
+      {error && !failure.value && <ErrorNote error={error} />}
       {data === undefined ? !error && <Loading /> : props.children(data)}
     </>
   );

@@ -38,7 +38,7 @@ export function Chart({ title, timesMs, values, format, floor, steps }: ChartPro
       height: HEIGHT,
       legend: { show: false },
       cursor: { show: false },
-      padding: [8, 26, 0, 0],
+      padding: [16, 26, 0, 0],
       scales: {
         x: { range: ({ data: [times] }) => timeWindow(times) },
         y: { range: (_, __, max) => [0, Math.max(floor, 1.2 * (max ?? 0))] },
@@ -53,7 +53,7 @@ export function Chart({ title, timesMs, values, format, floor, steps }: ChartPro
           stroke: colour("--accent"),
           fill: colour("--accent-fill"),
           width: 2,
-          points: { show: false },
+          points: { show: ({ data: [times] }) => times.length < 3 },
         },
       ],
     };

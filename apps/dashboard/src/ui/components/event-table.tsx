@@ -16,7 +16,7 @@ function describe(event: NumberedEvent): string {
     case "unit-wanted":
       return `${REQUESTS[event.desired]} requested`;
     case "unit-scheduled":
-      return `Placed on ${machineName(event.machine)}${event.reason ? `: ${event.reason}` : ""}`;
+      return `Placed on ${machineName(event.machine)}`;
     case "unit-unscheduled":
       return `Taken off ${machineName(event.machine)}`;
     case "unit-state": {

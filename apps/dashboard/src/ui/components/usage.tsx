@@ -34,12 +34,14 @@ async function read(units: readonly Unit[], signal: AbortSignal): Promise<Readin
 }
 
 /** CPU and memory of units together, since the page was opened. */
-export function Usage({ units }: { readonly units: readonly Unit[] }): VNode {
+export function Usage({ units }: { readonly units: readonly Unit[] }): VNode | null {
   const { data } = useQuery<UsageHistory>(
     async (signal, history) => addSample(history, await read(units, signal), Date.now()),
     { intervalMs: units.length > SINGLE_REQUESTS_MAX ? 5_000 : 2_000, onChange: false },
   );
   const samples = data?.samples ?? [];
+  const isRunning = units.some(({ states }) => states.some(({ mainPid }) => mainPid > 0));
+  if (!isRunning && samples.every(({ memoryBytes }) => !memoryBytes)) return null;
   const timesMs = samples.map(({ timeMs }) => timeMs);
   return (
     <Section title="Resource use" aside={<span class="muted">since you opened this page</span>}>

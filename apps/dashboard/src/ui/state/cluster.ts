@@ -80,9 +80,7 @@ async function loadLists(signal: AbortSignal): Promise<void> {
     batch(() => {
       caller.value = me;
       units.value = joinUnits(unitList, states);
-      machines.value = machineList.sort((a, b) =>
-        a.name.localeCompare(b.name, "en", { numeric: true }),
-      );
+      machines.value = machineList;
       rememberNames(machineList);
       failure.value = undefined;
     });

@@ -1,7 +1,7 @@
 import type { DownMachine, MachineInfo, MachineReport, MemberInfo } from "@flotilla/client";
 import { call, ifNotFound } from "../api/http.js";
 import { machines, rememberNames } from "./cluster.js";
-import type { Condition } from "./model.js";
+import { type Condition, compareNames } from "./model.js";
 import { useQuery } from "./use-query.js";
 
 /** Everything that is known about one machine, up or down. */
@@ -18,7 +18,7 @@ export interface Machine {
   readonly member?: MemberInfo | undefined;
 }
 
-/** Machines that are down come first. */
+/** Sorted by name. */
 export function useMachines(): Machine[] {
   const { data } = useQuery(async (signal) => {
     const [down = [], members = []] = await Promise.all([
@@ -63,5 +63,5 @@ export function useMachines(): Machine[] {
         member: data?.members.get(one.id),
       }),
     );
-  return [...down, ...up];
+  return [...down, ...up].sort((a, b) => compareNames(a.name, b.name));
 }

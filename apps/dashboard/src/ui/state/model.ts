@@ -26,7 +26,11 @@ export interface Application {
 }
 
 const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, busy: 1, good: 2, idle: 3 };
-const collator = new Intl.Collator("en", { numeric: true });
+
+/** Compares with numbers in order: web@2 comes before web@10. */
+export const compareNames: (a: string, b: string) => number = new Intl.Collator("en", {
+  numeric: true,
+}).compare;
 
 export function isTemplate(name: string): boolean {
   return /@\.[a-z]+$/.test(name);
@@ -47,9 +51,7 @@ export function byCondition(
   a: { readonly name: string; readonly condition: Condition },
   b: { readonly name: string; readonly condition: Condition },
 ): number {
-  return (
-    SEVERITY[a.condition.tone] - SEVERITY[b.condition.tone] || collator.compare(a.name, b.name)
-  );
+  return SEVERITY[a.condition.tone] - SEVERITY[b.condition.tone] || compareNames(a.name, b.name);
 }
 
 export function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition {

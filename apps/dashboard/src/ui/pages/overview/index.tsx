@@ -9,6 +9,7 @@ import { count } from "../../format.js";
 import { events, units } from "../../state/cluster.js";
 import { type Machine, useMachines } from "../../state/machines.js";
 import {
+  byCondition,
   groupApplications,
   isTemplate,
   summarize,
@@ -31,6 +32,12 @@ export function Overview(): VNode {
   const unitsOn = new Map<string, Unit[]>(machines.map(({ id }) => [id, []]));
   for (const unit of instances) for (const id of machinesOf(unit)) unitsOn.get(id)?.push(unit);
   const up = machines.filter(({ info }) => info).length;
+  // Cards keep their places, unless a machine with a problem would then not be shown.
+  const shown = (machines.length > MACHINES_MAX ? machines.toSorted(byCondition) : machines).slice(
+    0,
+    MACHINES_MAX,
+  );
+  const versions = new Set(machines.flatMap(({ info }) => info?.version ?? []));
   const running = summarize(instances);
   return (
     <>
@@ -43,7 +50,9 @@ export function Overview(): VNode {
           label="Machines"
           value={`${up}/${machines.length} up`}
           tone={up < machines.length ? "bad" : undefined}
-          note={count(new Set(machines.flatMap(({ info }) => info?.version ?? [])).size, "version")}
+          note={
+            versions.size === 1 ? `Version ${[...versions][0]}` : count(versions.size, "version")
+          }
         />
         <Tile
           label="Units"
@@ -56,7 +65,7 @@ export function Overview(): VNode {
       <Problems units={instances} />
       <Section title="Machines" aside={<a href={href("machines")}>All machines</a>}>
         <div class="machines">
-          {machines.slice(0, MACHINES_MAX).map((machine) => (
+          {shown.map((machine) => (
             <MachineCard key={machine.id} machine={machine} units={unitsOn.get(machine.id) ?? []} />
           ))}
         </div>

@@ -1,43 +1,92 @@
-import type { ServiceInfo } from "@flotilla/client";
+import type { IngressInfo, NetworkInfo, ServiceInfo } from "@flotilla/client";
 import type { VNode } from "preact";
-import { call } from "../../api/http.js";
+import { call, ifNotFound } from "../../api/http.js";
 import { Few, Loaded, Section } from "../../components/basics.js";
 import { Table } from "../../components/table.js";
+import { machines } from "../../state/cluster.js";
 import type { Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 
-/** A name under which units are reachable, and the addresses of the healthy ones. */
+/** A name or address at which units are reachable, and the addresses of the healthy ones. */
 interface Endpoint {
   readonly type: string;
   readonly name: string;
-  readonly addresses: readonly string[];
+  readonly backends: readonly string[];
 }
 
-function discovered(services: readonly ServiceInfo[], names: ReadonlySet<string>): Endpoint[] {
+type Names = ReadonlySet<string>;
+
+function ingressRoutes(ingress: IngressInfo | undefined, names: Names): Endpoint[] {
+  return (ingress?.routes ?? [])
+    .filter(({ backends }) => backends.some(({ unit }) => names.has(unit)))
+    .map(({ host, path, certificate, backends }) => ({
+      type: certificate ? `Ingress, certificate ${certificate.state}` : "Ingress",
+      name: `${certificate ? "https" : "http"}://${host}${path}`,
+      backends: backends.flatMap(({ healthy, address }) => (healthy && address) || []),
+    }));
+}
+
+function networkEndpoints(network: NetworkInfo | undefined, names: Names): Endpoint[] {
+  const attached = (network?.attachments ?? []).filter(({ unit }) => names.has(unit));
+  const published = attached.flatMap(({ machine, address, ports }) =>
+    ports.map(({ ip, host, container, count, protocol }) => {
+      const at = ip ?? machines.value.find(({ id }) => id === machine)?.ip;
+      const range = (first: number): string =>
+        count > 1 ? `${first}-${first + count - 1}` : `${first}`;
+      const name = `${at}:${range(host)}/${protocol}`;
+      return { type: "Published port", name, backends: [`${address}:${range(container)}`] };
+    }),
+  );
+  const aliases = new Set(
+    attached.flatMap(({ networks }) =>
+      networks.flatMap(({ name, aliases }) => aliases.map((alias) => `${name}/${alias}`)),
+    ),
+  );
+  const services = (network?.services ?? [])
+    .filter(({ network, name }) => aliases.has(`${network}/${name}`))
+    .map(({ network, name, address, backends }) => ({
+      type: `Service on ${network}`,
+      name: `${name} (${address})`,
+      backends,
+    }));
+  return [...published, ...services];
+}
+
+function discovered(services: readonly ServiceInfo[], names: Names): Endpoint[] {
   return services.flatMap(({ service, endpoints }) => {
     // An endpoint's ID is UNIT@MACHINE.
     const own = endpoints.filter(({ id }) => names.has(id.slice(0, id.lastIndexOf("@"))));
-    const addresses = own.map(({ host, port }) => `${host}:${port}`);
-    return own.length === 0 ? [] : { type: "Service discovery", name: service, addresses };
+    const backends = own.map(({ host, port }) => `${host}:${port}`);
+    return own.length === 0 ? [] : { type: "Service discovery", name: service, backends };
   });
 }
 
 export function Endpoints({ units }: { readonly units: readonly Unit[] }): VNode {
   const names = new Set(units.map(({ name }) => name));
-  const query = useQuery((signal) => call("GET /flotilla/v1/services", { signal }));
+  const query = useQuery((signal) =>
+    Promise.all([
+      call("GET /flotilla/v1/ingress", { signal }).catch(ifNotFound),
+      call("GET /flotilla/v1/network", { signal }).catch(ifNotFound),
+      call("GET /flotilla/v1/services", { signal }),
+    ]),
+  );
   return (
     <Section title="Endpoints">
       <Loaded query={query}>
-        {(services) => (
+        {([ingress, network, services]) => (
           <Table
             label="Endpoints"
-            rows={discovered(services, names)}
-            keyOf={({ type, name }) => `${type}/${name}`}
+            rows={[
+              ...ingressRoutes(ingress, names),
+              ...networkEndpoints(network, names),
+              ...discovered(services, names),
+            ]}
+            keyOf={({ type, name, backends }) => `${type} ${name} ${backends[0]}`}
             empty="No endpoint is published."
             columns={{
-              Name: ({ name }) => name,
+              Endpoint: ({ name }) => name,
               Type: ({ type }) => type,
-              "Healthy instances": ({ addresses }) => <Few items={addresses} />,
+              Backends: ({ backends }) => <Few items={backends} />,
             }}
           />
         )}

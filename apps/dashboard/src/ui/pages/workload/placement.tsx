@@ -14,7 +14,10 @@ export function Placement({ name }: { readonly name: string }): VNode {
       <Loaded query={query}>
         {({ reason, machines, target, departures = [] }) => (
           <>
-            <p>{reason}</p>
+            <p>
+              <span class="muted">Scheduler: </span>
+              {reason}
+            </p>
             {departures.map((left) => (
               <p key={left.at} class="note idle">
                 Left {left.name} <Ago time={left.at} />: {left.reason}
