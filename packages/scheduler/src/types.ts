@@ -69,6 +69,15 @@ export interface Tie {
   readonly reason: string;
 }
 
+/** Ports of a machine that only one unit can have. */
+export interface PortClaim {
+  readonly first: number;
+  readonly last: number;
+  readonly protocol: "tcp" | "udp";
+  /** All of the machine's addresses by default. */
+  readonly ip?: string;
+}
+
 /** A unit with all that decides where it runs. */
 export interface UnitJob {
   readonly name: string;
@@ -96,6 +105,11 @@ export interface UnitJob {
   readonly finished?: boolean;
   /** Applies in addition to MachineID=. It has no effect on a global unit. */
   readonly tie?: Tie | undefined;
+  /**
+   * The unit is not given a machine where another has one of these. They never make a placed unit
+   * move, and never keep a global unit from a machine.
+   */
+  readonly ports?: readonly PortClaim[];
 }
 
 /** What is: everything that a decision depends on. Unit names and machine IDs are unique. */
@@ -135,6 +149,7 @@ export interface Refusal {
     | "MachineOf"
     | "Conflicts"
     | "Replaces"
+    | "Ports"
     | "CPU"
     | "Memory"
     | "Tasks"

@@ -3,6 +3,7 @@ import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units"
 import type { ClusterView } from "./cluster-view.js";
 import { isBatch, isClusterTimer, isFinished, launchOf, triggeredBy } from "./launch.js";
 import { withFacts } from "./machine-facts.js";
+import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
 
@@ -58,7 +59,15 @@ export function jobFrom(
 ): UnitJob | undefined {
   if (model === undefined || isClusterTimer(model)) return undefined;
   const requests = requestsOf(model, placement);
-  return { name, desired, fleet: besideTriggered(model), ...placement, requests };
+  const ports = portClaimsOf(model);
+  return {
+    name,
+    desired,
+    fleet: besideTriggered(model),
+    ...placement,
+    requests,
+    ...(ports.length > 0 && { ports }),
+  };
 }
 
 /** A socket, path or automount goes where the unit is that it starts, as if MachineOf= said so. */

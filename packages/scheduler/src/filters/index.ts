@@ -9,6 +9,7 @@ import type { Filter } from "./filter.js";
 import { machineId } from "./machine-id.js";
 import { machineMetadata } from "./machine-metadata.js";
 import { machineOf } from "./machine-of.js";
+import { ports } from "./ports.js";
 import { replaces } from "./replaces.js";
 import { RESOURCE_FILTERS } from "./resources.js";
 
@@ -22,6 +23,7 @@ const FILTERS: readonly Filter[] = [
   replaces,
   failures,
   ...RESOURCE_FILTERS,
+  ports,
 ];
 
 /** What counts for a global unit: no other option may stand with Global=. */
@@ -75,7 +77,8 @@ export function passesRules(unit: UnitNode, machine: MachineNode, cluster: Clust
     fitsAtAll(unit, machine, cluster) &&
     cluster.hasPeers(unit, machine) &&
     !cluster.hasConflict(unit, machine) &&
-    replaces.passes(unit, machine, cluster)
+    replaces.passes(unit, machine, cluster) &&
+    ports.passes(unit, machine, cluster)
   );
 }
 

@@ -16,6 +16,7 @@ const UNSAID: Statement = {
   failedOn: NONE,
   finished: false,
   tie: undefined,
+  ports: NONE,
 };
 
 /**
@@ -33,9 +34,22 @@ export function statementOf(job: UnitJob): Statement {
     spread = UNSAID.spread,
     failedOn = UNSAID.failedOn,
     finished = UNSAID.finished,
+    ports = UNSAID.ports,
   } = copy;
   const { name, desired, fleet, tie } = copy;
-  return { name, desired, fleet, requests, priority, affinity, spread, failedOn, finished, tie };
+  return {
+    name,
+    desired,
+    fleet,
+    requests,
+    priority,
+    affinity,
+    spread,
+    failedOn,
+    finished,
+    tie,
+    ports,
+  };
 }
 
 /** The same without any rule, so that the unit is in nobody's way. */

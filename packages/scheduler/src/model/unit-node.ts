@@ -1,5 +1,5 @@
 import type { RefusalMemory } from "../cluster/refusal-memory.js";
-import type { DesiredState, UnitJob } from "../types.js";
+import type { DesiredState, PortClaim, UnitJob } from "../types.js";
 import type { Glob } from "./glob-index.js";
 import type { MachineNode } from "./machine-node.js";
 import type { Requests } from "./requests.js";
@@ -47,6 +47,7 @@ export interface UnitRules {
   readonly conflicts: readonly Glob[];
   readonly replaces: Glob | undefined;
   readonly requests: Requests;
+  readonly ports: readonly PortClaim[];
   readonly shape: Shape;
   readonly affinity: AffinityTiers | undefined;
   readonly spreads: readonly SpreadGroup[];
@@ -131,6 +132,10 @@ export class UnitNode {
 
   get requests(): Requests {
     return this.#rules.requests;
+  }
+
+  get ports(): readonly PortClaim[] {
+    return this.#rules.ports;
   }
 
   get shape(): Shape {

@@ -119,6 +119,7 @@ export class Units {
           ? undefined
           : this.#declare(fleet.replaces, fresh),
       requests: this.#requestsOf(requests),
+      ports: said.ports,
       shape: this.#fit.shape(fleet.machineMetadata),
       affinity: this.#fit.affinity(said.affinity),
       spreads: spread.length === 0 ? NONE : this.#spreadGroups(said.name, spread),
@@ -251,6 +252,7 @@ function alike(a: Statement, b: Statement): boolean {
     one.global === other.global &&
     one.machineId === other.machineId &&
     a.tie === b.tie &&
+    a.ports === b.ports &&
     one.replaces === other.replaces &&
     one.machineMetadata.size + other.machineMetadata.size === 0 &&
     sameList(one.conflicts, other.conflicts) &&
@@ -285,7 +287,8 @@ function kindKey(unit: UnitNode): string {
   const ids = (globs: readonly Glob[]): string => globs.map(({ id }) => id).join();
   return (
     `${shape.id} ${machineId ?? ""} ${unit.failedOn.join()} ${cpu} ${memory} ${tasks} ${priority} ` +
-    `${ids(conflicts)} ${ids(matches)} ${replaces?.id ?? ""} ${peers.map(({ name }) => name).join()}`
+    `${ids(conflicts)} ${ids(matches)} ${replaces?.id ?? ""} ${peers.map(({ name }) => name).join()}` +
+    (unit.ports.length === 0 ? "" : JSON.stringify(unit.ports))
   );
 }
 

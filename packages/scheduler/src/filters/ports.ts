@@ -1,0 +1,41 @@
+import type { MachineNode } from "../model/machine-node.js";
+import { byName, type UnitNode } from "../model/unit-node.js";
+import type { PortClaim } from "../types.js";
+import type { Filter } from "./filter.js";
+
+function overlap(a: PortClaim, b: PortClaim): boolean {
+  const sharesAddress = a.ip === undefined || b.ip === undefined || a.ip === b.ip;
+  return a.protocol === b.protocol && a.first <= b.last && b.first <= a.last && sharesAddress;
+}
+
+/** Units that MachineOf= joins may name the same port, as a socket and its service do. */
+function areTogether(unit: UnitNode, other: UnitNode): boolean {
+  return unit.peers.some((peer) => peer.unit === other || other.peers.includes(peer));
+}
+
+/** Returns the first port that both units need, as in `8080/tcp`. */
+function sharedPort(unit: UnitNode, other: UnitNode): string | undefined {
+  for (const theirs of other.ports) {
+    const own = unit.ports.find((each) => overlap(each, theirs));
+    if (own === undefined) continue;
+    return areTogether(unit, other)
+      ? undefined
+      : `${Math.max(own.first, theirs.first)}/${own.protocol}`;
+  }
+  return undefined;
+}
+
+function usersOf(unit: UnitNode, machine: MachineNode): UnitNode[] {
+  return machine.units().filter((other) => sharedPort(unit, other) !== undefined);
+}
+
+/** A unit does not go to a machine where one of its ports is taken. It never leaves one for that. */
+export const ports: Filter = {
+  option: "Ports",
+  passes: (unit, machine) =>
+    unit.ports.length === 0 || machine.has(unit) || usersOf(unit, machine).length === 0,
+  explain(unit, machine) {
+    const user = usersOf(unit, machine).sort(byName)[0]!;
+    return `port ${sharedPort(unit, user)} is used by ${user.name}`;
+  },
+};
