@@ -49,7 +49,12 @@ export class ServingUnits implements Disposable {
 
   /** Call this if a unit's health has changed, or if it keeps running after {@link withdraw}. */
   refresh(unit: string): void {
-    if (this.#running.has(unit)) void this.#sink?.(unit, this.isServing(unit));
+    if (this.#running.has(unit)) this.report(unit);
+  }
+
+  /** Reports the state of any unit again. */
+  report(unit: string): void {
+    void this.#sink?.(unit, this.isServing(unit));
   }
 
   /** Takes a unit that is about to stop out of its services, and waits until that has taken effect. */

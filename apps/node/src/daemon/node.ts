@@ -29,6 +29,7 @@ import { UnitModels } from "../state/unit-models.js";
 import type { NodeStore } from "../store/node-store.js";
 import { openStore } from "../store/open-store.js";
 import { machineAccess } from "./access.js";
+import { openContainerNames } from "./container-names.js";
 import type { Feature } from "./feature.js";
 import { openImages } from "./images.js";
 import { openIngress } from "./ingress.js";
@@ -100,7 +101,14 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const peers = new Peers({ view, authenticator, tls: () => access.tls });
   authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
   const features: Feature[] = [];
-  for (const open of [openMembership, openImages, openSecrets, openNetwork, openIngress]) {
+  for (const open of [
+    openMembership,
+    openImages,
+    openSecrets,
+    openNetwork,
+    openContainerNames,
+    openIngress,
+  ]) {
     const feature = await open({ ...known, directory, member: store, peers });
     closers.push({ what: open.name, close: async () => feature.close?.() });
     features.push(feature);

@@ -54,8 +54,12 @@ export class NameService {
   async #send(): Promise<void> {
     if (this.#isClosed) return;
     try {
-      this.#server ??= this.#start();
-      await this.#server.update(this.#state());
+      const state = this.#state();
+      // A machine that has never run a container needs no server.
+      if (this.#server !== undefined || state.table?.clients.length) {
+        this.#server ??= this.#start();
+        await this.#server.update(state);
+      }
       this.problem = undefined;
       this.#retryMs = RETRY_MS_MIN;
     } catch (error) {
