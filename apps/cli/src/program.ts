@@ -21,6 +21,7 @@ import { addNetwork } from "./commands/network.js";
 import { addPlan } from "./commands/plan.js";
 import { addRaft } from "./commands/raft/index.js";
 import { addSecrets } from "./commands/secrets/index.js";
+import { addServiceConfig } from "./commands/service-config.js";
 import { sshCommand } from "./commands/ssh.js";
 import { superviseCommand } from "./commands/supervise/index.js";
 import { addTokens } from "./commands/token.js";
@@ -56,6 +57,7 @@ export function createProgram(environment: Environment): Command {
   program.commandsGroup("What they do:");
   addInspection(program, context);
   addLists(program, context);
+  addServiceConfig(program, context);
   addEvents(program, context);
   addTop(program, context);
   addDashboard(program, context, environment);

@@ -36,6 +36,7 @@ const LATER_VERBS = [
   "network",
   "run",
   "secret",
+  "service-config",
 ];
 
 /**

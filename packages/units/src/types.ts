@@ -403,6 +403,8 @@ export interface FlotillaSection {
   readonly service?: string;
   readonly port?: number;
   readonly protocol: "tcp" | "udp";
+  /** ServiceConfig=: settings to publish with the endpoint. `${HOST}` and `${PORT}` stand for its address. */
+  readonly serviceConfig?: Readonly<Record<string, string>>;
   /**
    * What becomes of the unit on a machine that the cluster no longer hears: it goes on, though it may be
    * started elsewhere, or it ends before that.

@@ -10,15 +10,16 @@ export function endpointOf(
   model: UnitModel | undefined,
   address: string | undefined,
 ): ServiceEndpoint | undefined {
-  const { service, port, protocol = "tcp" } = model?.flotilla ?? {};
+  const { service, port, protocol = "tcp", serviceConfig: config } = model?.flotilla ?? {};
   if (service === undefined || port === undefined) return undefined;
-  if (address === undefined) return { service, port, protocol };
+  const endpoint = { service, port, protocol, ...(config && { config }) };
+  if (address === undefined) return endpoint;
   for (const { ip = "0.0.0.0", host, container, ...rest } of model?.container?.publishedPorts ??
     []) {
     const matches = rest.protocol === protocol && container.first <= port && port <= container.last;
     if (!matches || host === undefined || ip.startsWith("127.")) continue;
     const published = host.first + port - container.first;
-    return { service, port: published, protocol, ...(ip !== "0.0.0.0" && { host: ip }) };
+    return { ...endpoint, port: published, ...(ip !== "0.0.0.0" && { host: ip }) };
   }
-  return { service, port, protocol, host: address };
+  return { ...endpoint, host: address };
 }

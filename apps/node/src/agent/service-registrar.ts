@@ -1,3 +1,4 @@
+import { isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type KeyValue as DiscoveryStore, type Registration, register } from "@flotilla/discovery";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
@@ -9,6 +10,8 @@ import { messageOf } from "../errors.js";
 export type ServiceEndpoint = Required<Pick<FlotillaSection, "service" | "port" | "protocol">> & {
   /** The machine's address by default. */
   readonly host?: string;
+  /** ServiceConfig=, in which `${HOST}` and `${PORT}` have yet to be replaced. */
+  readonly config?: Readonly<Record<string, string>>;
 };
 
 export interface ServiceRegistrarOptions {
@@ -122,12 +125,28 @@ export class ServiceRegistrar implements AsyncDisposable {
       const endpoint = endpointOf(unit);
       if (registration !== undefined || endpoint === undefined) return registration;
       const id = `${unit}@${machineId.slice(0, 8)}`;
-      const made = await register(store, { host, ...endpoint, id, domain, ttlSeconds });
-      log.info({ unit, host, ...endpoint }, "registered in discovery");
+      const made = await register(store, {
+        ...located({ host, ...endpoint }),
+        id,
+        domain,
+        ttlSeconds,
+      });
+      log.info({ unit, host, ...endpoint, config: undefined }, "registered in discovery");
       return made;
     } catch (error) {
       log.warn({ unit, reason: messageOf(error) }, "discovery registration failed");
       return present ? registration : undefined;
     }
   }
+}
+
+/** Fills in the endpoint's address in its configuration. An IPv6 address gets brackets, as URLs need. */
+function located(endpoint: ServiceEndpoint & { readonly host: string }): typeof endpoint {
+  const { config, host, port } = endpoint;
+  if (config === undefined) return endpoint;
+  const values = { HOST: isIPv6(host) ? `[${host}]` : host, PORT: String(port) };
+  const fill = (text: string): string =>
+    text.replace(/\$\{(HOST|PORT)\}/g, (_, name: keyof typeof values) => values[name]);
+  const entries = Object.entries(config).map(([name, text]) => [name, fill(text)]);
+  return { ...endpoint, config: Object.fromEntries(entries) };
 }

@@ -441,6 +441,7 @@ Spread The metadata key over whose values instances are spread.
 X-Flotilla.Service The name under which the unit is found while it runs.
 Port The port that goes with it.
 Protocol tcp or udp.
+X-Flotilla.ServiceConfig NAME=VALUE to publish with the service, such as a connection string. \${HOST} and \${PORT} stand for its address.
 WhenCutOff keep lets the unit run on a machine that the cluster does not hear; stop ends it before it starts elsewhere.
 X-Flotilla.Sticky yes keeps the unit on its first machine, also while that is down, until flotilla move; no allows it to leave its local data behind.
 X-Flotilla.Machine Names of the only machines that may run the unit.

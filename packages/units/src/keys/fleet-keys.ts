@@ -7,6 +7,7 @@ import { ingressRules } from "./ingress-keys.js";
 import { machineNames } from "./machine-keys.js";
 import { oneOf, opaque, requiredBoolean } from "./scalar-types.js";
 import { configUses, secretUses } from "./secret-keys.js";
+import { serviceConfigEntries } from "./service-config-key.js";
 import { type KeyTable, keys, renamed, type ValueContext, type ValueType } from "./value-type.js";
 import { startConditions } from "./wait-for-keys.js";
 
@@ -192,6 +193,7 @@ export const FLOTILLA_KEYS: KeyTable = {
   Service: { type: serviceName },
   Port: { type: port },
   Protocol: { type: protocol },
+  ServiceConfig: { type: serviceConfigEntries },
   WhenCutOff: { type: whenCutOff },
   Sticky: { type: requiredBoolean },
   Machine: { type: machineNames },

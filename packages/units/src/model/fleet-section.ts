@@ -17,6 +17,7 @@ import { configUses, secretUses } from "../keys/secret-keys.js";
 import { startConditions } from "../keys/wait-for-keys.js";
 import type { FleetSection, FlotillaSection } from "../types.js";
 import { pathMatch } from "../values/path-match.js";
+import { readServiceConfig } from "./service-config.js";
 import type { Settings } from "./settings.js";
 
 const SECTION = "X-Fleet";
@@ -118,6 +119,7 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
     ...(number === undefined ? {} : { port: number }),
     ...(sticky === undefined ? {} : { sticky }),
     ...(machines.length === 0 ? {} : { machines }),
+    ...readServiceConfig(settings, service !== undefined && number !== undefined),
     ...(secrets.length === 0 ? {} : { secrets }),
     ...(configs.length === 0 ? {} : { configs }),
     ...(ingress.length === 0 ? {} : { ingress }),
