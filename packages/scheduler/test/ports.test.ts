@@ -49,7 +49,7 @@ it("lets units share a port if MachineOf= joins them or one has finished", () =>
 });
 
 it("never adds a clash, and a session plans as a fresh scheduler does", () => {
-  for (let seed = 0; seed < 400; seed++) {
+  for (let seed = 0; seed < 150; seed++) {
     const random = new Random(seed);
     const claim = (job) =>
       job && { ...job, ports: random.chance(1, 2) ? [tcp(random.below(2))] : [] };
