@@ -67,7 +67,7 @@ export function serviceKeys(
           "dockerfile: D.prod",
           `args: ${pairs("TAG", "UNSET", "A")}`,
           "target: prod",
-          "secrets: [token]",
+          "secrets: [{source: token}]",
           `labels: ${pairs("a")}`,
           "cache_from: [a]",
           "tags: [t]",
