@@ -174,6 +174,11 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     },
     log,
   });
+  let { watches } = view;
+  view.onChange(() => {
+    if (view.watches !== watches) publisher.reconcile(view.states);
+    watches = view.watches;
+  });
   presence.onBeat(() => held.lookAgain());
   held.decideBy((name) => agent.mayStart(name));
   const registrar = new ServiceRegistrar({

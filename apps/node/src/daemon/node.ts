@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import type { Health } from "@flotilla/client";
 import { instanceLabel, register, startDnsServer } from "@flotilla/discovery";
+import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { formatAddress, parseAddress } from "../address.js";
 import { MachinePresence } from "../agent/machine-presence.js";
@@ -26,7 +27,7 @@ import { isMachineCertificate } from "../state/identity.js";
 import { registryKeys } from "../state/keys.js";
 import { Registry } from "../state/registry.js";
 import { UnitModels } from "../state/unit-models.js";
-import type { NodeStore } from "../store/node-store.js";
+import { daemonStore } from "../store/daemon-store.js";
 import { openStore } from "../store/open-store.js";
 import { machineAccess } from "./access.js";
 import { openContainerNames } from "./container-names.js";
@@ -35,6 +36,7 @@ import { openImages } from "./images.js";
 import { openIngress } from "./ingress.js";
 import { openMembership } from "./membership.js";
 import { openNetwork } from "./network.js";
+import { openOperations } from "./operations.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
 import { openSecrets } from "./secrets.js";
 
@@ -84,11 +86,14 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   );
   const { store, signal } = await openStore({ ...options, directory, authorizer, isWorker });
   closers.push({ what: "store", close: () => store.close() });
-  const { keyValue, requestBytes } = store;
+  const adapted = daemonStore(store, { config, prefix: keys.prefix, log });
+  const { keyValue } = adapted;
+  const { requestBytes } = store;
 
   const view = new ClusterView({
     store: keyValue,
     keys,
+    resume: !adapted.isForeign,
     onError: (error) => log.warn({ reason: messageOf(error) }, "the view of the cluster broke off"),
   });
   policy.view = view;
@@ -100,7 +105,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const authenticator = new Authenticator(view, machineId);
   const peers = new Peers({ view, authenticator, tls: () => access.tls });
   authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
-  const features: Feature[] = [];
+  const features: Feature[] = [openOperations({ ...known, member: store }, adapted)];
   for (const open of [
     openMembership,
     openImages,
@@ -157,13 +162,14 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     return { status: "degraded", machine: machineId, store: reachable, reason };
   }
 
-  const dns = await startDns(config, store, closers);
+  const dns = await startDns(config, keyValue, closers);
   closers.push({ what: "view", close: () => view[Symbol.asyncDispose]() });
   /** What takes part in the cluster, apart: a node that hands over leaves it in another way. */
   const joined: Closer[] = [];
   closers.push({ what: "node", close: () => closeAll(joined, log, storeAnswers) });
 
   const patience = { log, signal, whySilent: () => store.whySilent() };
+  await adapted.prepare(signal);
   await claimCluster(keyValue, keys, config["cluster-id"], patience);
   directory.keepCluster();
   if (!isWorker) {
@@ -228,13 +234,13 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
 
 async function startDns(
   config: Config,
-  store: NodeStore,
+  store: KeyValue,
   closers: Closer[],
 ): Promise<{ readonly address: string } | undefined> {
   if (config["listen-dns"] === "off") return undefined;
   const { host, port } = parseAddress(config["listen-dns"]);
   const { domain, "dns-forward": forward } = config;
-  const server = await startDnsServer(store.keyValue, { host, port, domain, forward });
+  const server = await startDnsServer(store, { host, port, domain, forward });
   closers.push({ what: "dns", close: () => server.close() });
   return { address: formatAddress({ host, port: server.port }) };
 }

@@ -13,7 +13,7 @@ import type { Feature, FeatureContext } from "./feature.js";
 
 /** Adds doctor's checks of the store and the engine, and the compaction of an external etcd. */
 export function openOperations(
-  { config, member, store, keys, view }: FeatureContext,
+  { config, member, store, keys, view }: Omit<FeatureContext, "directory" | "peers">,
   { refused, isForeign }: DaemonStore,
 ): Feature {
   const client = isForeign ? member.client : undefined;
