@@ -13,6 +13,7 @@ export const EXPECTED_FAILURES: Readonly<Record<string, string>> = {
   TestCtlV2BackupV3: V2,
   TestCtlV2BackupV3Snapshot: V2,
   TestCtlV2AuthWithCommonName: V2,
+  TestV2CurlClientBoth: "listens with and without TLS on the same port",
   TestV2CurlIssue5182: V2,
   TestEtcdCorruptHash: "damages the bbolt file in a member's directory",
   TestCtlV3Migrate: V2,
