@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 
 const [port, version, unreadyFile = ""] = process.argv.slice(2);
 
-createServer(async (request, response) => {
+const server = createServer(async (request, response) => {
   const { url, headers } = request;
   if (url === "/ready" && existsSync(unreadyFile)) response.statusCode = 503;
   const body = await text(request);
@@ -16,3 +16,4 @@ createServer(async (request, response) => {
     socket.on("error", () => undefined).pipe(socket);
   })
   .listen(Number(port), "127.0.0.1");
+process.on("SIGTERM", () => server.close(() => process.exit()));

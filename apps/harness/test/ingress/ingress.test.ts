@@ -99,7 +99,7 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", port)}`).join("\n")}
     const { what } = await finding("ingress-certificate-failing", "shop.example.com");
     expect(what).toMatch(/ACME order failed.*self.signed/);
 
-    await manager.ok(...pebble.acmeArguments, "--email", "ops@example.com");
+    await manager.ok(...pebble.acmeArguments);
     const answers = await Promise.all(proxies.map((proxy) => served(proxy, SHOP, trusted)));
     expect(answers[0].serial).toBe(answers[1].serial);
     expect(pebble.issued()).toBe(1);
@@ -125,6 +125,14 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", port)}`).join("\n")}
       "x-forwarded-for": "127.0.0.9",
       "x-forwarded-proto": "https",
     });
+  });
+
+  it("stores valid ACME settings only", async () => {
+    const refused = await manager.flotilla("ingress", "acme", "--directory", "http://127.0.0.1/");
+    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining("https://")]);
+    await expect(manager.api.ingress.setAcme({ email: "nobody" })).rejects.toThrow("e-mail");
+    await expect(manager.api.ingress.setAcme({ ca: "text" })).rejects.toThrow("no PEM certificate");
+    expect((await manager.api.ingress.info()).acme.directory).toBe(pebble.directory);
   });
 
   it("refuses a second unit with the same host and path", async () => {
@@ -162,6 +170,7 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", port)}`).join("\n")}
       "plain.test PORT tls=off",
       "*.apps.test PORT",
       "own.example.com PORT cert=own",
+      "private.internal PORT tls=acme",
     ];
     await start("api.service", backend(ports[2], "api", ...rules));
     const [, proxy] = proxies;
@@ -169,6 +178,7 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", port)}`).join("\n")}
     await served(proxy, "https://a.apps.test", {
       ca: (await manager.api.ingress.info()).internalCa,
     });
+    for (const each of proxies) await served(each, "https://private.internal", trusted);
     expect((await served(proxy, "http://plain.test/x")).echo.url).toBe("/x");
     expect((await served(proxy, `${SHOP}/api/a?b`, trusted)).echo).toMatchObject({
       version: "api",
@@ -205,16 +215,35 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", port)}`).join("\n")}
       for (const machine of [manager, worker]) {
         process.kill(machine.daemon.pid, "SIGUSR2");
         await machine.daemon.exited;
+        machine.start();
+        await machine.printed(/node is up/);
       }
-      for (const machine of [manager, worker]) machine.start();
-      for (const machine of [manager, worker]) await machine.printed(/node is up/);
       await manager.api.restart(`web@${ports[0]}.service`);
     });
     expect(failures).toEqual([]);
     expect((await request(proxies[1], SHOP, trusted)).echo.version).toBe("v2");
     expect([await first.echo("one"), await second.echo("two")]).toEqual(["one", "two"]);
     expect(await manager.pidsOf(INGRESS_UNIT, 2)).toEqual(caddies);
-    expect(pebble.issued()).toBe(1);
+    expect(pebble.issued()).toBe(2);
+  });
+
+  it("retries a request with a body if a backend refuses the connection", async () => {
+    // This unit counts as healthy, but nothing listens on its port.
+    const rules = "Ingress=both.test %i tls=off";
+    const [closed] = await freePorts(1);
+    for (const port of [closed, ports[2]]) {
+      await start(
+        `both@${port}.service`,
+        `[Service]\nExecStart=/bin/sleep 1000\n[X-Flotilla]\n${rules}\n`,
+      );
+    }
+    await waitFor("both backends", async () => {
+      return (await routeOf("both.test")).backends.filter(({ healthy }) => healthy).length === 2;
+    });
+    await served(proxies[0], "http://both.test");
+    for (const body of ["one", "two", "three", "four"]) {
+      expect((await request(proxies[0], "http://both.test", { body })).echo?.body).toBe(body);
+    }
   });
 
   it("configures a Caddy that has crashed", async () => {

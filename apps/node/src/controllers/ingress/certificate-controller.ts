@@ -4,8 +4,10 @@ import { messageOf } from "../../errors.js";
 import type { CertificateStore, HostState } from "../../ingress/certificates/certificate-store.js";
 import type { Issuer } from "../../ingress/certificates/issuer.js";
 import {
+  type Failure,
   nextAction,
   nextFailure,
+  renewalTime,
   type Source,
   type Wanted,
 } from "../../ingress/certificates/next-action.js";
@@ -113,20 +115,23 @@ export class CertificateController implements LeaderDuty {
   ): Promise<void> {
     const { certificates, issuer, log } = this.#options;
     const { host, known } = state;
+    const failed = (reason: string): Failure => {
+      const error = `${FAILED[source]}: ${reason}`.slice(0, ERROR_LENGTH_MAX);
+      log.warn({ host, reason: error }, "cannot obtain a certificate");
+      return nextFailure(known?.value.failure, { attempt, error }, Date.now(), Math.random());
+    };
     try {
-      await certificates.putCertificate(
-        state,
-        await issuer.obtain(source, rule, signal),
-        undefined,
-      );
+      const made = await issuer.obtain(source, rule, signal);
+      // Without a backoff, a wrong clock would cause one order after another.
+      const isDue = source === "acme" && renewalTime(made) <= Date.now();
+      const failure = isDue
+        ? failed("the new certificate is already due; check the clock")
+        : undefined;
+      await certificates.putCertificate(state, made, failure);
       log.info({ host, source }, "obtained a certificate");
     } catch (cause) {
       signal.throwIfAborted();
-      const error = `${FAILED[source]}: ${messageOf(cause)}`.slice(0, ERROR_LENGTH_MAX);
-      log.warn({ host, reason: error }, "cannot obtain a certificate");
-      const previous = known?.value.failure;
-      const failure = nextFailure(previous, { attempt, error }, Date.now(), Math.random());
-      await certificates.putFailure(state, failure);
+      await certificates.putFailure(state, failed(messageOf(cause)));
     }
   }
 

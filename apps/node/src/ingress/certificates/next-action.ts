@@ -44,7 +44,10 @@ export function sourceOf({ host, tls }: IngressRule, hasDirectory: boolean): Sou
 }
 
 /** A certificate is renewed after two thirds of its lifetime, as Let's Encrypt recommends. */
-export function renewalTime({ notBefore, notAfter }: Issued): number {
+export function renewalTime({
+  notBefore,
+  notAfter,
+}: Pick<Issued, "notBefore" | "notAfter">): number {
   return Math.round(notBefore + ((notAfter - notBefore) * 2) / 3);
 }
 

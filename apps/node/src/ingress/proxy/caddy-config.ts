@@ -50,7 +50,6 @@ export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
  */
 export function caddyConfig(input: CaddyInput): CaddyConfig {
   const { paths, rules, certificates, thumbprint } = input;
-  const secure = rules.filter(({ tls }) => tls !== "off");
   const plain = rules.filter(({ tls }) => tls === "off");
   const common = {
     automatic_https: { disable: true },
@@ -70,7 +69,7 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
   const https = {
     ...common,
     listen: [input.https],
-    routes: proxyRoutes(secure, input, select),
+    routes: proxyRoutes(rules, input, (rule) => (rule.tls === "off" ? [notFound()] : select(rule))),
     tls_connection_policies: connectionPolicies(certificates),
   };
   const pairs = new Map([...certificates.values()].map((pair) => [tagOf(pair), pair]));
@@ -101,8 +100,7 @@ function proxyRoutes(
     ],
     handle: handlers(rule),
   }));
-  const notFound = { group: "routes", handle: [respond(404, "No route matches this request.\n")] };
-  return [...routes, notFound, ...forward(input)];
+  return [...routes, { group: "routes", handle: [notFound()] }, ...forward(input)];
 }
 
 function select(rule: IngressRule): object[] {
@@ -190,6 +188,10 @@ function redirect(https: string): object {
   const port = https.slice(https.lastIndexOf(":"));
   const location = `https://{http.request.host}${port === ":443" ? "" : port}{http.request.uri}`;
   return { handler: "static_response", status_code: 308, headers: { Location: [location] } };
+}
+
+function notFound(): object {
+  return respond(404, "No route matches this request.\n");
 }
 
 function respond(status: number, body: string): object {

@@ -21,12 +21,15 @@ const client = new acme.Client({
   backoffMin: 250,
   backoffMax: 10_000,
 });
+// For an existing account this becomes an update, which CAs may refuse without a `contact` field.
+await client.createAccount({
+  termsOfServiceAgreed: true,
+  contact: email === undefined ? [] : [`mailto:${email}`],
+});
 // A common name has at most 64 bytes, and CAs read only the alternative names.
 const [, csr] = await acme.crypto.createCsr({ altNames: [host] }, key);
 const chain = await client.auto({
   csr,
-  ...(email !== undefined && { email }),
-  termsOfServiceAgreed: true,
   challengePriority: ["http-01"],
   // Every proxy answers all challenges of this account, so there is nothing to publish or verify.
   skipChallengeVerification: true,
