@@ -28,6 +28,10 @@ need zstd zstd
 need getfattr attr
 need ip iproute2
 need nft nftables
+need conntrack conntrack
+need iptables iptables
+need wg wireguard-tools
+need wireguard-go wireguard-go
 need tini-static tini
 need redis-server redis-server
 [ -x /usr/sbin/nginx ] || missing="$missing nginx"

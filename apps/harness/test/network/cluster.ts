@@ -16,10 +16,10 @@ export const BUSYBOX = "localhost/busybox:1";
 export const canRunNetworkCluster =
   canCreateNetworks() &&
   existsSync("/bin/busybox") &&
-  ["nft", "conntrack"].every((program) => spawnSync(program, ["--version"]).status === 0) &&
+  ["nft", "conntrack", "curl"].every((program) => spawnSync(program, ["--version"]).status === 0) &&
   (await checkContainerSupport()).available;
 if (!canRunNetworkCluster) {
-  console.warn("skipped: needs root, crun, busybox-static, iproute2, nftables and conntrack");
+  console.warn("skipped: needs root, crun, busybox-static, curl, iproute2, nftables and conntrack");
 }
 
 /** Runs a command in a host's network namespace. A non-zero exit is a result, not an error. */
@@ -49,6 +49,11 @@ export class NetworkMachine extends Machine {
     return this.host.ip;
   }
 
+  /** Prefix this to a command to run it on the machine, with its processes and mounts. */
+  get enter(): readonly string[] {
+    return this.#power.boot!.enter;
+  }
+
   /** Runs the CLI in the machine's network, with the test's files and working directory. */
   override flotilla(...args: string[]): Promise<RunResult> {
     const [command, ...rest] = [...this.host.enter, process.execPath, FLOTILLA, ...args];
@@ -57,7 +62,7 @@ export class NetworkMachine extends Machine {
 
   /** Runs a command on the machine, with its processes and mounts. */
   exec(...command: string[]): Promise<RunResult> {
-    const [first, ...rest] = [...this.#power.boot!.enter, ...command];
+    const [first, ...rest] = [...this.enter, ...command];
     return run(first, rest, { env: this.env });
   }
 

@@ -3,7 +3,8 @@ import * as v from "valibot";
 const RANGE_HINT =
   "must be auto or an IPv4 network with a prefix of /8 to /20, such as 10.210.0.0/16";
 
-function isRange(text: string): boolean {
+/** Tells whether a text is a valid range for the container network. */
+export function isRange(text: string): boolean {
   const [, address = "", prefix = ""] = /^([\d.]+)\/(\d\d?)$/.exec(text) ?? [];
   if (!v.is(v.pipe(v.string(), v.ipv4()), address) || +prefix < 8 || +prefix > 20) return false;
   const octets = address.split(".").map(Number);

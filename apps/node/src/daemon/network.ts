@@ -9,6 +9,8 @@ import { clusterFindings, errorFinding, machineFindings } from "../network/findi
 import { MachineNetwork } from "../network/machine-network.js";
 import type { Feature, FeatureContext, RunningParts } from "./feature.js";
 
+const CAPABILITY = "network";
+
 const networks = new WeakMap<DataDirectory, MachineNetwork>();
 
 /** The machine's container network, for features that open later. Undefined if it is off or unavailable. */
@@ -33,7 +35,7 @@ export async function openNetwork(context: FeatureContext): Promise<Feature> {
   if (network !== undefined) networks.set(directory, network);
 
   return {
-    capabilities: network === undefined ? [] : ["network"],
+    capabilities: network === undefined ? [] : [CAPABILITY],
     hooks: network === undefined ? [] : [networkHook(network)],
     checks: {
       cluster: () => clusterFindings(view),
@@ -46,6 +48,7 @@ export async function openNetwork(context: FeatureContext): Promise<Feature> {
     start(parts) {
       networkRoutes(parts.router, view, network?.unreachable ?? new Set());
       parts.engine?.addDuty("network", new NetworkController({ ...context, log }));
+      network?.onChange(() => advertise(context, parts, network));
       network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
     },
     async close() {
@@ -65,6 +68,21 @@ function networkHook(network: MachineNetwork): PreparationHook {
     adopt: async ({ name }) => ({ network: await network.adopt(name) }),
     release: (name) => network.detach(name),
   };
+}
+
+/** A machine that cannot connect containers gets none. One that still runs some keeps them. */
+function advertise(
+  { view, machineId }: FeatureContext,
+  { presence }: RunningParts,
+  network: MachineNetwork,
+): void {
+  const current = view.machines.get(machineId)?.value.capabilities;
+  const isUsable = network.failure === undefined || network.local().length > 0;
+  if (current === undefined || current.includes(CAPABILITY) === isUsable) return;
+  const others = current.filter((name) => name !== CAPABILITY);
+  const capabilities = isUsable ? [...others, CAPABILITY].sort() : others;
+  // The next heartbeat repeats an update that fails.
+  presence.update({ capabilities }, AbortSignal.timeout(5_000)).catch(() => undefined);
 }
 
 function isUp({ units }: RunningParts, unit: string): boolean {

@@ -47,7 +47,7 @@ export interface AttachRequest
 /** How often the host is checked for changes by other programs. */
 const REPAIR_MS = 15_000;
 /** The pause before a failed write or pass is repeated. */
-const RETRY_MS = 1_000;
+const RETRY_MS = 500;
 /** How long a caller waits for the store. The write is retried after that. */
 const STORE_WAIT_MS = 2_000;
 /** How long a container waits for the leader to lease this machine a subnet. */
@@ -79,6 +79,7 @@ export class MachineNetwork {
   #repair: NodeJS.Timeout | undefined;
   #reserving: Promise<unknown> = Promise.resolve();
   #startFailure: unknown;
+  #wasFailing = false;
   #isUp: (unit: string) => boolean = () => true;
 
   constructor(options: MachineNetworkOptions) {
@@ -260,10 +261,11 @@ export class MachineNetwork {
 
   #wake(): void {
     if (this.#abort.signal.aborted || this.#kernel === undefined) return;
-    const { failure } = this.#kernel;
     const steps = [this.#kernel.sync(), this.#publishing.run()];
     void Promise.allSettled(steps).then(([applied, published]) => {
-      if (failure !== undefined || applied?.status === "rejected") this.#notify();
+      const isFailing = this.failure !== undefined;
+      if (isFailing || this.#wasFailing) this.#notify();
+      this.#wasFailing = isFailing;
       // A host that was never set up has a lasting fault, and waits for the next check.
       const isTransient = applied?.status === "rejected" && this.applied !== undefined;
       if (!(isTransient || published?.status === "rejected") || this.#abort.signal.aborted) return;

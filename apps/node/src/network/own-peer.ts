@@ -1,5 +1,4 @@
 import { lookup } from "node:dns/promises";
-import { existsSync } from "node:fs";
 import { isIPv4 } from "node:net";
 import { join } from "node:path";
 import {
@@ -37,8 +36,9 @@ export async function loadWireguard(directory: string): Promise<Wireguard | unde
   const implementation = await detectWireguard();
   if (implementation === undefined) return undefined;
   const file = join(directory, "wireguard.json");
-  if (!existsSync(file)) writeJsonFile(file, { privateKey: generateWireguardKey() });
-  const { privateKey } = readJsonFile(file, v.object({ privateKey: v.string() }));
+  const saved = readJsonFile(file, v.object({ privateKey: v.string() }));
+  const privateKey = saved?.privateKey ?? generateWireguardKey();
+  if (saved === undefined) writeJsonFile(file, { privateKey });
   return { privateKey, isUserspace: implementation !== "kernel" };
 }
 

@@ -7,6 +7,7 @@ import {
   overlaps,
   serviceRange,
 } from "@flotilla/network";
+import { isRange } from "../../config/network-options.js";
 import type { Records } from "../../state/records.js";
 
 type Peer = Records["networkPeer"];
@@ -65,7 +66,7 @@ function nextRange(
   isInUse: boolean,
 ): string | undefined {
   if (current !== undefined && isInUse) return current;
-  const required = peers.find((peer) => /\/(8|9|1\d|20)$/.test(peer.requiredRange ?? ""));
+  const required = peers.find((peer) => isRange(peer.requiredRange ?? ""));
   if (required !== undefined) return required.requiredRange;
   const used = peers.flatMap(({ routes, endpoint }) => [...routes, `${endpoint}/32`]);
   if (current !== undefined && !used.some((route) => overlaps(current, route))) return current;

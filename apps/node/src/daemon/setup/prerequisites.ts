@@ -3,6 +3,12 @@ import { delimiter, join } from "node:path";
 import { NodeError } from "../../errors.js";
 import { warn } from "./report.js";
 
+const NETWORK_PROGRAMS = [
+  ["ip", "iproute2", "container networks need it"],
+  ["conntrack", "conntrack", "without it connections to a dead container hang"],
+  ["wg", "wireguard-tools", "without it container traffic between machines is unencrypted"],
+] as const;
+
 /** Returns the path of a program in the directories of `path`. */
 export function findProgram(name: string, path: string): string | undefined {
   const candidates = path
@@ -26,6 +32,10 @@ export function checkPrerequisites(path: string): void {
     warn(
       "Caddy (caddy) is not on PATH, so this machine cannot serve Ingress= host names; install the package caddy",
     );
+  }
+  for (const [program, name, purpose] of NETWORK_PROGRAMS) {
+    if (!has(program))
+      warn(`${program} is not on PATH, and ${purpose}; install the package ${name}`);
   }
   if (!has("crun") && !has("runc")) {
     warn(

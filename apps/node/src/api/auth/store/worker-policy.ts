@@ -3,6 +3,7 @@ import type { AccessPolicy, AppliedState } from "@flotilla/kv";
 import { fileOn } from "../../../state/file-on.js";
 import { splitKey } from "../../../state/keys.js";
 import { decodeRecord, RECORD_KINDS, type Records } from "../../../state/records.js";
+import { mayAttach } from "./attachment-policy.js";
 import { contains, folderRange, keyText, singleKey, storeKey } from "./key-ranges.js";
 import type { PolicyContext } from "./policy-context.js";
 
@@ -70,6 +71,7 @@ class WorkerWrites {
     }
     const kind = this.#ownKind(key);
     if (kind === "finished") return decodeRecord(kind, value)?.machine === this.#id;
+    if (kind === "attachment") return this.#mayAttach(key, value);
     if (kind !== "machine") return kind !== undefined;
     const record = decodeRecord(kind, value);
     return record?.id === this.#id && record.name !== "" && this.#mayUseName(record.name);
@@ -87,6 +89,19 @@ class WorkerWrites {
     // Readers take the machine from a fixed position, so `states/UNIT/OTHER/SELF` would count for OTHER.
     const depth = kind === "machine" ? 0 : 1;
     return parts.length <= depth && !parts.some((part) => MACHINE_ID.test(part)) ? kind : undefined;
+  }
+
+  #mayAttach(key: string, value: Uint8Array): boolean {
+    const { keys, models } = this.#context;
+    const [, unit = ""] = splitKey(keys, key);
+    const view = this.#context.view();
+    const file = view && fileOn(view, unit, this.#id);
+    const model = file && models.get(unit, file).model;
+    const isHere = model?.fleet.global || this.#runs(unit);
+    const [record, stored] = [value, this.#state.get(key)].map(
+      (bytes) => bytes && decodeRecord("attachment", bytes),
+    );
+    return record !== undefined && mayAttach(record, stored, isHere ? model?.container : undefined);
   }
 
   #runs(unit: string): boolean {
