@@ -1,0 +1,39 @@
+import { once } from "node:events";
+import { createServer } from "node:net";
+import { expect, it, onTestFinished } from "vitest";
+import { choosePorts } from "./host-ports.js";
+
+const span = (first: number, last = first) => ({ first, last });
+const tcp = { container: span(80), protocol: "tcp" } as const;
+const taken = [
+  [{ ip: "127.0.0.1", host: 8000, container: 80, count: 2, protocol: "tcp" }, "used by a"],
+] as const;
+const free = async () => undefined;
+
+it("takes the first free ports of a range, by address and protocol", async () => {
+  const mappings = [
+    { ...tcp, host: span(8000, 8005) },
+    { ...tcp, host: span(8000), protocol: "udp" },
+    { ...tcp, host: span(8001), ip: "127.0.0.2" },
+    { ...tcp, container: span(80, 82) },
+    tcp,
+  ] as const;
+  const ports = await choosePorts(mappings, taken, free);
+  expect(ports.map(({ host }) => host)).toEqual([8002, 8000, 8001, 30_000, 30_003]);
+});
+
+it("names the unit that has a port", async () => {
+  await expect(choosePorts([{ ...tcp, host: span(8001) }], taken, free)).rejects.toThrow(
+    "cannot publish port 8001/tcp: it is used by a",
+  );
+});
+
+it("leaves a port to the host process that listens on it", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  onTestFinished(() => void server.close());
+  await once(server, "listening");
+  const host = span((server.address() as { port: number }).port);
+  await expect(choosePorts([{ ...tcp, ip: "127.0.0.1", host }], [])).rejects.toThrow(
+    "used by a process on the host",
+  );
+});

@@ -1,0 +1,63 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import {
+  allocateAddress,
+  allocateServiceAddress,
+  allocateSubnet,
+  chooseRange,
+  contains,
+  overlaps,
+  serviceRange,
+} from "./addresses.js";
+
+function exhaust(next: (taken: Set<string>, last?: string) => string | undefined): string[] {
+  const taken = new Set<string>();
+  for (let last = next(taken); last !== undefined; last = next(taken, last)) {
+    expect(taken.has(last)).toBe(false);
+    taken.add(last);
+  }
+  return [...taken];
+}
+
+it("divides a range into subnets and service addresses that do not overlap", () => {
+  const range = "172.29.16.0/20";
+  const subnets = exhaust((taken) => allocateSubnet(range, taken));
+  const services = exhaust((taken) => allocateServiceAddress(range, `s${taken.size}`, taken));
+  expect([subnets.length, subnets[0], subnets.at(-1)]).toEqual([
+    15,
+    "172.29.16.0/24",
+    "172.29.30.0/24",
+  ]);
+  expect(serviceRange(range)).toBe("172.29.31.0/24");
+  expect(services).toHaveLength(254);
+  expect(services.every((address) => contains(serviceRange(range), address))).toBe(true);
+});
+
+it("assigns the 253 addresses after the gateway, and reuses one as late as possible", () => {
+  const subnet = "10.210.3.0/24";
+  const all = exhaust((taken, last) => allocateAddress(subnet, taken, last));
+  expect([all.length, all[0], all.at(-1)]).toEqual([253, "10.210.3.2", "10.210.3.254"]);
+  expect(allocateAddress(subnet, new Set(), "10.210.3.2")).toBe("10.210.3.3");
+  expect(allocateAddress(subnet, new Set(["10.210.3.2"]), "10.210.3.254")).toBe("10.210.3.3");
+  expect(allocateAddress(subnet, new Set(), "10.9.9.9")).toBe("10.210.3.2");
+});
+
+it("chooses a range that the hosts do not use", () => {
+  expect(chooseRange(["172.17.0.0/16", "10.0.0.0/16"])).toBe("10.210.0.0/16");
+  expect(chooseRange(["10.0.0.0/8"])).toBe("172.29.0.0/16");
+  expect(chooseRange(["10.0.0.0/8", "172.16.0.0/12", "198.18.3.4/32"])).toBeUndefined();
+});
+
+it("finds an overlap exactly if the shorter prefix is a prefix of the longer", () => {
+  const bits = (address: string) =>
+    address
+      .split(".")
+      .map((octet) => Number(octet).toString(2).padStart(8, "0"))
+      .join("");
+  const network = fc.tuple(fc.ipV4(), fc.oneof(fc.nat(4), fc.nat(32)));
+  const property = fc.property(network, network, ([a, m], [b, n]) => {
+    const expected = bits(a).startsWith(bits(b).slice(0, Math.min(m, n)));
+    expect(overlaps(`${a}/${m}`, `${b}/${n}`)).toBe(expected);
+  });
+  fc.assert(property, { seed: 1, numRuns: 500 });
+});

@@ -1,0 +1,101 @@
+import { describe, expect, it } from "vitest";
+import type { HostState } from "../state.js";
+import { planFirewall } from "./firewall.js";
+import { planStaleFlows } from "./flows.js";
+import { findClash, type Observed, planLinks, planWireguard } from "./links.js";
+
+const state: HostState = {
+  range: "10.210.0.0/16",
+  subnet: "10.210.0.0/24",
+  endpoint: "192.0.2.1",
+  backend: "vxlan",
+  peers: [{ subnet: "10.210.1.0/24", endpoint: "192.0.2.2" }],
+  containers: [
+    { address: "10.210.0.2", networks: ["a"] },
+    { address: "10.210.1.2", networks: ["a"] },
+  ],
+  services: [{ address: "10.210.240.1", backends: ["10.210.0.2", "10.210.1.2"] }],
+  protectedPorts: [2379],
+  protectedEndpoints: [],
+};
+const link = (name: string, ...addresses: string[]) => ({ name, mtu: 9000, addresses });
+const route = (destination: string, name: string, isOwn = false) => ({
+  destination,
+  link: name,
+  isOwn,
+});
+const bare: Observed = { links: [link("eth0", "192.0.2.1")], routes: [], namespaces: [] };
+
+describe("a state", () => {
+  const ports = { host: 80, container: 80, count: 1, protocol: "tcp" };
+  const publishing = (changes: object) => ({
+    containers: [{ address: "10.210.0.2", networks: [], ports: [{ ...ports, ...changes }] }],
+  });
+
+  it.each([
+    { range: "10.210.0.0/33" },
+    { subnet: "10.211.0.0/24" },
+    { subnet: "10.210.0.0/23" },
+    { endpoint: "192.0.2.1\nEND" },
+    { peers: [{ subnet: "10.210.1.0/24", endpoint: "192.0.2.2", wireguardKey: "a\n[Peer]" }] },
+    { containers: [{ address: "10.210.0.2 }", networks: [] }] },
+    { services: [{ address: "10.210.240.1", backends: ["db"] }] },
+    { protectedPorts: [0] },
+    publishing({ host: 65_535, count: 2 }),
+    publishing({ protocol: "sctp" }),
+    publishing({ ip: "::1" }),
+  ])("with %j reaches no command", (changes) => {
+    const bad = { ...state, ...changes } as HostState;
+    const refusal = expect.objectContaining({ code: "invalid-argument" });
+    expect(() => planFirewall(bad)).toThrow(refusal);
+    expect(() => planLinks(bad, bare)).toThrow(refusal);
+    expect(() => planWireguard(bad, "")).toThrow(refusal);
+    expect(() => planStaleFlows(bad, state)).toThrow(refusal);
+  });
+
+  it("keeps the names of its networks out of the rules", () => {
+    const containers = state.containers.map((each) => ({ ...each, networks: ['" }\n'] }));
+    expect(planFirewall({ ...state, containers })).toBe(planFirewall(state));
+  });
+});
+
+it("removes stale links and routes of its own, and no others", () => {
+  const observed = {
+    ...bare,
+    links: [
+      ...bare.links,
+      ...["docker0", "flotillav2", "flotillav9", "flotilla-wg"].map((name) => link(name)),
+    ],
+    routes: [route("10.210.5.0/24", "flotilla-vx", true), route("172.17.0.0/16", "docker0")],
+  };
+  const lines = planLinks(state, observed);
+  expect(lines.filter((line) => /delete|flush/.test(line))).toEqual([
+    "route flush 10.210.5.0/24 proto 210",
+    "link delete flotillav9",
+    "link delete flotilla-wg",
+  ]);
+  expect(lines).toContain("link set flotilla-vx mtu 8920 up");
+  expect(planLinks({ ...state, peers: [] }, bare).join()).not.toContain("flotilla-vx");
+});
+
+it.each([
+  [{ routes: [route("10.0.0.0/8", "tun0")] }, "10.0.0.0/8 on tun0"],
+  [{ links: [link("eth1", "10.210.9.9")] }, "10.210.9.9/32 on eth1"],
+  [{ routes: [route("0.0.0.0/0", "eth0"), route("0.0.0.0/1", "tun0")] }, undefined],
+  [
+    { routes: [route("10.210.0.2/32", "flotillav2")], links: [link("flotilla0", "10.210.0.1")] },
+    undefined,
+  ],
+])("finds the clash of a host with %j", (changes, expected) => {
+  const clash = findClash(state.range, { ...bare, ...changes });
+  expect(clash?.message.split("overlaps ")[1]).toBe(expected);
+});
+
+it("ends the TCP connections of a withdrawn backend only if its machine is unreachable", () => {
+  const services = [{ address: "10.210.240.1", backends: ["10.210.0.2"] }];
+  const filter = "--orig-dst 10.210.240.1 --reply-src 10.210.1.2";
+  expect(planStaleFlows(state, state)).toEqual([]);
+  expect(planStaleFlows(state, { ...state, services })).toEqual([`-p udp ${filter}`]);
+  const containers = [state.containers[0], { ...state.containers[1], unreachable: true }];
+  expect(planStaleFlows(state, { ...state, services, containers })).toEqual([filter]);
+});
