@@ -15,6 +15,9 @@ const TELL_AFTER = 25;
 /** Looks that show nothing new: two minutes, longer than a stop or a start may take by default. */
 const STILL_LOOKS = 240;
 
+/** A required unit may be missing for so many looks (4 s), because it may have only just been started. */
+const MISSING_LOOKS = 24;
+
 /** The exit code of timeout(1): what was asked for has not come about yet, and may still. */
 const TIMED_OUT = 124;
 /** The exit code by which shells tell of SIGINT. */
@@ -119,16 +122,22 @@ export function timedOut(what: string, reason: string, exitCode: number = TIMED_
   });
 }
 
-/** Waits until the cluster has brought the unit to the state wanted of it. */
+/** Waits until the unit is in the state wanted of it, or cannot start for lack of a required unit. */
 export function untilReached(
   context: Context,
   name: string,
   desired: DesiredState,
   options: WaitOptions,
 ): Promise<UnitInfo> {
+  let missing = 0;
   return poll(context, `${name} to be ${desired}`, options, async () => {
     const unit = await context.api.unit(name);
     if (unit.current === desired && (desired === "launched" || !isUp(unit))) return { value: unit };
+    const isMissing = unit.states.some(
+      ({ hash, notStarted }) => hash === unit.hash && notStarted === "missing",
+    );
+    missing = isMissing && desired === "launched" ? missing + 1 : 0;
+    if (missing >= MISSING_LOOKS) return { value: unit };
     return { waiting: unit.unplaced ?? unit.awaits ?? `it is ${unit.current}` };
   });
 }
