@@ -28,6 +28,7 @@ import { addTokens } from "./commands/token.js";
 import { addTop } from "./commands/top.js";
 import { addScale, addUnitVerbs } from "./commands/unit-verbs.js";
 import { unitsCommand } from "./commands/units/index.js";
+import { addVolumes } from "./commands/volumes/index.js";
 import type { ContextOf } from "./context.js";
 import { createContext, createOutput } from "./create-context.js";
 import { addGlobalOptions, type Environment, tellIgnored } from "./global-options.js";
@@ -63,6 +64,8 @@ export function createProgram(environment: Environment): Command {
   addDashboard(program, context, environment);
   program.commandsGroup("Images:");
   addImages(program, context, environment);
+  program.commandsGroup("Data:");
+  addVolumes(program, context);
   program.commandsGroup("Secrets:");
   addSecrets(program, context, environment);
   program.commandsGroup("Networking:");

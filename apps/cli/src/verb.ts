@@ -33,9 +33,11 @@ const LATER_VERBS = [
   "image",
   "ingress",
   "machine",
+  "move",
   "network",
   "run",
   "secret",
+  "volume",
   "service-config",
 ];
 

@@ -11,6 +11,7 @@ export type NodeErrorCode =
   | "bad-unit"
   | "unknown-unit"
   | "unit-differs"
+  | "volume-conflict"
   | "not-launched"
   | "forbidden-origin"
   | "unauthenticated"

@@ -8,7 +8,7 @@ const LAYERS = [
   ["api"],
   ["controllers"],
   ["agent"],
-  ["images", "ingress", "network", "secrets"],
+  ["images", "ingress", "network", "secrets", "volumes"],
   ["state"],
   ["store", "pki", "config"],
   ["."],

@@ -38,6 +38,7 @@ import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
 import { SecretClient } from "./secrets.js";
+import { VolumeClient } from "./volumes.js";
 
 export type { CallOptions };
 
@@ -66,6 +67,8 @@ export class Client {
   readonly ingress: IngressClient;
   /** Secrets and config files. */
   readonly secrets: SecretClient;
+  /** Volumes, and moves of units that stay with their data. */
+  readonly volumes: VolumeClient;
   readonly #connection: Connection;
 
   constructor(options: ConnectionOptions) {
@@ -73,6 +76,7 @@ export class Client {
     this.images = new ImageClient(this.#connection);
     this.membership = new MembershipClient(this.#connection);
     this.ingress = new IngressClient(this.#connection);
+    this.volumes = new VolumeClient(this.#connection);
     this.secrets = new SecretClient(this.#connection);
   }
 

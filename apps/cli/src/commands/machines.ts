@@ -1,6 +1,7 @@
 import type { Availability, MachineInfo, Rebalancing } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
+import { CliError } from "../errors.js";
 import { numberOption } from "../number-option.js";
 import { tells } from "../output/format-option.js";
 import { machineLegend, machineNames, nameText } from "../output/machine-names.js";
@@ -105,15 +106,18 @@ async function drainOne(
   const availability = "draining";
   let before = await unitsOn(context, machine.id);
   await api.setAvailability(machine.id, { availability, atOnce: options.atOnce });
+  const staying = await stayingOf(context, before);
   if (!options.block) {
+    for (const line of staying.values()) context.warn(line);
     const text = `Triggered drain of ${legend(context, machine)}\n`;
     return { availability, triggered: true, text };
   }
   let most = before.length;
   await poll(context, `${machine.name} to be empty`, options, async (tell) => {
-    const left = await unitsOn(context, machine.id);
-    const gone = before.filter((unit) => !left.includes(unit));
-    before = left;
+    const here = await unitsOn(context, machine.id);
+    const gone = before.filter((unit) => !here.includes(unit));
+    const left = here.filter((unit) => !staying.has(unit));
+    before = here;
     for (const unit of gone) await tell(await whereTo(context, unit, machine));
     const [first] = left;
     if (first === undefined) return { value: undefined };
@@ -124,7 +128,26 @@ async function drainOne(
       share: 1 - left.length / most,
     };
   });
+  const details = before.flatMap((unit) => staying.get(unit) ?? []);
+  if (details.length > 0) {
+    throw new CliError(`cannot drain ${machine.name} completely`, {
+      code: "units-stay",
+      details,
+      hint: "flotilla move UNIT MACHINE moves a unit with its volumes; flotilla unload UNIT stops it",
+    });
+  }
   return { availability, text: `Machine ${legend(context, machine)} is drained\n` };
+}
+
+/** Returns a line for each unit that stays with its data or is pinned by name. */
+async function stayingOf({ api }: Context, units: readonly string[]): Promise<Map<string, string>> {
+  const lines = new Map<string, string>();
+  for (const unit of units) {
+    // It may have been destroyed meanwhile.
+    const { stays } = (await api.explain(unit).catch(() => undefined)) ?? {};
+    if (stays !== undefined) lines.set(unit, `${unit} stays: ${stays}`);
+  }
+  return lines;
 }
 
 /** All of them, before anything is done to one. */

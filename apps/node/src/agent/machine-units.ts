@@ -27,6 +27,7 @@ import { ServiceRegistrar } from "./service-registrar.js";
 import { ServingUnits } from "./serving-units.js";
 import { Sidekicks } from "./sidekicks.js";
 import { StatePublisher } from "./state-publisher.js";
+import { survivesDaemon } from "./survivors.js";
 import { startUnitHost } from "./unit-host.js";
 
 export interface MachineUnitsOptions {
@@ -142,6 +143,11 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     machineId,
     onLoaded(name) {
       const loaded = agent.loadedUnit(name);
+      const model =
+        loaded && fileOn(view, name, machineId)?.hash === loaded.hash
+          ? parsed(name)?.model
+          : undefined;
+      if (model || !loaded) host.setSurvivor(name, !!model && survivesDaemon(model, view, models));
       if (loaded === undefined) health.forget(name);
       else if (loaded.launch === undefined) health.forgive(name);
       publisher.changed(name);

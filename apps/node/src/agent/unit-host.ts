@@ -29,6 +29,8 @@ export interface LaunchMemory {
 export interface UnitHost {
   readonly supervisor: LocalSupervisor;
   readonly launches: LaunchMemory;
+  /** Sets whether a unit keeps running if flotillad dies and the lease expires. */
+  setSurvivor(unit: string, survives: boolean): void;
   /** Stops the units, and ends. */
   shutdown(): Promise<void>;
   /** Ends, and leaves the units running for so long, until the next flotillad has them; milliseconds. */
@@ -37,8 +39,8 @@ export interface UnitHost {
 
 /**
  * Starts the runtime and the supervisor, which adopt what an earlier flotillad of this data directory
- * left running. Units never outlive the lease that they run under: each of its renewals moves the
- * time until which they wait for another flotillad, should this one be killed.
+ * left running. Only survivors outlive the lease that they run under: each of its renewals moves the
+ * time until which the others wait for another flotillad, should this one be killed.
  */
 export async function startUnitHost(options: {
   readonly config: Config;
@@ -79,6 +81,7 @@ export async function startUnitHost(options: {
       get: (unit) => left?.get(`${LAUNCHED}${unit}`),
       set: (unit, launch) => runtime.note?.(`${LAUNCHED}${unit}`, launch ?? ""),
     },
+    setSurvivor: (unit, survives) => runtime.setSurvivor(unit, survives),
     async shutdown() {
       // The lease goes on meanwhile: units have the time to stop that they ask for.
       await supervisor.shutdown().finally(stopHolding);

@@ -12,6 +12,7 @@ const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "duplicate-machine": 409,
   "membership-conflict": 409,
   "machine-removed": 403,
+  "volume-conflict": 409,
   "not-launched": 409,
   "forbidden-origin": 403,
   unauthenticated: 401,

@@ -127,7 +127,7 @@ function planUnit(
   const warnings = content === known ? [] : checkUnit(unit, content);
   const after = { hash: unitHash(content), desired };
   if (!parseUnitName(name).isTemplate) {
-    jobs.set(name, jobFrom(name, desired, parseUnit(name, content)));
+    jobs.set(name, jobFrom(name, desired, parseUnit(name, content), view));
   }
   const again = wish.desired === "launched" && isDown(view, name);
   const same = before?.hash === after.hash && before.desired === desired && !again;

@@ -15,7 +15,9 @@ import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";
 import { isClusterTimer } from "../state/launch.js";
+import { dataLossWarning, STICKY_HINT } from "../state/local-data.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
+import { whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { visibleContent } from "./auth/credentials.js";
@@ -147,7 +149,10 @@ export function checkUnit(name: UnitName, content: string): string[] {
       },
     );
   }
-  return lines;
+  // A unit with MachineOf= may follow one that stays; `doctor` can tell.
+  const risk = model.fleet.machineOf.length === 0 ? dataLossWarning(model, content) : undefined;
+  if (risk === undefined) return lines;
+  return [...lines, `${file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${STICKY_HINT}`];
 }
 
 export function refuseRunningTemplate(name: UnitName, desired: string): void {
@@ -163,6 +168,7 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
   if (info === undefined) throw unknownUnit(name);
   const placement = options.view.schedule.get(name)?.value;
   const reasons = options.planner.current().explain(name);
+  const stays = whyItStays(name, options.view, options.models);
   const explanation: Explanation = {
     unit: name,
     global: info.global,
@@ -179,6 +185,7 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
       ...(choice === undefined ? {} : { choice }),
       load,
     })),
+    ...(stays !== undefined && { stays }),
     departures: departuresOf(options.view, name),
   };
   sendJson(response, 200, explanation);

@@ -306,6 +306,11 @@ export const OPTIONS = {
     default: "3",
     help: "seconds until a silent machine counts as dead; with an external --store, the default is 10",
   },
+  "restart-grace": {
+    schema: number(0, 86_400),
+    default: "120",
+    help: "seconds that units wait for their machine after the whole cluster has restarted",
+  },
   "engine-interval": {
     schema: number(0.1, 3_600),
     default: "2",

@@ -25,6 +25,8 @@ export interface EngineOptions {
   readonly machineId: string;
   /** Pause between plans when nothing changes, milliseconds (fleet's engine_reconcile_interval). */
   readonly intervalMs: number;
+  /** Writes records that the next plan depends on. If it rejects, no plan is made. */
+  readonly beforePlan?: (leadership: number) => Promise<void>;
   readonly log: Logger;
 }
 
@@ -133,6 +135,7 @@ export class Engine implements AsyncDisposable {
     if (view.engine === undefined || this.#leaderIsOlder()) await this.#campaign(presence.lease);
     const leadership = this.leading ? view.engine?.createRevision : undefined;
     if (leadership === undefined) return;
+    await this.#options.beforePlan?.(leadership);
     await this.#place(leadership);
     const wait = await this.#attempts.each(this.#duties.keys(), async (name) =>
       this.#duties.get(name)?.run(leadership),

@@ -5,11 +5,16 @@ import { RetryDuty } from "./retries/retry-duty.js";
 import { RolloutDuty } from "./rollouts/rollout-duty.js";
 import { RosterDuty } from "./roster/roster-duty.js";
 import { TimerDuty } from "./timers/timer-duty.js";
+import { Binder } from "./volumes/binder.js";
+import { MoveDuty } from "./volumes/move-duty.js";
 
 /** An engine with everything that is its business while it leads. */
 export function startEngine(options: EngineOptions & { readonly models: UnitModels }): Engine {
   const { view, planner, models, store, keys, log } = options;
-  const engine = new Engine({ ...options, log: log.child({ part: "engine" }) });
+  const volumes = { ...options, log: log.child({ part: "volumes" }) };
+  const binder = new Binder(volumes);
+  const beforePlan = (leadership: number): Promise<void> => binder.run(leadership);
+  const engine = new Engine({ ...options, beforePlan, log: log.child({ part: "engine" }) });
   const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
   const known = { store, keys, view, models, planner };
   engine.addDuty("drains", new DrainDuty({ view, planner, models, carryOut }));
@@ -17,5 +22,6 @@ export function startEngine(options: EngineOptions & { readonly models: UnitMode
   engine.addDuty("retries", new RetryDuty({ ...known, log: log.child({ part: "retries" }) }));
   engine.addDuty("timers", new TimerDuty({ ...known, log: log.child({ part: "timers" }) }));
   engine.addDuty("roster", new RosterDuty(known));
+  engine.addDuty("moves", new MoveDuty(volumes));
   return engine;
 }

@@ -26,6 +26,7 @@ import { ClusterView } from "../state/cluster-view.js";
 import { isMachineCertificate } from "../state/identity.js";
 import { registryKeys } from "../state/keys.js";
 import { Registry } from "../state/registry.js";
+import { RestartGrace } from "../state/restart-grace.js";
 import { UnitModels } from "../state/unit-models.js";
 import { daemonStore } from "../store/daemon-store.js";
 import { openStore } from "../store/open-store.js";
@@ -39,6 +40,7 @@ import { openNetwork } from "./network.js";
 import { openOperations } from "./operations.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
 import { openSecrets } from "./secrets.js";
+import { openVolumes } from "./volumes.js";
 
 /** What to start, where to tell of it, and what gives the start up. */
 export interface NodeOptions {
@@ -97,7 +99,13 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     onError: (error) => log.warn({ reason: messageOf(error) }, "the view of the cluster broke off"),
   });
   policy.view = view;
-  const planner = new ClusterPlanner(view, models, config.strategy);
+  const grace = new RestartGrace(view, {
+    // The other machines of a cluster that is forced anew will not return.
+    graceMs: config["force-new-cluster"] ? 0 : config["restart-grace"] * 1_000,
+    ttlMs: config["machine-ttl"] * 1_000,
+    now: () => performance.now(),
+  });
+  const planner = new ClusterPlanner(view, models, config.strategy, grace);
   const registry = new Registry({ store: keyValue, keys, view });
   const known = { config, store: keyValue, keys, view, models, planner, registry, machineId, log };
 
@@ -110,6 +118,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     openMembership,
     openImages,
     openSecrets,
+    openVolumes,
     openNetwork,
     openContainerNames,
     openIngress,

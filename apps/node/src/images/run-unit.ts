@@ -1,6 +1,9 @@
 import type { PostRun } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 
+/** Marks the container of `flotilla run`. */
+export const ONE_OFF_LABEL = "flotilla.one-off";
+
 /** Quotes one word so that a unit file passes it on unchanged. */
 function quote(word: string): string {
   if (word.includes("\0")) throw new NodeError("bad-request", "an argument contains a NUL byte");
@@ -29,6 +32,7 @@ export function runUnitFile(image: string, run: PostRun): string {
     "[Container]",
     `Image=${image}`,
     "Pull=never",
+    `Label=${ONE_OFF_LABEL}=yes`,
     // As PID 1, most commands ignore SIGTERM.
     "StopTimeout=2",
   ];

@@ -1,8 +1,10 @@
-import { type Changes, Scheduler, type Strategy } from "@flotilla/scheduler";
+import { type Changes, Scheduler, type Strategy, type UnitJob } from "@flotilla/scheduler";
 import { clusterState, jobOf, machineOf } from "./cluster-state.js";
 import type { ClusterView } from "./cluster-view.js";
+import type { RestartGrace } from "./restart-grace.js";
+import { hasHome, modelOf, waitsFor } from "./ties.js";
 import type { UnitModels } from "./unit-models.js";
-import type { ViewChanges } from "./view-changes.js";
+import type { UnseenChanges, ViewChanges } from "./view-changes.js";
 
 /**
  * The scheduler of a node, kept as new as its view: what changed there since it was last asked is
@@ -14,9 +16,20 @@ export class ClusterPlanner {
   readonly #models: UnitModels;
   readonly #unseen: ViewChanges;
   readonly #strategy: Strategy;
+  readonly #grace: RestartGrace | undefined;
+  /** Units whose job depends on the records of volumes and moves. */
+  readonly #withData = new Set<string>();
+  /** Units that the restart grace keeps on an absent machine. */
+  readonly #inGrace = new Set<string>();
   #scheduler = new Scheduler();
 
-  constructor(view: ClusterView, models: UnitModels, strategy: Strategy = "least-units") {
+  constructor(
+    view: ClusterView,
+    models: UnitModels,
+    strategy: Strategy = "least-units",
+    grace?: RestartGrace,
+  ) {
+    this.#grace = grace;
     this.#strategy = strategy;
     this.#view = view;
     this.#models = models;
@@ -25,21 +38,42 @@ export class ClusterPlanner {
 
   /** The scheduler, with all that the view shows. */
   current(): Scheduler {
-    const { everything, ...changed } = this.#unseen.take();
-    if (everything) {
-      const state = clusterState(this.#view, this.#models);
-      this.#scheduler = Scheduler.of({ ...state, strategy: this.#strategy });
-    } else if (changed.units.size + changed.machines.size + changed.schedule.size > 0) {
-      this.#scheduler.apply(this.#changesOf(changed));
+    const changed = this.#unseen.take();
+    if (changed.everything) this.#rebuild();
+    else {
+      const names = this.#affectedBy(changed);
+      if (names.size + changed.machines.size + changed.schedule.size > 0) {
+        this.#scheduler.apply(this.#changesOf(names, changed));
+      }
     }
     return this.#scheduler;
   }
 
-  #changesOf(changed: {
-    readonly units: ReadonlySet<string>;
-    readonly machines: ReadonlySet<string>;
-    readonly schedule: ReadonlySet<string>;
-  }): Changes {
+  #rebuild(): void {
+    const state = clusterState(this.#view, this.#models);
+    this.#withData.clear();
+    this.#inGrace.clear();
+    const units = state.units.map((job) => this.#track(job));
+    const placements = new Map([...state.placements].filter(([name]) => this.#placementOf(name)));
+    this.#scheduler = Scheduler.of({ ...state, units, placements, strategy: this.#strategy });
+  }
+
+  /** Returns the units whose job may be different now. */
+  #affectedBy({ units, machines, schedule, volumes }: UnseenChanges): ReadonlySet<string> {
+    const view = this.#view;
+    const names = new Set(units);
+    for (const name of this.#inGrace) {
+      if (schedule.has(name) || this.#grace?.tieOf(name) === undefined) names.add(name);
+    }
+    for (const [name, { value }] of machines.size > 0 ? view.schedule : []) {
+      if (machines.has(value.machine)) names.add(name);
+    }
+    if (!volumes) return names;
+    const moved = [...view.records.volumeMove.values()].flatMap(({ value }) => value.units);
+    return new Set([...names, ...this.#withData, ...moved]);
+  }
+
+  #changesOf(names: ReadonlySet<string>, changed: UnseenChanges): Changes {
     const view = this.#view;
     const models = this.#models;
     return {
@@ -47,12 +81,43 @@ export class ClusterPlanner {
         const record = view.machines.get(id);
         return record && machineOf(record.value);
       }),
-      units: valuesOf(changed.units, (name) => {
+      units: valuesOf(names, (name) => {
         if (!view.units.has(name)) models.forget(name);
-        return jobOf(name, view, models);
+        this.#withData.delete(name);
+        this.#inGrace.delete(name);
+        const job = jobOf(name, view, models);
+        return job && this.#track(job);
       }),
-      placements: valuesOf(changed.schedule, (name) => view.schedule.get(name)?.value.machine),
+      placements: valuesOf(new Set([...changed.schedule, ...names]), (name) =>
+        this.#placementOf(name),
+      ),
     };
+  }
+
+  /** Notes what a job depends on, and applies the restart grace to it. */
+  #track(job: UnitJob): UnitJob {
+    const { name, desired, finished } = job;
+    const model = modelOf(name, this.#view, this.#models);
+    if (job.tie !== undefined || (model && hasHome(model))) this.#withData.add(name);
+    const mayWait = job.tie === undefined && desired !== "inactive" && !finished;
+    const tie = mayWait && !job.fleet.global ? this.#grace?.tieOf(name) : undefined;
+    if (tie === undefined) return job;
+    this.#inGrace.add(name);
+    return { ...job, tie };
+  }
+
+  /**
+   * A unit that waits for an absent machine counts as unplaced, so no plan takes its place away. The
+   * machine then finds the unit still its own when it returns, and need not restart it.
+   */
+  #placementOf(name: string): string | undefined {
+    const view = this.#view;
+    const machine = view.schedule.get(name)?.value.machine;
+    if (machine === undefined || view.machines.has(machine)) return machine;
+    const model = modelOf(name, view, this.#models);
+    return this.#inGrace.has(name) || (model && waitsFor(model, machine, view))
+      ? undefined
+      : machine;
   }
 }
 

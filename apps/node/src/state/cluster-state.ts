@@ -5,7 +5,11 @@ import { isBatch, isClusterTimer, isFinished, launchOf, triggeredBy } from "./la
 import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
+import { tieOf } from "./ties.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
+
+/** The scheduler sees Machine= as a requirement on this metadata key. */
+const NAME_FACT = "flotilla.name";
 
 /** The view as the scheduler wants it. Templates and units that do not parse have no place in it. */
 export function clusterState(view: ClusterView, models: UnitModels): ClusterState {
@@ -24,7 +28,11 @@ export function clusterState(view: ClusterView, models: UnitModels): ClusterStat
 /** The machine as the scheduler wants it. */
 export function machineOf(record: MachineRecord): Machine {
   // Spread=flotilla.machine distributes instances over machines.
-  const metadata = { ...withFacts(record), "flotilla.machine": record.id };
+  const metadata = {
+    ...withFacts(record),
+    "flotilla.machine": record.id,
+    [NAME_FACT]: record.name,
+  };
   const { id, schedulable, capacity, availability: asked = "active" } = record;
   const availability = schedulable ? asked : "leaving";
   return { id, metadata, availability, ...(capacity === undefined ? {} : { capacity }) };
@@ -39,7 +47,7 @@ export function jobOf(name: string, view: ClusterView, models: UnitModels): Unit
   }
   const desired = view.desired.get(name)?.value.state ?? "inactive";
   const parsed = models.get(name, unit);
-  const job = jobFrom(name, desired, parsed);
+  const job = jobFrom(name, desired, parsed, view);
   if (job === undefined) return undefined;
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
@@ -56,18 +64,26 @@ export function jobFrom(
   name: string,
   desired: Desired,
   { model, placement }: ParsedUnit,
+  view?: ClusterView,
 ): UnitJob | undefined {
   if (model === undefined || isClusterTimer(model)) return undefined;
   const requests = requestsOf(model, placement);
   const ports = portClaimsOf(model);
+  const tie = view && tieOf(model, view);
   return {
     name,
     desired,
-    fleet: besideTriggered(model),
+    fleet: onNamedMachines(besideTriggered(model), model.flotilla.machines),
     ...placement,
     requests,
     ...(ports.length > 0 && { ports }),
+    ...(tie && { tie }),
   };
+}
+
+function onNamedMachines(fleet: UnitModel["fleet"], names?: readonly string[]): UnitModel["fleet"] {
+  if (names === undefined) return fleet;
+  return { ...fleet, machineMetadata: new Map([...fleet.machineMetadata, [NAME_FACT, names]]) };
 }
 
 /** A socket, path or automount goes where the unit is that it starts, as if MachineOf= said so. */

@@ -7,6 +7,7 @@ import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { NETWORK_KINDS } from "./kinds/network.js";
 import { SECRET_KINDS } from "./kinds/secrets.js";
+import { VOLUME_KINDS } from "./kinds/volumes.js";
 import { withFacts, withoutFacts } from "./machine-facts.js";
 
 export type { Availability, Desired } from "./kinds/core.js";
@@ -17,7 +18,8 @@ type Kinds = typeof CORE_KINDS &
   typeof INGRESS_KINDS &
   typeof MEMBERSHIP_KINDS &
   typeof NETWORK_KINDS &
-  typeof SECRET_KINDS;
+  typeof SECRET_KINDS &
+  typeof VOLUME_KINDS;
 
 /** Every kind of record in the cluster state. */
 export const RECORD_KINDS: Kinds = {
@@ -28,6 +30,7 @@ export const RECORD_KINDS: Kinds = {
   ...MEMBERSHIP_KINDS,
   ...NETWORK_KINDS,
   ...SECRET_KINDS,
+  ...VOLUME_KINDS,
 } satisfies Record<string, RecordKind>;
 
 /** The value of each kind of record. */

@@ -9,10 +9,12 @@ export interface UnseenChanges {
   readonly schedule: ReadonlySet<string>;
   /** Names of units whose state on some machine changed. */
   readonly states: ReadonlySet<string>;
+  /** The machine of a volume has changed, or a move has begun or ended. */
+  readonly volumes: boolean;
 }
 
 /** What tells of a unit itself, rather than of where it is. */
-const OF_UNITS: readonly string[] = ["units", "desired", "finished", "failures"];
+const OF_UNITS: readonly string[] = ["units", "desired", "finished", "failures", "sticky"];
 
 /**
  * Gathers what changes in a view until somebody takes it. A name is held once, however often it
@@ -24,6 +26,7 @@ export class ViewChanges {
   #machines = new Set<string>();
   #schedule = new Set<string>();
   #states = new Set<string>();
+  #volumes = false;
 
   /** All since the last call. */
   take(): UnseenChanges {
@@ -33,12 +36,14 @@ export class ViewChanges {
       machines: this.#machines,
       schedule: this.#schedule,
       states: this.#states,
+      volumes: this.#volumes,
     };
     this.#everything = false;
     this.#units = new Set();
     this.#machines = new Set();
     this.#schedule = new Set();
     this.#states = new Set();
+    this.#volumes = false;
     return taken;
   }
 
@@ -48,6 +53,7 @@ export class ViewChanges {
     else if (kind === "machines" || kind === "overrides") this.#machines.add(name);
     else if (kind === "schedule") this.#schedule.add(name);
     else if (kind === "states") this.#states.add(name);
+    else if (kind === "volumes" || kind === "volume-moves") this.#volumes = true;
   }
 
   /** Told by the view: it was listed anew. */

@@ -29,6 +29,7 @@ import type {
   UnitStateInfo,
   UnitStatusReport,
 } from "./units.js";
+import type { VolumeRoutes } from "./volumes.js";
 
 /** Which lines of a journal. */
 export interface JournalQuery {
@@ -63,7 +64,8 @@ export interface Routes
     IngressRoutes,
     MembershipRoutes,
     NetworkRoutes,
-    SecretRoutes {
+    SecretRoutes,
+    VolumeRoutes {
   /** Whether the node is well: 200, or 503 with the same body. Needs no authentication. */
   "GET /health": { role: "none"; gives: Health };
   /** Prometheus' text format. */

@@ -138,6 +138,8 @@ export interface Explanation {
   readonly global: boolean;
   readonly target?: string;
   readonly reason: string;
+  /** The reason why it stays on its machine during a drain or a failure, such as a volume. */
+  readonly stays?: string;
   readonly machines: readonly {
     readonly machine: string;
     readonly fits: boolean;

@@ -1,5 +1,10 @@
 import type { ContainerSection, ExecCommand } from "@flotilla/units";
-import type { ImageRunConfig, Prepared, PreparedImage } from "../preparation/hook.js";
+import type {
+  ImageRunConfig,
+  Prepared,
+  PreparedImage,
+  PreparedVolume,
+} from "../preparation/hook.js";
 import type { ContainerMount, ProcessSpec, Sandbox } from "../runtime.js";
 import { credentialsDirectory } from "../service/credentials.js";
 import { makeDirectories } from "../service/directories.js";
@@ -18,7 +23,8 @@ export async function containerProcess(
     image,
     output,
     network,
-  }: Pick<Prepared, "output" | "network"> & { readonly image: PreparedImage },
+    volumes = [],
+  }: Pick<Prepared, "output" | "network" | "volumes"> & { readonly image: PreparedImage },
 ): Promise<ProcessSpec> {
   const { service, settings } = context;
   const { config } = image;
@@ -46,7 +52,13 @@ export async function containerProcess(
       ...(service.watchdogMs > 0 && { WATCHDOG_USEC: `${Math.round(service.watchdogMs * 1000)}` }),
       ...context.preparedEnvironment,
     },
-    container: containerSpec(settings.name, container, image, mounts, network),
+    container: containerSpec(
+      settings.name,
+      container,
+      image,
+      [...volumes.map(volumeMount), ...mounts],
+      network,
+    ),
     workingDirectory: container.workingDirectory ?? (config.WorkingDir || "/"),
     ...userOf(container, config),
     limits: service.limits,
@@ -75,6 +87,10 @@ export async function enteringProcess(
     argv = expandWords(argv, (await containerVariables(service, container, {})).known);
   }
   return { path: command.path, argv, environment: {}, container: "enter", untilExecuted: true };
+}
+
+function volumeMount({ destination: path, ...volume }: PreparedVolume): ContainerMount {
+  return { kind: "bind", path, ...volume };
 }
 
 function commandOf(

@@ -7,7 +7,7 @@ import { networkSpec } from "./network-spec.js";
 /** Writable in a read-only container, as in podman. */
 const SCRATCH_DIRECTORIES = ["/run", "/tmp", "/var/tmp"];
 
-/** Describes the container of a unit for the runtime. `files` are its credentials and secrets. */
+/** Describes the container of a unit for the runtime. `files` are its volumes, credentials and secrets. */
 export function containerSpec(
   name: UnitName,
   container: ContainerSection,
@@ -32,7 +32,7 @@ export function containerSpec(
     noNewPrivileges: container.noNewPrivileges,
     seccomp: container.seccomp ? "default" : "unconfined",
     readOnly: container.readOnly,
-    mounts: [...mountsOf(container), ...files],
+    mounts: [...mountsOf(container, files), ...files],
     devices: container.devices.map(({ source, destination: path, readOnly }) => ({
       ...{ source, path, readOnly },
     })),
@@ -42,9 +42,13 @@ export function containerSpec(
   };
 }
 
-function mountsOf(container: ContainerSection): readonly ContainerMount[] {
+function mountsOf(
+  container: ContainerSection,
+  files: readonly ContainerMount[],
+): readonly ContainerMount[] {
   const { binds, tmpfs, readOnly, readOnlyTmpfs } = container;
   const taken = new Set([...binds, ...tmpfs].map(({ destination }) => join(destination, ".")));
+  for (const { path } of files) taken.add(path);
   const scratch = (readOnly && readOnlyTmpfs ? SCRATCH_DIRECTORIES : [])
     .filter((path) => !taken.has(path))
     .map((path) => ({ destination: path, options: [path === "/run" ? "mode=755" : "mode=1777"] }));

@@ -6,6 +6,8 @@ export interface PreparationRequest {
   readonly model: UnitModel;
   /** The unit file as it was loaded. */
   readonly content: string;
+  /** The image that an earlier hook has prepared. */
+  readonly image?: PreparedImage | undefined;
   /** Aborts when the unit is stopped. The stop does not wait for the hook. */
   readonly signal: AbortSignal;
   /** Reports progress in one line, for the unit's status. Frequent reports are coalesced. */
@@ -20,6 +22,7 @@ export interface ImageRunConfig {
   readonly User?: string | null | undefined;
   readonly WorkingDir?: string | null | undefined;
   readonly StopSignal?: string | null | undefined;
+  readonly Volumes?: Readonly<Record<string, object>> | null | undefined;
   readonly Healthcheck?: ImageHealthcheck | null | undefined;
 }
 
@@ -79,6 +82,15 @@ export interface PreparedNetwork {
   readonly dnsServers: readonly string[];
 }
 
+/** A file or directory of the host that a hook has provided as a container's volume. */
+export interface PreparedVolume {
+  readonly source: string;
+  readonly destination: string;
+  readonly readOnly: boolean;
+  /** If `source` is empty, it is filled from the image first. */
+  readonly populate: boolean;
+}
+
 /** The result of a hook. Its contents never appear in the journal or the handover state. */
 export interface Prepared {
   /** Overrides the unit's variables. In a container unit, only the container gets them. */
@@ -89,6 +101,8 @@ export interface Prepared {
   readonly image?: PreparedImage | undefined;
   /** Without it, a container that does not have Network=host gets only a loopback interface. */
   readonly network?: PreparedNetwork | undefined;
+  /** Required if the model's `container` has `volumes`. */
+  readonly volumes?: readonly PreparedVolume[] | undefined;
   /** Existing files or FIFOs to which a container's main process appends, in place of the journal. */
   readonly output?: { readonly stdout: string; readonly stderr: string } | undefined;
 }

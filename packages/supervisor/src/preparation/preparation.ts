@@ -64,12 +64,20 @@ export class Preparation {
     const { model, content, hooks, isAdopted, previous } = this.#options;
     const { signal } = this.#abort;
     const progress = (text: string): void => this.#progress.report(text);
-    const request: PreparationRequest = { name: model.name.name, model, content, signal, progress };
     await previous;
     for (const hook of hooks) {
       if (this.#results.has(hook)) continue;
       signal.throwIfAborted();
       this.#called.add(hook);
+      const image = [...this.#results.values()].find((earlier) => earlier.image)?.image;
+      const request: PreparationRequest = {
+        name: model.name.name,
+        model,
+        content,
+        image,
+        signal,
+        progress,
+      };
       const result = await (isAdopted && hook.adopt ? hook.adopt(request) : hook.prepare(request));
       this.#results.set(hook, result ?? {});
     }
@@ -135,6 +143,7 @@ function merge(results: ReadonlyMap<PreparationHook, Prepared>): Prepared {
     files: single("files"),
     image: single("image"),
     network: single("network"),
+    volumes: single("volumes"),
     output: single("output"),
   };
 }

@@ -43,11 +43,14 @@ export class ServicePreparation {
     this.#current = preparation;
     const isBatch = model.service?.type === "oneshot";
     void preparation.result
-      .then(({ image, network }): PreparationNews => {
+      .then(({ image, network, volumes }): PreparationNews => {
         if (model.container === undefined) return { type: "prepared", image: undefined };
         if (image === undefined) throw new Error("this machine cannot provide container images");
         if (network === undefined && model.container.requiresNetwork) {
           throw new Error("the unit needs container networking, which is off on this machine");
+        }
+        if (volumes === undefined && model.container.volumes.length > 0) {
+          throw new Error("this machine cannot provide volumes");
         }
         const settings = imageSettings(model.container, image, isBatch);
         return {

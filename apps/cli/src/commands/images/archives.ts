@@ -1,5 +1,6 @@
 import { createWriteStream } from "node:fs";
 import { type FileHandle, lstat, open, rename, rm } from "node:fs/promises";
+import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { Context } from "../../context.js";
 import { CliError, messageOf } from "../../errors.js";
@@ -7,6 +8,7 @@ import { TransferProgress } from "./progress.js";
 import { showImages } from "./shared.js";
 
 const CHUNK_BYTES = 256 * 1024;
+const LAYOUT_HINT = "for an OCI layout, run: tar -C DIRECTORY -c . | flotilla image load";
 
 /** `flotilla image load`. */
 export async function loadImages(
@@ -17,7 +19,7 @@ export async function loadImages(
     const hint = "give -i FILE, or pipe the archive in";
     throw new CliError("no archive to load", { hint, exitCode: 2 });
   }
-  const file = input === "-" ? undefined : await openArchive(input);
+  const file = input === "-" ? undefined : await openArchive(input, LAYOUT_HINT);
   const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? process.stdin;
   try {
     using progress = new TransferProgress(process.stderr, { quiet });
@@ -29,16 +31,18 @@ export async function loadImages(
   }
 }
 
-async function openArchive(path: string): Promise<{ handle: FileHandle; size?: number }> {
+/** Opens an archive. `hint` is the advice if the path is a directory. */
+export async function openArchive(
+  path: string,
+  hint: string,
+): Promise<{ handle: FileHandle; size?: number }> {
   const handle = await open(path).catch((error: unknown) => {
     throw new CliError(`cannot read the archive: ${messageOf(error)}`, { cause: error });
   });
   const stats = await handle.stat();
   if (!stats.isDirectory()) return { handle, ...(stats.isFile() && { size: stats.size }) };
   await handle.close();
-  throw new CliError(`${path} is a directory`, {
-    hint: "for an OCI layout, run: tar -C DIRECTORY -c . | flotilla image load",
-  });
+  throw new CliError(`${path} is a directory`, { hint });
 }
 
 /** `flotilla image save`. A file appears only once it is complete. */
@@ -52,14 +56,23 @@ export async function saveImages(
     throw new CliError("cannot write an archive to a terminal", { hint, exitCode: 2 });
   }
   using progress = new TransferProgress(process.stderr, { quiet });
-  const response = await api.images.save(names);
+  await writeArchive(await api.images.save(names), progress, file);
+}
+
+/** Writes a response to a file, which appears only once it is complete, or to standard output for `-`. */
+export async function writeArchive(
+  response: Readable,
+  progress: TransferProgress,
+  file: string,
+  mode = 0o666,
+): Promise<void> {
   const archive = progress.count("saving", response);
   // Renaming over a device, FIFO or symbolic link would replace it.
   const isSpecial = file === "-" || (await lstat(file).catch(() => undefined))?.isFile() === false;
   const path = isSpecial ? file : `${file}.${process.pid}.partial`;
   try {
     if (file === "-") await pipeline(archive, process.stdout, { end: false });
-    else await pipeline(archive, createWriteStream(path, { flush: !isSpecial }));
+    else await pipeline(archive, createWriteStream(path, { flush: !isSpecial, mode }));
     if (!isSpecial) await rename(path, file);
   } catch (error) {
     response.destroy();

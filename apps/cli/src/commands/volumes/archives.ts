@@ -1,0 +1,77 @@
+import { pipeline, Readable } from "node:stream";
+import { createGunzip } from "node:zlib";
+import type { BackupQuery, RestoreQuery } from "@flotilla/client";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { openArchive, writeArchive } from "../images/archives.js";
+import { TransferProgress } from "../images/progress.js";
+
+interface Quiet {
+  readonly quiet?: boolean;
+}
+
+const CHUNK_BYTES = 256 * 1024;
+const GZIP_MAGIC = Buffer.from([0x1f, 0x8b]);
+
+/** `flotilla volume backup`. The file appears only once it is complete, and only its owner may read it. */
+export async function backUp(
+  { api, output }: Context,
+  name: string,
+  file: string,
+  { quiet = false, live = false, machine }: BackupQuery & Quiet,
+): Promise<void> {
+  if (file === "-" && process.stdout.isTTY) {
+    const hint = "give a file, or redirect standard output";
+    throw new CliError("cannot write an archive to a terminal", { hint, exitCode: 2 });
+  }
+  {
+    using progress = new TransferProgress(process.stderr, { quiet });
+    const response = await api.volumes.backup(name, { live, ...(machine && { machine }) });
+    await writeArchive(response, progress, file, 0o600);
+  }
+  if (file !== "-") await output.show({ name, file }, () => `Saved volume ${name} to ${file}\n`);
+}
+
+/** `flotilla volume restore`. */
+export async function restore(
+  { api, output }: Context,
+  name: string,
+  path: string,
+  { quiet = false, replace = false, machine }: RestoreQuery & Quiet,
+): Promise<void> {
+  if (path === "-" && process.stdin.isTTY) {
+    const hint = "give a file, or pipe the archive in";
+    throw new CliError("no archive to restore", { hint, exitCode: 2 });
+  }
+  const hint = `run: tar -C DIRECTORY -c . | flotilla volume restore ${name} -`;
+  const file = path === "-" ? undefined : await openArchive(path, hint);
+  const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? process.stdin;
+  try {
+    using progress = new TransferProgress(process.stderr, { quiet });
+    const archive = decompressed(progress.count("sending", source, file?.size));
+    const result = await api.volumes.restore(name, archive, {
+      replace,
+      ...(machine && { machine }),
+    });
+    await output.show(result, ({ machineName }) => `Restored volume ${name} on ${machineName}\n`);
+  } finally {
+    source.destroy();
+  }
+}
+
+async function* decompressed(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  const chunks = source[Symbol.asyncIterator]();
+  let head = Buffer.alloc(0);
+  while (head.length < GZIP_MAGIC.length) {
+    const next = await chunks.next();
+    if (next.done) break;
+    head = Buffer.concat([head, next.value]);
+  }
+  async function* whole(): AsyncGenerator<Uint8Array> {
+    yield head;
+    yield* { [Symbol.asyncIterator]: () => chunks };
+  }
+  if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) return yield* whole();
+  // A failure of the pipeline reaches the reader through its last stream.
+  yield* pipeline(Readable.from(whole()), createGunzip(), () => undefined);
+}

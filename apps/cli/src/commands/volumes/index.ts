@@ -1,0 +1,112 @@
+import type { MoveResult, PostMove, RemoveVolumeQuery, VolumeInfo } from "@flotilla/client";
+import type { Command } from "commander";
+import type { Context, ContextOf } from "../../context.js";
+import { formatOption } from "../../output/format-option.js";
+import { type Columns, rowsText } from "../../output/rows.js";
+import { unitArgument } from "../../units/unit-source.js";
+
+/** Adds `flotilla volume` and `flotilla move`. */
+export function addVolumes(program: Command, context: ContextOf): void {
+  const volume = program.command("volume").description("manage the volumes of containers");
+  volume
+    .command("ls")
+    .alias("list")
+    .description("list volumes, their machines and the units that use them")
+    .option("--fields <names>", "comma-separated columns", "name,machine,state,units")
+    .option("--no-legend", "omit the heading")
+    .addOption(formatOption())
+    .action(({ fields }: { fields: string }, command: Command) =>
+      list(context(command), fields.split(",")),
+    );
+  volume
+    .command("rm <names...>")
+    .alias("remove")
+    .description("delete volumes and their data")
+    .option("--machine <machine>", "delete only the copies on this machine")
+    .option("--orphaned", "delete only the copies that are not in effect")
+    .option("--force", "also if the machine is down or units wait for it; they then start empty")
+    .addOption(formatOption())
+    .action(async (names: string[], given: RemoveVolumeQuery, command: Command) => {
+      const { api, output } = context(command);
+      const { machine, orphaned = false, force = false } = given;
+      await using outcomes = output.outcomes<{ name: string; result: "removed" }>();
+      for (const name of new Set(names)) {
+        await api.volumes.remove(name, {
+          orphaned,
+          force,
+          ...(machine !== undefined && { machine }),
+        });
+        const what = orphaned || machine !== undefined ? "copies of volume" : "volume";
+        await outcomes.add({ name, result: "removed" }, `Removed ${what} ${name}\n`);
+      }
+    });
+  volume
+    .command("backup <name> <file>")
+    .description("write a volume as a tar archive; - is standard output")
+    .option("--live", "also while units use it; files may change as they are read")
+    .option("--machine <machine>", "the machine to read from, if several have a copy")
+    .option("-q, --quiet", "show no progress")
+    .addOption(formatOption())
+    .action(async (name: string, file: string, options: object, command: Command) => {
+      const { backUp } = await import("./archives.js");
+      await backUp(context(command), name, file, options);
+    });
+  volume
+    .command("restore <name> <file>")
+    .description("create a volume from a tar archive, plain or gzip; - is standard input")
+    .option("--replace", "delete the volume's present data, and restart its units")
+    .option("--machine <machine>", "the machine for a new volume, or in place of one that is down")
+    .option("-q, --quiet", "show no progress")
+    .addOption(formatOption())
+    .action(async (name: string, file: string, options: object, command: Command) => {
+      const { restore } = await import("./archives.js");
+      await restore(context(command), name, file, options);
+    });
+  const ofVolume = volume
+    .command("move <name> <machine>")
+    .description("stop a volume's units, copy and verify their volumes, and start them there");
+  addMove(ofVolume, "move", context);
+  const ofUnit = program
+    .command("move <unit> <machine>")
+    .description("move a unit that has Sticky=yes or named volumes, with its volumes");
+  addMove(ofUnit, "moveUnit", context);
+}
+
+function addMove(command: Command, method: "move" | "moveUnit", context: ContextOf): void {
+  command
+    .option("--no-copy", "use the copy that the machine already has, or start empty")
+    .option("--force", "also if a unit cannot run there, or has data outside volumes")
+    .addOption(formatOption())
+    .action(async (given: string, machine: string, options: Omit<PostMove, "machine">) => {
+      const { api, output } = context(command);
+      const { copy = true, force } = options;
+      const name = method === "move" ? given : unitArgument(given).name.name;
+      const result = await api.volumes[method](name, { machine, copy, ...(force && { force }) });
+      await output.show(result, (moved) => moveText(name, moved, copy));
+    });
+}
+
+function moveText(
+  name: string,
+  { machineName, units, volumes }: MoveResult,
+  copy: boolean,
+): string {
+  if (units.length + volumes.length === 0) return `${name} is already on ${machineName}\n`;
+  const note = copy ? "" : ", without its data";
+  return [
+    ...volumes.map((volume) => `Moved volume ${volume} to ${machineName}${note}\n`),
+    ...units.map((unit) => `Unit ${unit} now belongs on ${machineName}\n`),
+  ].join("");
+}
+
+async function list({ api, output }: Context, fields: string[]): Promise<void> {
+  const columns: Columns<VolumeInfo> = {
+    name: ({ name }) => name,
+    id: ({ id }) => id,
+    machine: ({ machineName, machineUp }) => (machineUp ? machineName : `${machineName} (down)`),
+    state: ({ state }) => state,
+    units: ({ units, destination }) =>
+      units.map((unit) => (destination ? `${unit}:${destination}` : unit)).join(", "),
+  };
+  await output.show(await api.volumes.list(), (all) => rowsText(all, columns, fields, output));
+}

@@ -1,0 +1,241 @@
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import {
+  appendFileSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { gzipSync } from "node:zlib";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { waitFor } from "../../src/index.js";
+import { busyboxContext } from "../images/support.js";
+import {
+  canRunNetworkCluster,
+  type NetworkCluster,
+  startNetworkCluster,
+} from "../network/cluster.js";
+import { doctorNames } from "../operations/support.js";
+
+const IMAGE = "localhost/store:1";
+const DOCKERFILE = `
+RUN mkdir -p /data /cache && echo seed > /data/seed && chown -R 70:71 /data /cache && chmod 750 /data
+VOLUME /cache
+USER 70
+`;
+
+/** Appends a line to /data/NAME and to /cache/starts at each start. */
+const container = (name: string, lines: string): string => `[Container]
+Image=${IMAGE}
+Network=none
+StopSignal=SIGKILL
+Exec=sh -c 'echo x >> /cache/starts; echo x >> /data/${name}; exec sleep 9999'
+${lines}
+`;
+
+// n1 is the only manager.
+describe.skipIf(!canRunNetworkCluster)("volumes", () => {
+  let cluster: NetworkCluster;
+  beforeAll(async () => {
+    cluster = await startNetworkCluster({
+      workers: 2,
+      flags: ["--network=false"],
+      prepare: wrapPrograms,
+    });
+    const context = busyboxContext(cluster.root);
+    appendFileSync(join(context, "Dockerfile"), DOCKERFILE);
+    await cluster.ok("image", "build", "-t", IMAGE, context);
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  /** Before flotillad runs one of these programs, a script named by {@link scriptOf} runs once. */
+  function wrapPrograms(machine): void {
+    const bin = `${machine.data}.bin`;
+    mkdirSync(bin);
+    for (const program of ["tar", "sync", "rm"]) {
+      const script = scriptOf(machine, program);
+      const text = `#!/bin/sh
+[ -e ${script} ] && mv ${script} ${script}.ran && . ${script}.ran
+exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
+`;
+      writeFileSync(join(bin, program), text, { mode: 0o755 });
+    }
+    machine.env["PATH"] = `${bin}:${process.env["PATH"]}`;
+  }
+  const scriptOf = (machine, program: string): string => `${machine.data}.bin/before-${program}`;
+
+  /** Makes the next run of a program hang, and resolves when it does. */
+  async function hangsIn(machine, program: string): Promise<void> {
+    const script = scriptOf(machine, program);
+    writeFileSync(script, "exec sleep 9999");
+    await waitFor(`${machine.name} to run ${program}`, () => !existsSync(script));
+  }
+
+  const launch = (name: string, lines: string) =>
+    cluster.api.put(`${name}.service`, { content: container(name, lines), desired: "launched" });
+  const volume = async (name: string) =>
+    (await cluster.api.volumes.list()).find(
+      (one) =>
+        (one.name === name || one.units.join() + one.destination === name) && one.state === "ready",
+    );
+  async function pathOf(name: string): Promise<string> {
+    const found = await waitFor(`volume ${name}`, () => volume(name));
+    const { data } = cluster.machines.find(({ id }) => id === found.machine);
+    return join(data, "volumes", found.name, found.id);
+  }
+  const linesIn = async (name: string, file: string): Promise<number> =>
+    readFileSync(join(await pathOf(name), file), "utf8").split("\n").length - 1;
+  const started = (unit: string, times: number) =>
+    waitFor(`start ${times} of ${unit}`, async () => (await linesIn("pg", unit)) >= times);
+  const copiesOn = ({ data }): string[] =>
+    ["pg", ".scratch"].flatMap((name) => {
+      const path = join(data, "volumes", name);
+      return existsSync(path) ? readdirSync(path) : [];
+    });
+  const payload = randomBytes(3 << 20);
+
+  it("are filled from the image with its owners, and keep the units that share them together", async () => {
+    await cluster.api.put("side.service", {
+      content: container("side", "Volume=pg.volume:/data\n[X-Flotilla]\nMachine=n2 n3"),
+      desired: "inactive",
+    });
+    await launch(
+      "db",
+      "Volume=pg:/data\nVolume=bare:/etc/old:nocopy\n[X-Flotilla]\nAffinity=flotilla.name=n1",
+    );
+    await cluster.api.put("side.service", { desired: "launched" });
+    await Promise.all([started("db", 1), started("side", 1)]);
+    const path = await pathOf("pg");
+    expect(statSync(path)).toMatchObject({ uid: 70, gid: 71, mode: 0o40750 });
+    expect(readFileSync(join(path, "seed"), "utf8")).toBe("seed\n");
+    expect(await volume("pg")).toMatchObject({ units: ["db.service", "side.service"] });
+    expect(await cluster.ok("volume", "ls")).toMatch(
+      /^pg\s+n[23]\s+ready\s+db.service, side.service/m,
+    );
+    writeFileSync(join(path, "payload"), payload);
+  });
+
+  it("keep the image's VOLUME paths over a restart", async () => {
+    await cluster.api.restart("db.service");
+    await started("db", 2);
+    expect(await linesIn("db.service/cache", "starts")).toBe(2);
+  });
+
+  it("move with their units, and stay where they are if the copy differs", async () => {
+    const from = await cluster.machineOf("db.service");
+    const to = cluster.machines.find((one) => one !== from && one.name !== "n1");
+    const refused = cluster.api.volumes.move("pg", { machine: "n1" });
+    await expect(refused).rejects.toThrow(/side.service cannot run on n1/);
+
+    writeFileSync(scriptOf(to, "sync"), 'chown 5 "$2"');
+    const damaged = cluster.api.volumes.move("pg", { machine: to.name });
+    await expect(damaged).rejects.toThrow(/the copy differs from the original/);
+    await doctorNames(cluster.api, "volume-move-failed");
+    await started("db", 3);
+    expect((await volume("pg")).machine).toBe(from.id);
+
+    expect(await cluster.ok("volume", "move", "pg", to.name)).toContain(
+      `volume bare to ${to.name}`,
+    );
+    await started("db", 4);
+    expect((await cluster.machineOf("side.service")).name).toBe(to.name);
+    expect(await linesIn("db.service/cache", "starts")).toBe(4);
+    await waitFor("the old copy to be deleted", () => copiesOn(from).length === 0);
+  });
+
+  it("finish a move although each daemon crashes in the middle of it", async () => {
+    const [manager] = cluster.machines;
+    const from = await cluster.machineOf("db.service");
+    const to = cluster.machines.find((one) => one !== from && one !== manager);
+    const reading = hangsIn(from, "tar");
+    const syncing = hangsIn(to, "sync");
+    const deleting = hangsIn(from, "rm");
+    const moving = cluster.api.volumes.move("pg", { machine: to.name }).catch(() => undefined);
+    await reading;
+    await expect(cluster.api.volumes.remove("pg", { force: true })).rejects.toThrow(/in progress/);
+    await from.restartDaemon("SIGKILL");
+    await syncing;
+    await manager.restartDaemon("SIGKILL");
+    await moving;
+    await to.restartDaemon("SIGKILL");
+    await deleting;
+    await from.restartDaemon("SIGKILL");
+
+    await started("db", 5);
+    expect((await volume("pg")).machine).toBe(to.id);
+    expect(readFileSync(join(await pathOf("pg"), "payload")).equals(payload)).toBe(true);
+    await waitFor("one copy to remain", () => copiesOn(from).length + copiesOn(to).length === 1);
+  });
+
+  it("are backed up, and never start empty after their directory was lost", async () => {
+    const file = join(cluster.root, "pg.tar");
+    await expect(cluster.api.volumes.backup("pg")).rejects.toThrow(/uses it/);
+    await cluster.api.destroy("side.service");
+    await cluster.api.put("db.service", { desired: "inactive" });
+    await waitFor("the units to stop", async () => (await cluster.api.states()).length === 0);
+    await cluster.ok("volume", "backup", "pg", file);
+    expect(statSync(file).mode & 0o777).toBe(0o600);
+    expect(execFileSync("tar", ["-xOf", file, "./seed"], { encoding: "utf8" })).toBe("seed\n");
+
+    const [path, before] = [await pathOf("pg"), await linesIn("pg", "db")];
+    rmSync(path, { recursive: true });
+    await cluster.api.put("db.service", { desired: "launched" });
+    await waitFor("db to fail", async () => (await cluster.api.states())[0]?.active === "failed");
+    expect(await cluster.ok("journal", "db")).toContain("the data of volume pg is missing");
+    await doctorNames(cluster.api, "volume-missing", "pg");
+    expect(existsSync(path)).toBe(false);
+
+    const archive = readFileSync(file);
+    const restore = (bytes: Buffer, replace: boolean) =>
+      cluster.api.volumes.restore("pg", Readable.from([bytes]), { replace });
+    await expect(restore(archive, false)).rejects.toThrow(/exists already/);
+    await expect(restore(archive.subarray(0, 1 << 20), true)).rejects.toThrow(/Unexpected EOF/);
+    writeFileSync(`${file}.gz`, gzipSync(archive, { level: 1 }));
+    await cluster.ok("volume", "restore", "--replace", "pg", `${file}.gz`);
+    await started("db", before + 1);
+    expect(readFileSync(join(await pathOf("pg"), "payload")).equals(payload)).toBe(true);
+  });
+
+  it("make their unit wait for a lost machine until they are restored elsewhere", async () => {
+    const lost = await cluster.machineOf("db.service");
+    await lost.stop();
+    await doctorNames(cluster.api, "data-machine-down", "db.service");
+    await expect(cluster.api.volumes.move("pg", { machine: "n1" })).rejects.toThrow(/is down/);
+    await expect(cluster.api.volumes.remove("bare")).rejects.toThrow(/is down/);
+    const archive = Readable.from([readFileSync(join(cluster.root, "pg.tar"))]);
+    await cluster.api.volumes.restore("pg", archive, { machine: "n1", replace: true });
+    await doctorNames(cluster.api, "data-split", "db.service");
+    await cluster.api.volumes.remove("bare", { force: true });
+    expect((await cluster.machineOf("db.service")).name).toBe("n1");
+
+    lost.start();
+    await waitFor(
+      "the removed volume to be deleted",
+      () => !existsSync(join(lost.data, "volumes/bare")),
+    );
+    await doctorNames(cluster.api, "volume-orphaned", "pg");
+    expect(copiesOn(lost)).toHaveLength(1);
+  });
+
+  it("outlive their units, and are deleted only by volume rm", async () => {
+    await expect(cluster.api.volumes.remove("pg", { force: true })).rejects.toThrow(
+      /db.service uses it/,
+    );
+    await cluster.api.destroy("db.service");
+    await waitFor("the unit to stop", async () => (await cluster.api.states()).length === 0);
+    expect(existsSync(join(await pathOf("pg"), "payload"))).toBe(true);
+    const names = (await cluster.api.volumes.list()).map(({ name }) => name);
+    await cluster.ok("volume", "rm", ...names);
+    await waitFor(
+      "all volumes to be gone",
+      async () => (await cluster.api.volumes.list()).length === 0,
+    );
+    expect(cluster.machines.flatMap(copiesOn)).toEqual([]);
+  });
+});

@@ -1,0 +1,30 @@
+import { NEEDS, namedBy, type UnitModel } from "@flotilla/units";
+import type { ClusterView } from "../state/cluster-view.js";
+import { triggeredBy } from "../state/launch.js";
+import { modelOf, staysPut } from "../state/ties.js";
+import type { UnitModels } from "../state/unit-models.js";
+
+/**
+ * Tells whether a unit keeps running after flotillad has died and its lease has expired. That is safe
+ * only if the cluster will not start the unit elsewhere.
+ */
+export function survivesDaemon(model: UnitModel, view: ClusterView, models: UnitModels): boolean {
+  const { name, flotilla } = model;
+  if (name.type !== "service" && name.type !== "mount") return false;
+  if (flotilla.whenCutOff === "stop" || !staysPut(model)) return false;
+  const namesakes = [...view.machines.values()].filter(
+    ({ value }) => value.name === flotilla.machines?.[0],
+  );
+  if (namesakes.length > 1) return false;
+  // The next daemon could not listen on an address that the service still has.
+  const isActivated = [...view.units.keys()].some((unit) => {
+    const socket = unit.endsWith(".socket") ? modelOf(unit, view, models) : undefined;
+    return socket !== undefined && triggeredBy(socket) === name.name;
+  });
+  // The next daemon would unmount a mount that has not survived.
+  const losesMount = namedBy(model, NEEDS).some((unit) => {
+    const mount = /\.(?:auto)?mount$/.test(unit) ? modelOf(unit, view, models) : undefined;
+    return mount !== undefined && (mount.name.type === "automount" || !staysPut(mount));
+  });
+  return !isActivated && !losesMount;
+}

@@ -1,0 +1,42 @@
+import { parseUnitFile, type UnitModel } from "@flotilla/units";
+import { staysPut } from "./ties.js";
+
+/** Paths below these hold no lasting data, and /etc is mounted for its configuration. */
+const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTEV])(?:\/|$)/;
+
+/** The advice for a unit that would leave its data behind. */
+export const STICKY_HINT =
+  "add Sticky=yes to [X-Flotilla] to wait for the machine, or Sticky=no to accept this";
+
+/** Describes the directories of the host that a unit keeps data in. Flotilla never copies them. */
+export function hostDataOf(model: UnitModel, content: string): string[] {
+  const given = content.includes("StateDirectory")
+    ? parseUnitFile(content).values("Service", "StateDirectory")
+    : [];
+  const state = given.slice(given.lastIndexOf("") + 1).map((value) => `StateDirectory=${value}`);
+  const binds = (model.container?.binds ?? [])
+    .filter(({ source, readOnly }) => !readOnly && !NOT_DATA.test(source))
+    .map(({ source }) => source);
+  return [...state, ...binds];
+}
+
+/**
+ * Returns a warning if a unit has data on its machine and can be moved away from it.
+ * `imageVolumes` are the VOLUME paths of its image, if they are known.
+ */
+export function dataLossWarning(
+  model: UnitModel,
+  content: string,
+  imageVolumes: readonly string[] = [],
+): string | undefined {
+  if (model.flotilla.sticky !== undefined || staysPut(model)) return undefined;
+  const declared = (model.container?.volumes ?? []).map(({ destination }) => destination);
+  const anonymous = [...new Set([...declared, ...imageVolumes])];
+  const places = [
+    ...hostDataOf(model, content),
+    ...anonymous.map((path) => `an anonymous volume at ${path}`),
+  ];
+  if (places.length === 0) return undefined;
+  const printable = places.join(", ").replaceAll(/\p{Cc}/gu, "?");
+  return `it keeps data on its machine (${printable}) and would start without it on another`;
+}

@@ -1,0 +1,77 @@
+import type { Tie } from "@flotilla/scheduler";
+import type { ClusterView } from "./cluster-view.js";
+
+/** The settings of a {@link RestartGrace}, in milliseconds. */
+export interface RestartGraceOptions {
+  readonly graceMs: number;
+  /** The machines' TTL. */
+  readonly ttlMs: number;
+  readonly now: () => number;
+}
+
+/** Allows for an election, and for the store to notice that a lease has expired. */
+const EXPIRY_SLACK_MS = 2_000;
+
+/**
+ * Keeps units on their machines for a while after the whole cluster has restarted, because machines
+ * boot at different speeds. It does not delay an ordinary failover: a machine gets no grace if it was
+ * seen alive since this daemon started, or if another daemon has been running since it was.
+ *
+ * A restarted store renews all leases, so the records of dead machines remain for one more TTL. Until
+ * then, the presence of a record proves nothing.
+ */
+export class RestartGrace {
+  readonly #view: ClusterView;
+  readonly #options: RestartGraceOptions;
+  #start: { readonly at: number; readonly revision: number } | undefined;
+  /** The revision of each machine's record in the first listing. */
+  readonly #listed = new Map<string, number>();
+  readonly #seenAlive = new Set<string>();
+
+  constructor(view: ClusterView, options: RestartGraceOptions) {
+    this.#view = view;
+    this.#options = options;
+    const stop = view.onChange(() => {
+      this.#observe();
+      if (this.#ageMs() >= options.graceMs) stop();
+    });
+  }
+
+  /** Returns the tie of a unit whose machine is absent and may still be booting. */
+  tieOf(unit: string): Tie | undefined {
+    const { schedule, machines } = this.#view;
+    const placed = schedule.get(unit);
+    if (placed === undefined || this.#start === undefined) return undefined;
+    const { machine } = placed.value;
+    if (machines.has(machine) || this.#seenAlive.has(machine)) return undefined;
+    if (this.#ageMs() >= this.#options.graceMs) return undefined;
+    if (placed.modRevision > this.#start.revision) return undefined;
+    const lastSeen = Math.max(placed.modRevision, this.#listed.get(machine) ?? 0);
+    const hasWitness = [...machines.values()].some(({ modRevision }) => modRevision < lastSeen);
+    if (hasWitness && this.#isSettled()) return undefined;
+    const seconds = this.#options.graceMs / 1_000;
+    const reason = `after a restart of the cluster it waits up to ${seconds} s for its machine`;
+    return { machine, reason };
+  }
+
+  #observe(): void {
+    const { listed, revision, machines } = this.#view;
+    if (!listed) return;
+    if (this.#start === undefined) {
+      this.#start = { at: this.#options.now(), revision };
+      for (const [id, { modRevision }] of machines) this.#listed.set(id, modRevision);
+    }
+    const isSettled = this.#isSettled();
+    for (const [id, { modRevision }] of machines) {
+      if (isSettled || modRevision > this.#start.revision) this.#seenAlive.add(id);
+    }
+  }
+
+  #ageMs(): number {
+    return this.#start === undefined ? 0 : this.#options.now() - this.#start.at;
+  }
+
+  #isSettled(): boolean {
+    return this.#ageMs() > this.#options.ttlMs + EXPIRY_SLACK_MS;
+  }
+}

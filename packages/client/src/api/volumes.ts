@@ -1,0 +1,110 @@
+/** One copy of a volume on a machine. */
+export interface VolumeInfo {
+  readonly name: string;
+  /** Identifies the copy. Its directory is `volumes/NAME/ID` in the machine's data directory. */
+  readonly id: string;
+  /** It belongs to one unit, and does not keep that unit on the machine. */
+  readonly anonymous: boolean;
+  /** The machine's ID. */
+  readonly machine: string;
+  readonly machineName: string;
+  readonly machineUp: boolean;
+  /**
+   * `pending`: the machine creates it when a unit starts. `moving`: it is being moved or restored.
+   * `orphaned`: another copy is in effect. `deleting`: the machine has yet to delete it.
+   */
+  readonly state: "ready" | "pending" | "moving" | "orphaned" | "deleting";
+  /** The units that name it, whether they run or not. The owner of an anonymous one may be destroyed. */
+  readonly units: string[];
+  /** The path of an anonymous volume in its container. */
+  readonly destination?: string;
+}
+
+/** Selects the copies to delete. The default is all of them. */
+export interface RemoveVolumeQuery {
+  /** Only those on the machine with this name or ID. */
+  readonly machine?: string;
+  /** Only those that are not in effect. */
+  readonly orphaned?: boolean;
+  /** Also if its machine is down, or if units wait for it. They then start with an empty volume. */
+  readonly force?: boolean;
+}
+
+/** Options of a backup. */
+export interface BackupQuery {
+  /** The name or ID of the machine, if several have a copy. */
+  readonly machine?: string;
+  /** Also while units use it. Files may then change as they are read. */
+  readonly live?: boolean;
+}
+
+/** Options of a restore. */
+export interface RestoreQuery {
+  /** The name or ID of the machine, for a new volume or one whose machine is down. */
+  readonly machine?: string;
+  /** Deletes the volume's present data once the archive has been extracted. */
+  readonly replace?: boolean;
+}
+
+/** A request to move a volume or a sticky unit. */
+export interface PostMove {
+  /** The name or ID of the target machine. */
+  readonly machine: string;
+  /** If false, units get the copy that the target already has, or an empty volume. Implies `force`. */
+  readonly copy?: boolean;
+  /** Also if a unit cannot run on the target, or has data outside volumes, which is not copied. */
+  readonly force?: boolean;
+}
+
+/** The result of a move or a restore. Both lists are empty if everything was there already. */
+export interface MoveResult {
+  readonly machine: string;
+  readonly machineName: string;
+  readonly units: string[];
+  readonly volumes: string[];
+}
+
+/** The last line of a move or a restore. Empty lines before it keep the connection alive. */
+export type MoveEvent =
+  | { readonly type: "done"; readonly result: MoveResult }
+  | {
+      readonly type: "error";
+      readonly error: { readonly code: string; readonly message: string; readonly hint?: string };
+    };
+
+/** The routes for volumes. A request that a volume's state forbids fails with `volume-conflict`. */
+export interface VolumeRoutes {
+  /** Lists all copies of all volumes, by name. */
+  "GET /flotilla/v1/volumes": { role: "read"; gives: VolumeInfo[] };
+  /** Deletes a volume and its data. */
+  "DELETE /flotilla/v1/volumes/:name": { role: "deploy"; query: RemoveVolumeQuery; gives: null };
+  /** Streams a volume as a tar archive. The connection is cut if the archive is incomplete. */
+  "GET /flotilla/v1/volumes/:name/archive": {
+    role: "deploy";
+    query: BackupQuery;
+    gives: string;
+    stream: "application/x-tar";
+  };
+  /** Creates or replaces a volume from the body, a tar archive, and restarts the units that use it. */
+  "POST /flotilla/v1/volumes/:name/restore": {
+    role: "deploy";
+    query: RestoreQuery;
+    upload: "application/octet-stream";
+    gives: MoveEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Moves a volume with its units and their other volumes. It continues if the client disconnects. */
+  "POST /flotilla/v1/volumes/:name/move": {
+    role: "deploy";
+    takes: PostMove;
+    gives: MoveEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Moves a unit that has Sticky=yes or named volumes, in the same way. */
+  "POST /flotilla/v1/units/:name/move": {
+    role: "deploy";
+    takes: PostMove;
+    gives: MoveEvent;
+    stream: "application/x-ndjson";
+  };
+}

@@ -1,0 +1,74 @@
+import type { IncomingMessage } from "node:http";
+import type {
+  BackupQuery,
+  MoveResult,
+  PostMove,
+  RemoveVolumeQuery,
+  RestoreQuery,
+  VolumeInfo,
+} from "./api/volumes.js";
+import { type CallOptions, call } from "./call.js";
+import type { Connection } from "./connection.js";
+import { readOutcome } from "./images.js";
+import { pathOf } from "./path.js";
+
+/** The machine that has the volume may be slow to respond. */
+const BACKUP_MS = 30_000;
+
+/** Calls for volumes, and for units that stay with their data. */
+export class VolumeClient {
+  readonly #connection: Connection;
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  /** Lists all copies of all volumes. */
+  list(options: CallOptions = {}): Promise<VolumeInfo[]> {
+    return call(this.#connection, "GET /flotilla/v1/volumes", options);
+  }
+
+  /** Deletes a volume and its data. Rejects with `volume-conflict` while a unit uses it. */
+  async remove(
+    name: string,
+    { signal, ...query }: RemoveVolumeQuery & CallOptions = {},
+  ): Promise<void> {
+    const input = { ...(signal && { signal }), parameters: { name }, query };
+    await call(this.#connection, "DELETE /flotilla/v1/volumes/:name", input);
+  }
+
+  /** Returns a volume as a tar archive. The stream fails if the archive is incomplete. */
+  backup(
+    name: string,
+    { signal, ...query }: BackupQuery & CallOptions = {},
+  ): Promise<IncomingMessage> {
+    const path = pathOf("GET /flotilla/v1/volumes/:name/archive", { name }, query);
+    return this.#connection.open({ method: "GET", path, signal, timeoutMs: BACKUP_MS });
+  }
+
+  /** Creates a volume from a tar archive. Without `replace`, it rejects if the volume has data. */
+  async restore(
+    name: string,
+    archive: AsyncIterable<Uint8Array>,
+    { signal, ...query }: RestoreQuery & CallOptions = {},
+  ): Promise<MoveResult> {
+    const path = pathOf("POST /flotilla/v1/volumes/:name/restore", { name }, query);
+    return readOutcome(
+      await this.#connection.open({ method: "POST", path, signal, upload: archive }),
+    );
+  }
+
+  /** Moves a volume with its units, and resolves after the switch. Aborting does not stop the move. */
+  move(name: string, body: PostMove, options?: CallOptions): Promise<MoveResult> {
+    return this.#move(pathOf("POST /flotilla/v1/volumes/:name/move", { name }), body, options);
+  }
+
+  /** Moves a unit that has Sticky=yes or named volumes, in the same way. */
+  moveUnit(name: string, body: PostMove, options?: CallOptions): Promise<MoveResult> {
+    return this.#move(pathOf("POST /flotilla/v1/units/:name/move", { name }), body, options);
+  }
+
+  async #move(path: string, body: PostMove, { signal }: CallOptions = {}): Promise<MoveResult> {
+    return readOutcome(await this.#connection.open({ method: "POST", path, body, signal }));
+  }
+}
