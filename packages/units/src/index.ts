@@ -18,7 +18,7 @@ export {
 export { healthTestCommand } from "./container/commands.js";
 export { checkContainerIntent } from "./container/detect.js";
 export { containerNameOf, serviceNameOf } from "./container/names.js";
-export { containerHostName, DEFAULT_NETWORK } from "./container/network.js";
+export { containerHostName, DEFAULT_NETWORK, fixedHostPorts } from "./container/network.js";
 export type * from "./container/types.js";
 export { isVolumeName } from "./container/volumes.js";
 export { formatDiagnostic } from "./diagnostics.js";

@@ -1,4 +1,4 @@
-import type { UnitModel } from "@flotilla/units";
+import { fixedHostPorts, type UnitModel } from "@flotilla/units";
 import type { ServiceEndpoint } from "./service-registrar.js";
 
 /**
@@ -14,9 +14,11 @@ export function endpointOf(
   if (service === undefined || port === undefined) return undefined;
   const endpoint = { service, port, protocol, ...(config && { config }) };
   if (address === undefined) return endpoint;
-  for (const { ip = "0.0.0.0", host, container, ...rest } of model?.container?.publishedPorts ??
-    []) {
-    const matches = rest.protocol === protocol && container.first <= port && port <= container.last;
+  for (const mapping of model?.container?.publishedPorts ?? []) {
+    const { ip = "0.0.0.0", container } = mapping;
+    const host = fixedHostPorts(mapping);
+    const matches =
+      mapping.protocol === protocol && container.first <= port && port <= container.last;
     if (!matches || host === undefined || ip.startsWith("127.")) continue;
     const published = host.first + port - container.first;
     return { ...endpoint, port: published, ...(ip !== "0.0.0.0" && { host: ip }) };

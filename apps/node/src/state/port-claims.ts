@@ -1,5 +1,5 @@
 import type { PortClaim } from "@flotilla/scheduler";
-import type { Listener, UnitModel } from "@flotilla/units";
+import { fixedHostPorts, type Listener, type UnitModel } from "@flotilla/units";
 
 /** `PORT`, `IPV4:PORT` or `[IPV6]:PORT`, each with an optional interface. */
 const INTERNET_ADDRESS = /^(?:(?:([\d.]+)|\[([^\]]+)\]):)?(\d+)(?:%.+)?$/;
@@ -7,9 +7,12 @@ const INTERNET_ADDRESS = /^(?:(?:([\d.]+)|\[([^\]]+)\]):)?(\d+)(?:%.+)?$/;
 /** Returns the ports of its machine that a unit declares. */
 export function portClaimsOf({ container, flotilla, socket }: UnitModel): PortClaim[] {
   if (container !== undefined && container.network !== "host") {
-    return container.publishedPorts.flatMap(({ ip, host, protocol }) =>
-      host === undefined || protocol === "sctp" ? [] : { ...host, protocol, ...addressOf(ip) },
-    );
+    return container.publishedPorts.flatMap((mapping) => {
+      const [host, { ip, protocol }] = [fixedHostPorts(mapping), mapping];
+      return host === undefined || protocol === "sctp"
+        ? []
+        : { ...host, protocol, ...addressOf(ip) };
+    });
   }
   const { port, protocol } = flotilla;
   const own = port === undefined ? [] : [{ first: port, last: port, protocol }];

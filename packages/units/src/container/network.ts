@@ -1,4 +1,4 @@
-import type { ContainerSettings, PortMapping } from "../quadlet/types.js";
+import type { ContainerSettings, PortMapping, PortRange } from "../quadlet/types.js";
 import type { UnitFile } from "../syntax/tree.js";
 import type { UnitName } from "../types.js";
 import { parseBoolean } from "../values/scalars.js";
@@ -85,6 +85,11 @@ export function checkPublishedPort({ ip, container, protocol }: PortMapping): Re
 function linkOf(value: string): ContainerLink {
   const [service = "", alias = service] = value.toLowerCase().split(/:(.*)/s);
   return { service, alias };
+}
+
+/** Returns the host ports of a mapping, or undefined if the machine chooses a free one. */
+export function fixedHostPorts({ host, container }: PortMapping): PortRange | undefined {
+  return host && host.last - host.first === container.last - container.first ? host : undefined;
 }
 
 /** Tells whether a line outside [Container] names a port that the host connects to. */

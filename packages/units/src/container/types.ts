@@ -82,7 +82,7 @@ export interface ContainerSection {
   readonly network: "default" | "bridge" | "host" | "none";
   /** Empty for `host` and `none`. Without Network=, it holds the network `default`. */
   readonly networks: readonly ContainerNetwork[];
-  /** PublishPort=, for TCP and UDP over IPv4. Without `host`, the machine chooses a free port. */
+  /** PublishPort=, for TCP and UDP over IPv4. The machine chooses a free port unless `fixedHostPorts` has a result. */
   readonly publishedPorts: readonly PortMapping[];
   readonly links: readonly ContainerLink[];
   /** The host name and ContainerName=, in lower case. They resolve to this container's address. */

@@ -27,7 +27,9 @@ function parsePort(text: string): PortMapping | undefined {
   const address = ip?.replace(/^\[(.*)\]$/, "$1");
   if (address && !(ip?.startsWith("[") ? isIpv6(address) : isIpv4(address))) return undefined;
   const length = ({ first: from, last: to }: PortRange): number => to - from;
-  if (hostPorts && length(hostPorts) !== length(containerPorts)) return undefined;
+  // As in Docker, a range of host ports for one container port means any free one of them.
+  const isRange = length(containerPorts) > 0;
+  if (hostPorts && isRange && length(hostPorts) !== length(containerPorts)) return undefined;
   return {
     ...(address ? { ip: address } : {}),
     ...(hostPorts ? { host: hostPorts } : {}),
