@@ -77,7 +77,8 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
     ]);
     await waitFor("all containers to be healthy", async () => {
       const { attachments } = await cluster.api.network();
-      return attachments.filter(({ healthy }) => healthy).length === 5;
+      const { endpoints } = await cluster.api.service("shop-web");
+      return attachments.filter(({ healthy }) => healthy).length === 5 && endpoints.length === 2;
     });
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
@@ -93,7 +94,7 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
     expect(await lookUp("client", "WWW")).toEqual(service);
     expect(await lookUp("web@2", "web.shop")).toEqual(service);
     expect(await lookUp("client", "web-2")).toEqual([instances[1]]);
-    expect(await lookUp("blog", "web")).not.toEqual(service);
+    expect(await lookUp("blog", "web")).toEqual([expect.not.stringMatching(`^${service}$`)]);
     for (const name of ["web.shop", "web-1", "www"]) {
       expect(await lookUp("blog", name)).toBe("NXDOMAIN");
     }
@@ -118,9 +119,10 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
     ]);
     expect(status).toMatch(new RegExp(`Address: ${address}\\n.*Health: healthy\\n`, "s"));
     expect(url).toBe(`http://${address}:80/v1\n`);
-    expect(await shell("client", "nslookup -type=txt shop-web.flotilla.internal.")).toContain(
-      `"url=http://${address}:80/v1"`,
-    );
+    await waitFor("the TXT record", async () => {
+      const text = await shell("client", "nslookup -type=txt shop-web.flotilla.internal.");
+      return text.includes(`"url=http://${address}:80/v1"`);
+    });
   });
 
   it("can be reached by flotilla run, and exec reports a bad command as Docker does", async () => {

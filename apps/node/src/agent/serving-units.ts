@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
+import { acceptedConnections, drainConnections } from "./drain-connections.js";
 
 /** Records whether a container may get new connections. Resolves when the cluster knows. */
 export type ServingSink = (unit: string, isServing: boolean) => Promise<void>;
@@ -12,18 +12,15 @@ export interface ServingUnitsOptions {
   /** Tells whether a service address or an ingress route leads to a unit. */
   readonly isRouted: (unit: string) => boolean;
   /** Waits until all machines have stopped sending connections to a withdrawn unit. */
-  readonly drain?: () => Promise<void>;
+  readonly drain?: (mainPid: number) => Promise<void>;
 }
-
-/** The time that other machines get to see a change and update their rules, in milliseconds. */
-const DRAIN_MS = 1_000;
 
 /** Decides which containers of this machine may get new connections. */
 export class ServingUnits implements Disposable {
   readonly #options: ServingUnitsOptions;
   readonly #stopListening: () => void;
-  /** The containers that are active and have an address. */
-  readonly #running = new Set<string>();
+  /** The main process of each container that is active and has an address. */
+  readonly #running = new Map<string, number>();
   readonly #withdrawals = new Map<string, Promise<void>>();
   #sink: ServingSink | undefined;
 
@@ -36,7 +33,7 @@ export class ServingUnits implements Disposable {
   /** Reports the present state and all later changes to `sink`, which must not reject. */
   reportTo(sink: ServingSink): void {
     this.#sink = sink;
-    for (const unit of this.#running) this.refresh(unit);
+    for (const unit of this.#running.keys()) this.refresh(unit);
   }
 
   isServing(unit: string): boolean {
@@ -59,14 +56,15 @@ export class ServingUnits implements Disposable {
 
   /** Takes a unit that is about to stop out of its services, and waits until that has taken effect. */
   withdraw(unit: string): Promise<void> {
-    const { isRouted, drain = () => sleep(DRAIN_MS) } = this.#options;
+    const { isRouted, drain = drainProcess } = this.#options;
     const pending = this.#withdrawals.get(unit);
     if (pending !== undefined) return pending;
     if (this.#sink === undefined || !this.isServing(unit) || !isRouted(unit)) {
       return Promise.resolve();
     }
+    const mainPid = this.#running.get(unit)!;
     const withdrawal = this.#sink(unit, false)
-      .then(drain)
+      .then(() => drain(mainPid))
       .finally(() => this.#withdrawals.delete(unit));
     this.#withdrawals.set(unit, withdrawal);
     return withdrawal;
@@ -81,10 +79,14 @@ export class ServingUnits implements Disposable {
   #follow({ name, active, address, mainPid }: UnitStatus): void {
     const isUp = active === "active" || active === "reloading";
     if (isUp && address !== undefined && mainPid > 0) {
-      this.#running.add(name);
+      this.#running.set(name, mainPid);
       this.refresh(name);
     } else if (this.#running.delete(name)) {
       void this.#sink?.(name, false);
     }
   }
+}
+
+function drainProcess(pid: number): Promise<void> {
+  return drainConnections(() => acceptedConnections(pid));
 }

@@ -3,6 +3,7 @@ import { boolean } from "../keys/scalar-types.js";
 import { SectionTable } from "../keys/section-table.js";
 import { SECTIONS } from "../keys/sections.js";
 import { type KeyTable, keys } from "../keys/value-type.js";
+import { publishedPortChoices } from "../quadlet/network-types.js";
 import { QUADLET_KEYS } from "../quadlet/sections.js";
 
 /** As in Quadlet, a dependency may name a `.container` file. */
@@ -27,9 +28,14 @@ export function containerTable(): SectionTable {
   return table;
 }
 
-/** Quadlet's keys, and NetworkLink=, which is a list like NetworkAlias=. */
+/** Quadlet's keys, with the additions that Compose files need. */
 function containerKeys(): KeyTable {
-  return { ...QUADLET_KEYS.container, NetworkLink: QUADLET_KEYS.container["NetworkAlias"]! };
+  const { NetworkAlias, PublishPort } = QUADLET_KEYS.container;
+  return {
+    ...QUADLET_KEYS.container,
+    NetworkLink: NetworkAlias!,
+    PublishPort: { ...PublishPort, type: publishedPortChoices },
+  };
 }
 
 function withContainerNames(unitKeys: KeyTable): KeyTable {

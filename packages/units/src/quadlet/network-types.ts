@@ -14,7 +14,7 @@ function parseRange(text: string): PortRange | undefined {
 }
 
 /** `ip:host:container/protocol`, of which the container's port alone is needed. */
-function parsePort(text: string): PortMapping | undefined {
+function parsePort(text: string, allowsChoice = false): PortMapping | undefined {
   const match = /^(?:(\[[^\]]*\]|[^:[\]]*):)?(?:([^:[\]]*):)?([^:/]+)(?:\/([^/]*))?$/.exec(text);
   if (match === null) return undefined;
   const [, first, second, container = "", protocol = "tcp"] = match;
@@ -27,9 +27,8 @@ function parsePort(text: string): PortMapping | undefined {
   const address = ip?.replace(/^\[(.*)\]$/, "$1");
   if (address && !(ip?.startsWith("[") ? isIpv6(address) : isIpv4(address))) return undefined;
   const length = ({ first: from, last: to }: PortRange): number => to - from;
-  // As in Docker, a range of host ports for one container port means any free one of them.
-  const isRange = length(containerPorts) > 0;
-  if (hostPorts && isRange && length(hostPorts) !== length(containerPorts)) return undefined;
+  const isChoice = allowsChoice && length(containerPorts) === 0;
+  if (hostPorts && !isChoice && length(hostPorts) !== length(containerPorts)) return undefined;
   return {
     ...(address ? { ip: address } : {}),
     ...(hostPorts ? { host: hostPorts } : {}),
@@ -42,7 +41,14 @@ function parsePort(text: string): PortMapping | undefined {
 export const publishedPorts: ValueType<readonly PortMapping[]> = lines(
   "port to publish",
   "8080:80, 127.0.0.1:53:53/udp or 8000-8010:8000-8010",
-  parsePort,
+  (text) => parsePort(text),
+);
+
+/** PublishPort= of a container unit. As in Docker, `9000-9002:90` means any free port of the range. */
+export const publishedPortChoices: ValueType<readonly PortMapping[]> = lines(
+  "port to publish",
+  "8080:80, 127.0.0.1:53:53/udp, 8000-8010:8000-8010 or 9000-9002:90",
+  (text) => parsePort(text, true),
 );
 
 /** ExposeHostPort=. */

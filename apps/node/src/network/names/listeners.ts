@@ -15,6 +15,7 @@ const TCP_RETRY_MS_MAX = 5_000;
 export interface Listeners {
   /** Frees the TCP port for the next server. Queries in progress are still answered. */
   retire(): void;
+  close(): void;
 }
 
 /**
@@ -49,10 +50,16 @@ export async function listen(responder: Responder, host: string, port: number): 
     retryMs = Math.min(1.5 * retryMs, TCP_RETRY_MS_MAX);
   });
   await once(tcp.listen(port, host), "listening").catch(() => undefined);
+  const retire = (): void => {
+    clearTimeout(retry);
+    tcp.close();
+  };
   return {
-    retire() {
-      clearTimeout(retry);
-      tcp.close();
+    retire,
+    close() {
+      retire();
+      udp.close();
+      for (const socket of connections.keys()) socket.destroy();
     },
   };
 }

@@ -1,0 +1,104 @@
+import { createSocket } from "node:dgram";
+import { Resolver } from "node:dns/promises";
+import { once } from "node:events";
+import { register, startDnsServer } from "@flotilla/discovery";
+import { MemoryStore } from "@flotilla/discovery/testing";
+import { freePorts } from "@flotilla/test-support";
+import { expect, it, onTestFinished } from "vitest";
+import { listen } from "./listeners.js";
+import { nameServersIn } from "./resolvers.js";
+import { Responder } from "./responder.js";
+
+const on = (name, ...aliases) => ({ name, aliases, internal: false });
+const instance = (last, name, networks, healthy = true) => ({
+  address: `10.210.1.${last}`,
+  ...{ names: [name], networks, healthy },
+});
+
+/** The clients have loopback addresses, so that the test can send from them. */
+const TABLE = {
+  clients: [
+    { address: "127.0.0.2", networks: [on("Front"), on("back")], links: [], resolvers: [] },
+    { address: "127.0.0.3", networks: [on("other")], links: [], resolvers: [] },
+  ],
+  instances: [
+    instance(2, "web-1", [on("Front", "web"), on("back", "web")]),
+    instance(3, "web-2", [on("Front", "web")], false),
+    instance(4, "db", [on("back", "db", "fresh")], false),
+    ...Array.from({ length: 150 }, (_, i) => instance(100 + i, `n${i}`, [on("other", "many")])),
+  ],
+  services: [
+    ["Front/web", "10.210.250.1"],
+    ["back/web", "10.210.250.2"],
+    ["back/db", "10.210.250.3"],
+    ["back/stopped", "10.210.250.4"],
+  ],
+  range: "10.210.0.0/16",
+};
+
+async function upstream(host) {
+  const store = new MemoryStore();
+  const entry = await register(store, { service: "www", id: "a", host, port: 1, domain: "test" });
+  const server = await startDnsServer(store, { domain: "test" });
+  onTestFinished(() => Promise.all([entry.deregister(), server.close()]));
+  return `127.0.0.1:${server.port}`;
+}
+
+async function start(table = TABLE) {
+  const forward = [await upstream("192.0.2.1")];
+  const responder = new Responder({ address: "127.0.0.1", domain: "flotilla.local", forward });
+  responder.setTable(table);
+  const [port] = await freePorts(1);
+  const listeners = await listen(responder, "127.0.0.1", port);
+  onTestFinished(() => listeners.close());
+  const from = (source) => {
+    const resolver = new Resolver();
+    resolver.setServers([`127.0.0.1:${port}`]);
+    resolver.setLocalAddress(source);
+    return (name, type = "A") =>
+      resolver.resolve(name, type).then(
+        (all) => all.sort(),
+        ({ code }) => code,
+      );
+  };
+  return { from, port };
+}
+
+it("answers from the networks of the container that asks", async () => {
+  const { from } = await start();
+  const [ask, other] = [from("127.0.0.2"), from("127.0.0.3")];
+  expect(await ask("web")).toEqual(["10.210.250.1"]);
+  expect(await ask("web.back")).toEqual(["10.210.250.2"]);
+  expect(await ask("web.front")).toEqual(["10.210.250.1"]);
+  expect(await ask("db")).toEqual(["10.210.250.3"]);
+  expect(await ask("fresh")).toEqual(["10.210.1.4"]);
+  expect(await ask("web-2")).toEqual(["10.210.1.3"]);
+  expect(await ask("tasks.web")).toEqual(["10.210.1.2"]);
+  expect(await ask("tasks.db.back")).toEqual(["10.210.1.4"]);
+  expect(await ask("tasks.stopped")).toBe("ENODATA");
+  expect(await ask("web", "AAAA")).toBe("ENODATA");
+  expect(await ask("4.1.210.10.in-addr.arpa", "PTR")).toEqual(["db.back"]);
+  expect(await other("4.1.210.10.in-addr.arpa", "PTR")).toBe("ENOTFOUND");
+  // This test's upstream resolver refuses every name outside its domain.
+  expect(await other("db")).toBe("EREFUSED");
+  expect(await other("tasks.many")).toHaveLength(150);
+  expect(await from("127.0.0.4")("www.test")).toBe("EREFUSED");
+});
+
+it("forwards other names, to the container's own DNS= if it has one", async () => {
+  const [first, second] = TABLE.clients;
+  const own = { ...second, resolvers: [await upstream("192.0.2.2")] };
+  const { from, port } = await start({ ...TABLE, clients: [first, own] });
+  const socket = createSocket("udp4");
+  for (const junk of ["", "\0".repeat(12), "x".repeat(600)]) socket.send(junk, port, "127.0.0.1");
+  await once(socket, "message");
+  socket.close();
+  expect(await from("127.0.0.2")("www.test")).toEqual(["192.0.2.1"]);
+  expect(await from("127.0.0.3")("www.test")).toEqual(["192.0.2.2"]);
+});
+
+it("reads the name servers of a resolv.conf", () => {
+  const text =
+    "\uFEFFnameserver 10.0.0.1\r\n# nameserver 10.0.0.2\nnameserver\tfd00::1;x\nnameserver x\n";
+  expect(nameServersIn(text)).toEqual(["10.0.0.1", "fd00::1"]);
+});
