@@ -175,8 +175,8 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
     ...(info.target === undefined ? {} : { target: info.target }),
     reason:
       situationOf(name, options.view, options.models) ??
-      placement?.reason ??
       info.unplaced ??
+      placement?.reason ??
       `desired state is ${info.desired}`,
     machines: reasons.map(({ machine, refusals, choice, load }) => ({
       machine,

@@ -9,6 +9,7 @@ function restart(listed: Record<string, number>) {
     listed: true,
     revision: 100,
     machines: new Map(),
+    records: { member: new Map() },
     schedule: new Map([["db", { value: { machine: "late" }, modRevision: 20 }]]),
     onChange(listener) {
       notify = listener;

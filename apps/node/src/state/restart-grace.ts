@@ -39,11 +39,12 @@ export class RestartGrace {
 
   /** Returns the tie of a unit whose machine is absent and may still be booting. */
   tieOf(unit: string): Tie | undefined {
-    const { schedule, machines } = this.#view;
+    const { schedule, machines, records } = this.#view;
     const placed = schedule.get(unit);
     if (placed === undefined || this.#start === undefined) return undefined;
     const { machine } = placed.value;
     if (machines.has(machine) || this.#seenAlive.has(machine)) return undefined;
+    if (records.member.get(machine)?.value.removed) return undefined;
     if (this.#ageMs() >= this.#options.graceMs) return undefined;
     if (placed.modRevision > this.#start.revision) return undefined;
     const lastSeen = Math.max(placed.modRevision, this.#listed.get(machine) ?? 0);

@@ -2,6 +2,7 @@ import type { RequestOp } from "@flotilla/kv";
 import { isFinished } from "../../state/launch.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { downMachines } from "../../state/roster.js";
 import { isSticky, modelOf, type VolumeMove, volumesOf } from "../../state/ties.js";
 import { type CopyName, copyKey } from "../../state/volume-copies.js";
 import type { LeaderDuty } from "../engine.js";
@@ -29,6 +30,18 @@ export class MoveDuty implements LeaderDuty {
       if (success.length === 0) continue;
       const compare = [sameCreation(keys.engine, leadership), unchanged(key, record.modRevision)];
       await view.reaches((await store.txn({ compare, success })).revision);
+    }
+    await this.#forgetUnreachableDiscards();
+  }
+
+  /** A machine that was removed from the cluster never confirms a deletion. */
+  async #forgetUnreachableDiscards(): Promise<void> {
+    const { view, store, keys } = this.#options;
+    for (const [key, { value }] of view.records.volumeCopy) {
+      const machine = value.discard ? key.slice(key.indexOf("/") + 1) : undefined;
+      if (machine === undefined || view.machines.has(machine)) continue;
+      if (downMachines(view).some(({ id }) => id === machine)) continue;
+      return view.reaches((await store.delete(keys.of("volumeCopy", key))).revision);
     }
   }
 
