@@ -149,9 +149,9 @@ describe.skipIf(!process.env["BENCH"])("benchmarks", { timeout: 900_000 }, () =>
       await victim.powerOff();
       await sleep(10_000);
       const requests = await stop();
-      const failed = requests.filter(({ body }) => body === "error");
+      const failed = requests.filter(({ body }) => body.startsWith("error"));
       const troubled = requests.filter(
-        ({ body, start, end }) => end > killed && (body === "error" || end - start > 500),
+        ({ body, start, end }) => end > killed && (body.startsWith("error") || end - start > 500),
       );
       const seconds = (Math.max(killed, ...troubled.map(({ end }) => end)) - killed) / 1000;
       console.log(

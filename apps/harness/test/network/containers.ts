@@ -54,17 +54,18 @@ export async function startLoad(machine: NetworkMachine, address: string, target
 function loadScript(target: string, stop: string, seconds: number): string {
   return `const { existsSync, writeFileSync } = require("fs");
 const request = () => new Promise((resolve) => {
+  const fail = (error) => resolve("error:" + error.code);
   const options = { agent: false, signal: AbortSignal.timeout(20000) };
   require("http").get("http://${target}/", options, (response) => {
-    response.on("error", () => resolve("error")).toArray().then((body) => resolve(body.join("").trim()), () => {});
-  }).on("error", () => resolve("error"));
+    response.on("error", fail).toArray().then((body) => resolve(body.join("").trim()), () => {});
+  }).on("error", fail);
 });
 (async () => {
   for (const end = Date.now() + ${seconds * 1000}; Date.now() < end && !existsSync("${stop}"); ) {
     const start = Date.now();
     const body = await request();
     console.log(start, Date.now(), body);
-    if (body !== "error") writeFileSync("${stop}.started", "");
+    if (!body.startsWith("error")) writeFileSync("${stop}.started", "");
     await new Promise((resolve) => setTimeout(resolve, 25));
   }
 })();`;

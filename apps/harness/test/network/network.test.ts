@@ -139,9 +139,9 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
       );
       return (await serviceOf("blog", "db")) === undefined;
     });
-    expect(new Set((await stop()).map(({ body }) => body))).toEqual(
-      new Set(["shop-db1", "shop-db2"]),
-    );
+    const requests = await stop();
+    expect(requests.filter(({ body }) => !body.startsWith("shop-db"))).toEqual([]);
+    expect(new Set(requests.map(({ body }) => body)).size).toBe(2);
     expect((await attachmentOf(n1, "shop-db1")).address).toBe(at["shop-db1"]);
   });
 

@@ -15,6 +15,8 @@ import type { MachinePresence } from "./machine-presence.js";
  * TTL earlier, so that a busy machine has done it by the time that others may start them.
  */
 const MARGIN = 1 / 6;
+/** A handover's lease lasts 60 s whatever the TTL, so the margin of a long TTL would leave nothing of it. */
+const DETACH_MARGIN_MS_MAX = 10_000;
 const LAUNCHED = "launched ";
 
 /** Remembers for the next flotillad as which launch each unit was started. */
@@ -88,7 +90,7 @@ export async function startUnitHost(options: {
     },
     async detach(ms) {
       stopHolding();
-      runtime.hold(Math.max(0, ms - margin));
+      runtime.hold(Math.max(0, ms - Math.min(margin, DETACH_MARGIN_MS_MAX)));
       await supervisor.detach();
     },
   };
