@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 import { Command, Help } from "commander";
 import { addCompletion } from "./commands/completion.js";
+import { addCompose } from "./commands/compose/index.js";
 import { addContexts } from "./commands/context.js";
 import { addDashboard } from "./commands/dashboard/index.js";
 import { addRollouts } from "./commands/deploy.js";
@@ -62,6 +63,8 @@ export function createProgram(environment: Environment): Command {
   addEvents(program, context);
   addTop(program, context);
   addDashboard(program, context, environment);
+  program.commandsGroup("Applications:");
+  addCompose(program, context, environment);
   program.commandsGroup("Images:");
   addImages(program, context, environment);
   program.commandsGroup("Data:");

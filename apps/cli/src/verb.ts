@@ -27,6 +27,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 /** Verbs added since the first release. They never make one of its abbreviations ambiguous. */
 const LATER_VERBS = [
   "commit",
+  "compose",
   "config",
   "dashboard",
   "diff",
