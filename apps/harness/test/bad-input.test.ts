@@ -13,6 +13,7 @@ import { join } from "node:path";
 import { connect } from "@flotilla/kv/client";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { FLOTILLAD, FlotillaCluster, waitFor } from "../src/index.js";
+import { doctorNames } from "./operations/support.js";
 import { run } from "./run.js";
 import { temporaryDirectory, untilFinished } from "./support.js";
 
@@ -147,6 +148,7 @@ describe.skipIf(process.getuid?.() !== 0)("a full disk", () => {
       }
     }
     expect(String(refusal)).toMatch(/space|disk/i);
+    if (member.running) await doctorNames(member.api, "disk-full");
     writeFileSync(join(mount, "ballast"), "");
     if (!member.running) member.start();
     await member.ready();

@@ -14,6 +14,7 @@ import {
   type Member,
   waitFor,
 } from "../src/index.js";
+import { doctorNames } from "./operations/support.js";
 import { has, temporaryDirectory, untilFinished } from "./support.js";
 
 const UNIT = "fenced.service";
@@ -58,7 +59,11 @@ async function killAndWait(cluster: FlotillaCluster, unit = UNIT) {
     const active = await activeOn(witness, unit);
     return active !== machine && active;
   });
-  return { victim, witness, now, milliseconds: performance.now() - killed };
+  const milliseconds = performance.now() - killed;
+  const { store } = await witness.api.cluster();
+  const code = store.kind === "embedded" ? "store-member-down" : "machine-down";
+  await doctorNames(witness.api, code, victim.name);
+  return { victim, witness, now, milliseconds };
 }
 
 async function restartAndCheck(
@@ -151,6 +156,7 @@ describe("a machine that is cut off", () => {
       const active = await activeOn(witness);
       return active !== machine && active;
     });
+    await doctorNames(witness.api, "store-member-down", runner.name);
     runner.process.resume();
     await runner.ready();
     await waitFor("the machine", async () => (await witness.api.machines()).length === 3);
@@ -215,7 +221,10 @@ describe("a store out of reach", () => {
       const { status } = await fetch(`${runner.apiUrl}/health`);
       return status === 503;
     });
-    await new Promise((resolve) => setTimeout(resolve, 60_000));
+    await Promise.all([
+      doctorNames(runner.api, "store-unreachable", runner.name),
+      new Promise((resolve) => setTimeout(resolve, 60_000)),
+    ]);
     expect(service.alive()).toEqual([pid]);
     for (const other of others) other.process.resume();
     await Promise.all(cluster.members.map((member) => member.ready()));

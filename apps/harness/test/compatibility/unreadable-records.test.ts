@@ -1,6 +1,7 @@
 import { connect } from "@flotilla/kv/client";
 import { expect, it } from "vitest";
 import { FlotillaCluster, waitFor } from "../../src/index.js";
+import { doctorNames } from "../operations/support.js";
 import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
 
 const SLEEP = "[Service]\nExecStart=/bin/sleep 9999\n";
@@ -54,6 +55,7 @@ it("keeps units running whose records it cannot read, and keeps unknown fields",
     "cannot read the record desired/state.service",
   );
   expect((await api.explain("state.service")).reason).toContain("newer version");
+  await doctorNames(api, "unreadable-record");
   await api.destroy("format.service");
   await waitFor("the destroyed unit to stop", async () => !("format.service" in (await pids())));
 

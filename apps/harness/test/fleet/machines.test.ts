@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { PATIENCE, waitFor } from "../../src/index.js";
+import { doctorNames } from "../operations/support.js";
 import { isAlive } from "../units/processes.js";
 import { Fleet, TTL_SECONDS } from "./fleet.js";
 
@@ -87,6 +88,7 @@ describe("fleet's functional suite: machines that come and go", () => {
       try {
         await sleep(SETTLED_MS);
         expect(await look()).toEqual(before);
+        await doctorNames(member.api, "store-member-down");
       } finally {
         store?.resume();
       }

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { canCreateNetworks, TestNetwork, waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { installPackage } from "../../../../scripts/package/install.mjs";
+import { doctorNames } from "../operations/support.js";
 import { untilFinished } from "../support.js";
 import { Site } from "./machines.js";
 
@@ -35,6 +36,7 @@ it.skipIf(!canCreateNetworks())(
     const roleOf = ({ name }) => members.find((each) => each.name === name)!.role;
     const manager = others.find((machine) => roleOf(machine) === "manager")!;
     await manager.sees("voter down", "voter up", "voter up", "worker up");
+    await doctorNames(manager.api, "store-member-down", "n1");
     await waitFor(
       "the unit to run elsewhere",
       async () => !(first.id in (await manager.pidsOf("web.service", 1))),

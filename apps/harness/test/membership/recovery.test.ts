@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
+import { doctorNames } from "../operations/support.js";
 import { untilFinished } from "../support.js";
 import { GLOBAL_UNIT, type Machine, Site } from "./machines.js";
 
@@ -65,10 +66,15 @@ it("restores a backup on a new machine after all managers are lost", async () =>
   const fresh = await site.local("n1");
   const token = await fresh.init("--restore", backup, "--cluster-key", key);
   expect(readFileSync(fresh.tls.caFile)).toEqual(readFileSync(n4.tls.caFile));
+  expect((await doctorNames(fresh.api, "machine-down", "n2")).what).toContain(
+    "not a member of the store",
+  );
+  await doctorNames(fresh.api, "machine-down", "n4");
   await fresh.ok("machine", "remove", "n2", "n3");
   await n4.join(token);
   await fresh.sees("voter up", "worker up");
   await fresh.pidsOf("all.service", 2);
+  expect(await fresh.api.downMachines()).toEqual([]);
 });
 
 it("continues with one manager after the quorum is lost", async () => {
@@ -78,6 +84,7 @@ it("continues with one manager after the quorum is lost", async () => {
   await Promise.all([n1.stop(), n2.stop(), n3.stop()]);
   n3.start("--force-new-cluster");
   await n3.sees("voter up", "worker up", "manager down", "manager down");
+  await doctorNames(n3.api, "machine-down", "n1");
   // A lost manager that returns alone drops its old store and catches up.
   n1.start();
   await n3.sees("voter up", "learner up", "worker up", "manager down");

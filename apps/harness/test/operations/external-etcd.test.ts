@@ -52,7 +52,7 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
     await doctorNames(production.api, "discovery-shared");
   });
 
-  it("places and updates units within lower limits, compacts, and reports NOSPACE", async () => {
+  it("places units within lower limits, compacts, and reports NOSPACE", async () => {
     const limits = [
       "--max-txn-ops=16",
       "--max-request-bytes=2500",

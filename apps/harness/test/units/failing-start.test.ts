@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { doctorNames } from "../operations/support.js";
 import { untilTold } from "../run.js";
 import { OneMember } from "./one-member.js";
 
@@ -27,6 +28,7 @@ describe("a unit that fails at once", () => {
     expect(restart.stderr).toMatch(/^flotilla: broken\.service failed on/);
     const list = await one.flotilla("list-units");
     expect(list.stdout).toMatch(/^broken\.service\t+\S+\t+failed\t+failed$/m);
+    await doctorNames(one.member.api, "unit-failed", "broken.service");
   });
 
   it("and again and again is warned of", async () => {
@@ -45,6 +47,7 @@ describe("a unit that fails at once", () => {
     expect((await one.flotilla("list-units")).stdout).toMatch(
       /^loop\.service\t+\S+\t+activating\t+auto-restart$/m,
     );
+    await doctorNames(one.member.api, "unit-restarting", "loop.service");
   });
 
   it("whose program is not there says which", async () => {

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
+import { doctorNames } from "../operations/support.js";
 import { limits } from "./abilities.js";
 import { OneMember } from "./one-member.js";
 
@@ -16,6 +17,7 @@ ExecStart=/usr/bin/perl -e 'my $$x = "x" x (256 << 20); sleep 1000'
     );
     const report = await one.untilSub("memory.service", "failed (failed)");
     expect(report).toMatchObject({ result: "oom-kill", exitSignal: "SIGKILL" });
+    await doctorNames(one.member.api, "unit-failed", "memory.service");
   });
 
   it("TasksMax: the fifth fork fails", async () => {
