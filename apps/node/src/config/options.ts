@@ -167,6 +167,11 @@ export const OPTIONS = {
     default: "false",
     help: "the store's other members are lost for good: this one goes on as a new cluster with all data; done once",
   },
+  "enable-v2": {
+    schema: flag,
+    default: "false",
+    help: "serve etcd's v2 keys API on the embedded store's client port, in a separate key space",
+  },
   store: {
     schema: store,
     default: "embedded",

@@ -41,6 +41,7 @@ export async function openEmbeddedStore(
     initialClusterState: config.join.length > 0 ? "existing" : "new",
     joinEndpoints: config.join,
     learnersServe: true,
+    enableV2: config["enable-v2"],
     maxLearners: LEARNERS_MAX,
     keepRevisions: KEEP_REVISIONS,
     maxRequestBytes: REQUEST_BYTES,
