@@ -1,17 +1,7 @@
 #!/bin/sh
 # Installs the Debian programs that tests compare with, where that can be done: as root, with apt-get.
-# Elsewhere the tests that need them say so and are skipped.
+# Elsewhere the tests that need them say so and are skipped. --list only prints the missing packages.
 set -u
-
-# Debian 12 has only Compose v1, so the version that packages/compose is compared with comes from conda-forge.
-compose="$(cd "$(dirname "$0")/.." && pwd)/.cache/docker-compose-5.5.1"
-if [ ! -x "$compose/bin/docker-compose" ] && command -v micromamba >/dev/null 2>&1; then
-  echo "installing docker-compose from conda-forge"
-  timeout 120 micromamba create --yes --quiet --prefix "$compose" --override-channels --channel conda-forge \
-    docker-compose=5.5.1 >/dev/null ||
-    echo "could not install docker-compose: the tests that need it are skipped"
-fi
-
 missing=""
 need() { command -v "$1" >/dev/null 2>&1 || missing="$missing $2"; }
 need etcdctl etcd-client
@@ -46,9 +36,24 @@ need ssh openssh-client
 need caddy caddy
 need pebble pebble
 need curl curl
+need chromium chromium
 need zsh zsh
 need fish fish
 [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"
+if [ "${1:-}" = --list ]; then
+  echo "$missing"
+  exit 0
+fi
+
+# Debian 12 has only Compose v1, so the version that packages/compose is compared with comes from conda-forge.
+compose="$(cd "$(dirname "$0")/.." && pwd)/.cache/docker-compose-5.5.1"
+if [ ! -x "$compose/bin/docker-compose" ] && command -v micromamba >/dev/null 2>&1; then
+  echo "installing docker-compose from conda-forge"
+  timeout 120 micromamba create --yes --quiet --prefix "$compose" --override-channels --channel conda-forge \
+    docker-compose=5.5.1 >/dev/null ||
+    echo "could not install docker-compose: the tests that need it are skipped"
+fi
+
 [ -n "$missing" ] || exit 0
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null 2>&1; then
   echo "not installed, so some tests are skipped:$missing"

@@ -3,6 +3,7 @@ import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { run } from "./run.mjs";
+import { describeSkipped } from "./skipped-tests.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const workspaces = ["packages", "apps"].flatMap((folder) =>
@@ -59,6 +60,7 @@ let passed = 0;
 let failed = 0;
 let skipped = 0;
 const failures = [];
+const reports = [];
 for (const workspace of workspaces) {
   let report;
   try {
@@ -66,12 +68,14 @@ for (const workspace of workspaces) {
   } catch {
     continue;
   }
+  reports.push(report);
   passed += report.numPassedTests;
   failed += report.numFailedTests;
   skipped += report.numPendingTests + report.numTodoTests;
   console.log(`${workspace}: ${report.numPassedTests} of ${report.numTotalTests} passed`);
   failures.push(...failuresOf(workspace, report));
 }
+for (const line of describeSkipped(root, reports)) console.log(line);
 // Last, so that they are found at the end of a long log.
 for (const failure of failures) console.log(`\nFAILED ${failure}`);
 if (!built || !checked || !tidy) console.log("build, typecheck or lint failed: see above");

@@ -1,9 +1,10 @@
-import type { SecretInfo } from "@flotilla/client";
+import type { SecretInfo, VolumeInfo } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call } from "../api/http.js";
-import { Ago, Few, Loaded, MachineLink, PageHead, UnitLink } from "../components/basics.js";
+import { Ago, Badge, Few, Loaded, MachineLink, PageHead, UnitLink } from "../components/basics.js";
 import { Table } from "../components/table.js";
 import { bytes, shortDigest } from "../format.js";
+import type { Condition } from "../state/model.js";
 import { useQuery } from "../state/use-query.js";
 
 function Users({ units }: { readonly units: readonly string[] }): VNode {
@@ -46,7 +47,44 @@ export function ImagesPage(): VNode {
 }
 
 export function VolumesPage(): VNode {
-  return <PageHead title="Volumes" />;
+  const query = useQuery((signal) => call("GET /flotilla/v1/volumes", { signal }));
+  return (
+    <>
+      <PageHead title="Volumes" subtitle="Each volume is stored on one machine" />
+      <Loaded query={query}>
+        {(volumes) => (
+          <Table
+            label="Volumes"
+            rows={volumes}
+            keyOf={({ name, id }) => `${name}/${id}`}
+            textOf={({ name, machineName, state, units }) =>
+              [name, machineName, state, ...units].join(" ")
+            }
+            empty={
+              <>
+                No volumes. A container with <code>Volume=NAME:/PATH</code> creates one.
+              </>
+            }
+            columns={{
+              Name: ({ name, anonymous, destination }) => (anonymous && destination) || name,
+              Status: (volume) => <Badge {...volumeCondition(volume)} />,
+              Type: ({ anonymous }) => (anonymous ? "Anonymous" : "Named"),
+              Machine: ({ machineName }) => machineName,
+              "Used by": ({ units }) => <Users units={units} />,
+            }}
+          />
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function volumeCondition({ state, machineUp }: VolumeInfo): Condition {
+  if (!machineUp) return { tone: "bad", label: "machine down" };
+  return {
+    tone: state === "ready" ? "good" : state === "orphaned" ? "idle" : "busy",
+    label: state,
+  };
 }
 
 export function SecretsPage(): VNode {

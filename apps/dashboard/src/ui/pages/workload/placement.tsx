@@ -12,12 +12,13 @@ export function Placement({ name }: { readonly name: string }): VNode {
   return (
     <Section title="Placement">
       <Loaded query={query}>
-        {({ reason, machines, target, departures = [] }) => (
+        {({ reason, machines, target, departures = [], stays }) => (
           <>
             <p>
               <span class="muted">Scheduler: </span>
               {reason}
             </p>
+            {stays && <p class="note idle">It stays on its machine: {stays}</p>}
             {departures.map((left) => (
               <p key={left.at} class="note idle">
                 Left {left.name} <Ago time={left.at} />: {left.reason}
