@@ -55,6 +55,8 @@ describe("an error names the file, the line and a fix", () => {
   it.each<[Files, string, string]>([
     ["# nothing\n", "invalid-value", "has no content"],
     ["- a\n", "invalid-value", "compose.yaml:1: the top level must be a mapping"],
+    ["]\n", "syntax", "compose.yaml:1: invalid YAML"],
+    [web("", "---\n]\n"), "syntax", "compose.yaml:6: invalid YAML"],
     ["services:\n\tweb: {}\n", "syntax", "compose.yaml:2: invalid YAML"],
     [
       "services:\n  a/b: {image: a}\n",

@@ -7,6 +7,7 @@ import {
   type Node,
   type Scalar,
   settle,
+  sizeOf,
   textAt,
 } from "../document/node.js";
 import { parseYaml } from "../document/parse-yaml.js";
@@ -42,6 +43,8 @@ export async function mergeDocuments(
       document = { ...(merge(composeFile, included, document) as Dict), at: source.at };
     }
     await applyExtends(document, scope);
+    // Merging copies the tree so far. A tenth of each copy counts, which bounds the time.
+    if (merged !== undefined) scope.session.spend("values", sizeOf(merged).values / 10, source.at);
     merged = settle(merge(composeFile, merged, document));
   }
   if (merged !== undefined) applyScopeDefaults(merged, scope);

@@ -56,20 +56,27 @@ function parseSyntax(text: string, file: string): Syntax {
     const parser = new yaml.Parser(lines.addNewLine);
     lines.addNewLine(0);
     for (const lexeme of new yaml.Lexer().lex(text)) {
-      yield* parser.next(lexeme);
+      for (const token of parser.next(lexeme)) {
+        yield token;
+        // Only the first error is reported, and each further one would take time.
+        if (token.type === "error") return;
+      }
       if (parser.stack.length > LIMITS.depth + 2) throw tooDeep(at(parser.offset));
     }
     yield* parser.end();
   }
   // Scalars are resolved by `resolvePlain`. The library's check for duplicate keys is quadratic.
   const composer = new yaml.Composer({ schema: "failsafe", uniqueKeys: false, merge: false });
-  const documents = [...composer.compose(tokens())];
+  // Forcing a document keeps the errors of a file that has none.
+  const documents = [...composer.compose(tokens(), true)];
   const first = documents
     .flatMap(({ errors }) => errors)
     // Docker Compose accepts a comment directly after a closing quote or bracket.
     .find(({ message }) => !message.startsWith("Comments must be separated"));
   if (first === undefined) return { documents, at };
-  const hint = HINTS[first.code] ?? `check the indentation, and ${QUOTE}`;
+  const hint = /^ *\u00a0|:\u00a0/m.test(text)
+    ? "the file has no-break spaces (U+00A0); replace them with spaces"
+    : (HINTS[first.code] ?? `check the indentation, and ${QUOTE}`);
   const message = `invalid YAML: ${first.message}`;
   return { documents, at, error: failure("syntax", message, at(first.pos[0]), hint) };
 }

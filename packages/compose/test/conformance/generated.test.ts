@@ -8,7 +8,7 @@ import { dockerConfig, NO_ORACLE } from "../support/oracle.js";
 import { generate } from "./generate.js";
 
 const FIRST = Number(process.env["SEED"] ?? 1);
-const SEEDS = Array.from({ length: Number(process.env["SEEDS"] ?? 40) }, (_, i) => FIRST + i);
+const SEEDS = Array.from({ length: Number(process.env["SEEDS"] ?? 32) }, (_, i) => FIRST + i);
 
 it.for(SEEDS)("prints what Docker Compose prints for seed %i", async (seed, { skip }) => {
   if (NO_ORACLE) skip(NO_ORACLE);

@@ -1,0 +1,62 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { parse } from "yaml";
+import { runCli } from "../../../test/run-cli.js";
+
+const FILE = `services:
+  app: {build: ., depends_on: [db], command: echo $$HOME}
+  db: {image: localhost/db, volumes: [data:/data]}
+  debug: {image: localhost/debug, profiles: [tools]}
+volumes: {data: null, unused: null}
+`;
+
+/** Runs `flotilla compose` with one -f for each of `contents`. No cluster is running. */
+function compose(words: string, contents = [FILE]) {
+  const directory = mkdtempSync(join(tmpdir(), "compose-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const files = contents.flatMap((content, i) => {
+    writeFileSync(join(directory, `${i}.yaml`), content);
+    return ["-f", join(directory, `${i}.yaml`)];
+  });
+  return runCli(["compose", "-p", "shop", ...files, ...words.split(" ")]);
+}
+
+it.each([
+  ["config", parse],
+  ["config --format json", JSON.parse],
+  ["config -o json", JSON.parse],
+])("%s prints the merged project", async (words, read) => {
+  const { code, text } = await compose(words, [FILE, "services: {db: {image: localhost/new}}"]);
+  expect(code).toBe(0);
+  expect(read(text)).toMatchObject({
+    name: "shop",
+    services: { app: { command: ["echo", "$$HOME"] }, db: { image: "localhost/new" } },
+  });
+});
+
+it.each([
+  ["config --services", "db\napp\n"],
+  ["--profile tools config --services", "db\napp\ndebug\n"],
+  ["config --services debug", "debug\n"],
+  ["config --images", "localhost/db\nshop-app\n"],
+  ["config --volumes", "data\n"],
+  ["config --networks", "default\n"],
+  ["config --profiles -o json", '[\n  "tools"\n]\n'],
+  ["config --quiet", ""],
+])("%s", async (words, text) => {
+  expect(await compose(words)).toEqual({ code: 0, text });
+});
+
+it("reports an invalid file with its line and a hint", async () => {
+  const { code, text } = await compose("config -q", [FILE, "services:\n  db:\n    imgae: a\n"]);
+  expect(code).toBe(1);
+  expect(text).toMatch(/1\.yaml:3: unknown key "imgae" in services\.db\n.*did you mean "image"\?/);
+});
+
+it("prints warnings with their line", async () => {
+  const { code, text } = await compose("config -q", ["services:\n  db: {image: a$TAG}\n"]);
+  expect(code).toBe(0);
+  expect(text).toMatch(/^WARNING: .*0\.yaml:2: variable TAG is not set/);
+});
