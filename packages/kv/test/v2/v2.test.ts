@@ -1,10 +1,11 @@
+import { freePorts } from "@flotilla/test-support";
 import { describe, expect, test } from "vitest";
 import { connect } from "../../src/client/index.js";
-import { type AuditEntry, startCluster, startStore } from "../../src/index.js";
+import { type AuditEntry, startCluster, startMember, startStore } from "../../src/index.js";
 import { temporaryDirectory } from "../support/temporary.js";
 import { v2Client } from "./client.js";
 
-describe.concurrent("the v2 API", () => {
+describe("the v2 API", () => {
   test("is off by default", async () => {
     await using store = await startStore();
     expect((await v2Client(store.clientUrls[0])("PUT", "/a", "value=1")).status).toBe(405);
@@ -85,6 +86,28 @@ describe.concurrent("the v2 API", () => {
     const queued = (await race("POST", "/queue", "value=job")).sort((a, b) => a.index - b.index);
     const [listing] = await race("GET", "/queue?quorum=true");
     expect(listing?.body.node.nodes).toEqual(queued.map((response) => response.body.node));
+  });
+
+  test("expires keys although the leader does not serve v2", async () => {
+    const [first, second] = (await freePorts(2)).map((port) => [`http://127.0.0.1:${port}`]);
+    const initialCluster = { plain: first ?? [], v2: second ?? [] };
+    const start = (name: "plain" | "v2", electionMs: number) =>
+      startMember({
+        name,
+        initialCluster,
+        listenPeerUrls: initialCluster[name],
+        electionMs,
+        enableV2: name === "v2",
+      });
+    // The longer timeout makes the v2 member a follower.
+    const members = await Promise.all([start("plain", 1_000), start("v2", 6_000)]);
+    await using plain = members[0];
+    await using member = members[1];
+    await member.ready();
+    const send = v2Client(member.clientUrls[0]);
+    const { index } = await send("PUT", "/k?ttl=0", "value=v");
+    expect((await send("GET", `/k?wait=true&waitIndex=${index + 1}`)).body.action).toBe("expire");
+    expect((await plain.local.range("etcd-v2/nodes/", { prefix: true })).count).toBe(0);
   });
 
   test("lists more than one page, and refuses what exceeds a limit", async () => {

@@ -33,13 +33,17 @@ export class NodeExpiry {
   async #check(): Promise<void> {
     if (this.#isBusy) return;
     this.#isBusy = true;
+    // The next check retries what failed.
+    await this.#expireDue().catch(() => {});
+    this.#isBusy = false;
+  }
+
+  async #expireDue(): Promise<void> {
     const { log, store } = this.#backend;
     const now = Date.now() - (log.isLeader ? 0 : FOLLOWER_DELAY_MS);
     // Reading the state directly keeps an idle check out of the request path.
     const { kvs } = store.range({ ...dueBefore(now), limit: BATCH, keysOnly: true });
-    // The next check retries what failed.
     await Promise.allSettled(kvs.map(({ key }) => this.#expire(Uint8Array.from(key), now)));
-    this.#isBusy = false;
   }
 
   async #expire(entry: Bytes, now: number): Promise<void> {
