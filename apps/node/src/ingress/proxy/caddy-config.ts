@@ -130,7 +130,7 @@ function forward({ paths, keepsStreams }: CaddyInput): object[] {
       dial_timeout: "500ms",
       // A request on a pooled connection to a dead machine hangs, whereas a dial times out and is
       // retried. So connections are reused only under load, where new ones would exhaust the ports.
-      keep_alive: { idle_timeout: "25ms", probe_interval: "1s" },
+      keep_alive: { idle_timeout: "25ms", probe_interval: "1s", max_idle_conns_per_host: 256 },
       compression: false,
     },
     // Caddy itself overwrites X-Forwarded-For, -Host and -Proto, as it trusts no client.

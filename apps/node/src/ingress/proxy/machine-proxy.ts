@@ -176,7 +176,10 @@ export class MachineProxy {
       paths: this.#paths,
       http,
       https,
-      rules: all.map(({ rule }) => rule),
+      // A new host is added together with its certificate, which saves a reload.
+      rules: all
+        .map(({ rule }) => rule)
+        .filter(({ host, tls }) => tls === "off" || pairs.has(host)),
       certificates: pairs,
       thumbprint,
       keepsStreams: session.keepsStreams,
