@@ -107,7 +107,8 @@ export interface UnitJob {
   readonly tie?: Tie | undefined;
   /**
    * The unit is not given a machine where another has one of these. They never make a placed unit
-   * move, and never keep a global unit from a machine.
+   * move, and never keep a global unit from a machine. A unit that is only loaded does not keep
+   * a launched one away.
    */
   readonly ports?: readonly PortClaim[];
 }

@@ -48,6 +48,15 @@ it("lets units share a port if MachineOf= joins them or one has finished", () =>
   expect(plan(withPorts(["n1"], units, ports)).waiting).toEqual([]);
 });
 
+it("gives the port of a stopped unit to one that is launched, but not to one that is loaded", () => {
+  const ports = { old: [tcp(80)], next: [tcp(80)] };
+  const waiting = (desired) => {
+    const units = { old: { on: "n1", desired: "loaded" }, next: { desired } };
+    return plan(withPorts(["n1"], units, ports)).waiting;
+  };
+  expect([waiting("launched"), waiting("loaded")]).toEqual([[], ["next.service"]]);
+});
+
 it("never adds a clash, and a session plans as a fresh scheduler does", () => {
   for (let seed = 0; seed < 150; seed++) {
     const random = new Random(seed);
@@ -63,14 +72,15 @@ it("never adds a clash, and a session plans as a fresh scheduler does", () => {
       expect(session.plan().actions, `seed ${seed}`).toEqual(fresh.actions);
       const placements = applied(state, fresh);
       for (const { type, unit, machine } of fresh.actions) {
-        const { ports: own, fleet } = units.get(unit) ?? {};
+        const { ports: own, fleet, desired } = units.get(unit) ?? {};
         if (type !== "schedule" || own.length === 0 || fleet.machineOf.length > 0) continue;
         const clashes = state.units.filter(
-          ({ name, ports, finished, fleet: theirs }) =>
+          ({ name, ports, finished, fleet: theirs, desired: state }) =>
             name !== unit &&
             placements.get(name) === machine &&
             ports[0]?.first === own[0].first &&
             !finished &&
+            state === desired &&
             theirs.machineOf.length === 0,
         );
         expect(clashes, `seed ${seed}`).toEqual([]);

@@ -3,7 +3,7 @@ export { domainPrefix } from "../keys.js";
 export { type CachedRecord, RecordCache } from "../store/record-cache.js";
 export { addressOf } from "./answers.js";
 export { Forwarder } from "./forwarder.js";
-export { NOERROR, NXDOMAIN, REFUSED } from "./rcode.js";
+export { NOERROR, NXDOMAIN, REFUSED, rcodeOf } from "./rcode.js";
 export { answerRecursively } from "./recursion.js";
 export {
   answer,

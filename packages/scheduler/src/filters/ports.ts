@@ -15,6 +15,8 @@ function areTogether(unit: UnitNode, other: UnitNode): boolean {
 
 /** Returns the first port that both units need, as in `8080/tcp`. */
 function sharedPort(unit: UnitNode, other: UnitNode): string | undefined {
+  // Stopping a unit frees its ports for one that is started in its place.
+  if (unit.desired === "launched" && other.desired !== "launched") return undefined;
   for (const theirs of other.ports) {
     const own = unit.ports.find((each) => overlap(each, theirs));
     if (own === undefined) continue;

@@ -288,7 +288,7 @@ function kindKey(unit: UnitNode): string {
   return (
     `${shape.id} ${machineId ?? ""} ${unit.failedOn.join()} ${cpu} ${memory} ${tasks} ${priority} ` +
     `${ids(conflicts)} ${ids(matches)} ${replaces?.id ?? ""} ${peers.map(({ name }) => name).join()}` +
-    (unit.ports.length === 0 ? "" : JSON.stringify(unit.ports))
+    (unit.ports.length === 0 ? "" : JSON.stringify([unit.desired, unit.ports]))
   );
 }
 

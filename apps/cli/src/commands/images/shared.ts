@@ -74,7 +74,7 @@ export function toCliError(error: unknown): unknown {
   return new CliError(printableOutput(message), {
     code,
     hint: hint && printable(hint),
-    details: details.map(printable),
+    details: details.map(printableOutput),
     cause: error,
   });
 }

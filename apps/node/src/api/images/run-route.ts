@@ -113,8 +113,11 @@ async function untilLoaded(
     const reasons = refusals.map(
       ({ machine, refusals: [first] }) => `${catalog.nameOf(machine)}: ${first?.reason}`,
     );
+    const isPortTaken = refusals.some(({ refusals: [first] }) => first?.option === "Ports");
     throw new NodeError("failed", `no machine can run the container: ${reasons.join("; ")}`, {
-      hint: "flotillad's log names what a machine lacks to run containers",
+      hint: isPortTaken
+        ? "publish another port, or destroy the unit that has it"
+        : "flotillad's log names what a machine lacks to run containers",
     });
   }
   const deadline = performance.now() + PLACEMENT_MS;

@@ -80,7 +80,8 @@ it("answers from the networks of the container that asks", async () => {
   expect(await ask("4.1.210.10.in-addr.arpa", "PTR")).toEqual(["db.back"]);
   expect(await other("4.1.210.10.in-addr.arpa", "PTR")).toBe("ENOTFOUND");
   // This test's upstream resolver refuses every name outside its domain.
-  expect(await other("db")).toBe("EREFUSED");
+  expect(await other("db")).toBe("ENOTFOUND");
+  expect(await other("db.back")).toBe("EREFUSED");
   expect(await other("tasks.many")).toHaveLength(150);
   expect(await from("127.0.0.4")("www.test")).toBe("EREFUSED");
 });

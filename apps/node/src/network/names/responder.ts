@@ -13,6 +13,7 @@ import {
   type Reply,
   type Request,
   type ResponderState,
+  rcodeOf,
   Zone,
 } from "@flotilla/discovery/dns";
 import { Names } from "./names.js";
@@ -36,6 +37,16 @@ export interface ResponderSettings {
 
 function replyOf(rcode: number, answers: Reply["answers"] = []): Reply {
   return { rcode, authoritative: rcode !== REFUSED, answers, authorities: [], additionals: [] };
+}
+
+/**
+ * Tells whether other resolvers failed on a name without dots, as systemd-resolved always does. It
+ * is probably a service that does not exist yet, and musl would repeat the query for 5 s.
+ */
+function isMissingService({ query }: Request, reply: Reply | Buffer): boolean {
+  const rcode = Buffer.isBuffer(reply) ? rcodeOf(reply) : reply.rcode;
+  const { name = ".", type } = query.questions?.[0] ?? {};
+  return rcode !== NOERROR && !name.includes(".") && (type === "A" || type === "AAAA");
 }
 
 /** Answers the DNS queries of containers: from their networks, then discovery, then other resolvers. */
@@ -94,7 +105,8 @@ export class Responder {
     if (waiting >= WAITING_MAX) return fromCluster.rcode === REFUSED ? failure() : fromCluster;
     this.#waiting.set(address, waiting + 1);
     try {
-      return await answerRecursively(message, request, this.#cluster, forwarder);
+      const reply = await answerRecursively(message, request, this.#cluster, forwarder);
+      return isMissingService(request, reply) ? replyOf(NXDOMAIN) : reply;
     } finally {
       const left = (this.#waiting.get(address) ?? 1) - 1;
       if (left > 0) this.#waiting.set(address, left);
