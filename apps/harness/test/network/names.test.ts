@@ -148,7 +148,7 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
     const [first] = cluster.machines;
     const log = "/dev/shm/requests";
     // Each request looks the name up again. The loop outlives the command that starts it.
-    const loop = `for i in $(seq 5000); do wget -qO- web; sleep 0.05; done >>${log} 2>&1`;
+    const loop = `for i in $(seq 20000); do wget -qO- web; sleep 0.02; done >>${log} 2>&1`;
     await shell("client", `(${loop}) </dev/null >/dev/null 2>&1 &`);
     const answers = async () => (await shell("client", `cat ${log}`)).split("\n");
     await cluster.api.putRollout("web@.service", { content: web("v2"), healthyMs: 0 });
