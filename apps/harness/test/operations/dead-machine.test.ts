@@ -45,7 +45,7 @@ it("keeps a dead worker listed, explains the move, and reaches the earlier journ
   expect(explanation.stdout).toMatch(/\nIt left n2 on .* because the machine went down\n/);
   expect(journal.stderr).toContain("are on n2, which is down");
 
-  worker.start();
+  worker.start(LONG_LEASES);
   await worker.ready();
   await doctorClears(api, "machine-down");
   await expect.poll(() => greetings("--lines=all"), { timeout: 60_000 }).toEqual(["n2", "n1"]);

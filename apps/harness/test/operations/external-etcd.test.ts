@@ -26,8 +26,8 @@ async function startMachine(etcd: EtcdCluster, ...flags: string[]) {
 const portsOf = async ({ api }) => (await api.service("web")).endpoints.map(({ port }) => port);
 
 describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
-  it("keeps the services of two clusters apart, and reports a domain that is shared", async () => {
-    const { etcd, kv } = await startEtcd();
+  it("keeps the services of two clusters apart, reports a shared domain, and splits a rollout", async () => {
+    const { etcd, kv } = await startEtcd(["--max-txn-ops=16"]);
     const production = await startMachine(etcd, LONG_LEASES, "--key-prefix=/production/");
     const staging = await startMachine(etcd, LONG_LEASES, "--key-prefix=/staging/");
     await production.api.put("web.service", web(8001));
@@ -50,6 +50,17 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
     // This is how a machine of the first release registers, whatever its key prefix.
     await kv.put(`/skydns/local/flotilla/machines/old/${"a".repeat(32)}`, '{"host":"127.0.0.9"}');
     await doctorNames(production.api, "discovery-shared");
+
+    // A rollout that changes more units at once than fit into one transaction.
+    const { api } = staging;
+    const inactive = { content: SLEEP, desired: "inactive" } as const;
+    await Promise.all(Array.from({ length: 20 }, (_, i) => api.put(`many@${i}.service`, inactive)));
+    await api.putRollout("many@.service", {
+      content: `${SLEEP}Nice=1\n`,
+      atOnce: 20,
+      healthyMs: 0,
+    });
+    await waitFor("the rollout", async () => (await api.rollout("many@.service")).phase === "done");
   });
 
   it("places units within lower limits, compacts, and reports NOSPACE", async () => {

@@ -2,7 +2,7 @@ import { type KeyValue, startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
 import { registryKeys } from "../state/keys.js";
-import { decodeRecord } from "../state/records.js";
+import { decodeRecord, encodeRecord } from "../state/records.js";
 import { MachinePresence } from "./machine-presence.js";
 
 const keys = registryKeys("/flotilla/");
@@ -101,4 +101,32 @@ it("lets a restart or a handover take a record over, but not a copy of a running
   await rebooted.start(signal);
   expect(await owner()).toBe("3");
   for (const each of [original, rebooted]) await each.leave();
+});
+
+it("replaces the record of an earlier process that a restore of the store brought back", async () => {
+  const [restored, original] = await Promise.all([startStore(), startStore()]);
+  onTestFinished(() => Promise.all([restored.stop(), original.stop()]).then(() => undefined));
+  const of = { id: "m", name: "m", ip: "", api: "", version: "", directoryId: "m", metadata: {} };
+  const record = { ...of, schedulable: true, bootId: "now", locationId: "after a reboot" };
+  const earlier = { ...record, bootId: "earlier", locationId: "before it" };
+  await restored.local.put(keys.machine("m"), encodeRecord("machine", earlier));
+  for (let i = 0; i < 3; i++) await original.local.put("other", "");
+  let current = original.local;
+  const store = new Proxy(
+    {},
+    {
+      get:
+        (_, name) =>
+        (...args) =>
+          current[name](...args),
+    },
+  );
+  const log = pino({ level: "silent" });
+  const presence = new MachinePresence({ store, keys, record, ttlSeconds: 2, log });
+  onTestFinished(() => presence.leave().catch(() => undefined));
+  await presence.start(new AbortController().signal);
+  current = restored.local;
+  await Promise.race([new Promise((resolve) => presence.onRegistered(resolve)), presence.failed]);
+  const { value } = await restored.local.get(keys.machine("m"));
+  expect(decodeRecord("machine", value)).toMatchObject({ bootId: "now" });
 });
