@@ -222,6 +222,21 @@ test.skipIf(skip)(
   },
 );
 
+test.skipIf(skip)("a runtime that adopted its helper can hand over again", async () => {
+  const options = { directory: await temporaryDirectory(), adoptMs: 60_000 };
+  await (await testRuntime(options)).detach();
+  const second = await testRuntime(options);
+  const sandbox = await second.create({ id: ID, notify: false });
+  const sleep = await sandbox.exec({ path: "sleep", argv: ["sleep", "1000"], environment: {} });
+  const onExit = vi.fn();
+  void sleep.exited.then(onExit);
+  await second.detach();
+  await using third = await testRuntime(options);
+  await third.adopt(ID);
+  expect(onExit).not.toHaveBeenCalled();
+  expect(isAlive(sleep.pid)).toBe(true);
+});
+
 test.skipIf(skip)("closed in good order, or not wanted any more: nothing stays", async () => {
   const directory = await temporaryDirectory();
   const first = await testRuntime({ directory, adoptMs: 60_000 });

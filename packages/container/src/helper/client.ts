@@ -256,6 +256,9 @@ export class Helper {
 
   /** Ends the conversation; the helper waits for another daemon, if it was started so. */
   async detach(): Promise<void> {
+    // The socket to an adopted helper now closes, which would count as the loss of all that it runs.
+    this.#sandboxes.clear();
+    this.#processes.clear();
     this.#link.input.end();
     this.#link.output.destroy();
   }
