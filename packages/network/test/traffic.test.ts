@@ -124,6 +124,20 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     expect(await ask(hidden, "10.210.0.1:53")).toBe("dns 10.210.0.4");
   });
 
+  it("cannot flood the DNS server", async () => {
+    const arrived = async () => {
+      const counters = /^Udp: (\d+) \d+ (\d+)/m.exec(await n1.run(["cat", "/proc/net/snmp"]))!;
+      return Number(counters[1]) + Number(counters[2]);
+    };
+    const flood = `$s = IO::Socket::INET->new(Proto => "udp", PeerAddr => "10.210.0.1:53");
+      $s->send("?") for 1 .. 20000`;
+    const [before, began] = [await arrived(), performance.now()];
+    await commandRunner(other.enter)(["perl", "-MIO::Socket::INET", "-e", flood]);
+    // Two packets for each millisecond, and the burst.
+    expect((await arrived()) - before).toBeLessThan(2 * (performance.now() - began) + 250);
+    expect(await ask(hidden, "10.210.0.1:53")).toBe("dns 10.210.0.4");
+  });
+
   it("serve published ports, and see the client's address", async () => {
     const { client } = site;
     const at = (port: number) => `${n1.host.ip}:${port}`;

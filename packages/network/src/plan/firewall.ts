@@ -12,6 +12,9 @@ const ANY_LINK = `"${PREFIX}*"`;
 const VETH = `"${VETH_PREFIX}*"`;
 const TUNNEL = `"${PREFIX}-*"`;
 
+/** For each container. A flood would otherwise fill the socket of the name server that all share. */
+const DNS_LIMIT = "limit rate over 2000/second burst 200 packets";
+
 interface Facts extends HostState {
   readonly gateway: string;
   readonly local: readonly Container[];
@@ -36,6 +39,10 @@ export function planFirewall(state: HostState): string {
     chain("published", local.flatMap(publishRules)),
     chain("from_container", fromContainerRules(facts)),
     chain("from_tunnel", fromTunnelRules(facts)),
+    chain(
+      "limit_dns",
+      local.map(({ address }) => `ip saddr ${address} ${DNS_LIMIT} drop`),
+    ),
     chain("to_host", toHostRules(facts)),
     ...filterChains(facts),
     ...natChains(facts),
@@ -166,6 +173,7 @@ function toHostRules({ gateway, internal, protectedPorts }: Facts): string[] {
   const tunnels = setOf(Object.values(TUNNEL_PORTS).map(String));
   return [
     `udp dport ${tunnels} ct direction original goto refuse`,
+    `udp dport ${DNS_PORT} jump limit_dns`,
     "ct state established,related accept",
     `iifname ${TUNNEL} tcp dport ${PROBE_PORT} goto refuse`,
     `iifname ${TUNNEL} icmp type echo-request accept`,
