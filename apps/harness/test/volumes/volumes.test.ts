@@ -8,6 +8,7 @@ import {
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -15,7 +16,7 @@ import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
-import { busyboxContext } from "../images/support.js";
+import { busyboxContext, writeFiles } from "../images/support.js";
 import {
   canRunNetworkCluster,
   type NetworkCluster,
@@ -125,6 +126,50 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
     await cluster.api.restart("db.service");
     await started("db", 2);
     expect(await linesIn("db.service/cache", "starts")).toBe(2);
+  });
+
+  it("cannot be read by another worker", async () => {
+    const { id, machine } = await volume("pg");
+    const holder = cluster.machines.find((one) => one.id === machine);
+    const other = cluster.machines.find((one) => one !== holder && one.name !== "n1");
+    const { api } = (await cluster.api.machines()).find((one) => one.id === machine);
+    const identity = [
+      "--cert",
+      join(other.data, "pki/machine.crt"),
+      "--key",
+      join(other.data, "pki/machine.key"),
+    ];
+    const read = async (what: string) =>
+      (
+        await other.exec(
+          "curl",
+          "-sk",
+          ...identity,
+          `${api}/flotilla/v1/local/volumes/pg/${id}/${what}`,
+        )
+      ).stdout;
+    expect(await read("archive")).toContain("is not being moved to the caller");
+    expect(await read("backup?live=true")).toContain("only managers may");
+  });
+
+  it("are seeded from an archive, and a subpath mounts one file but no link", async () => {
+    const files = writeFiles(cluster.root, { "app.conf": "port=1\n" });
+    symlinkSync(files, join(files, "link"));
+    await cluster.api.volumes.restore(
+      "conf",
+      Readable.from([execFileSync("tar", ["-cC", files, "."])]),
+    );
+    await launch("reader", "Volume=conf:/etc/app.conf:ro,subpath=app.conf");
+    await launch("linked", "Volume=conf:/host:ro,subpath=link/app.conf");
+    await cluster.machineOf("reader.service");
+    expect(await cluster.ok("exec", "reader", "--", "cat", "/etc/app.conf")).toBe("port=1\n");
+    await waitFor(
+      "the link to be refused",
+      async () => (await cluster.api.unit("linked.service")).states[0].active === "failed",
+    );
+    await Promise.all(
+      ["reader.service", "linked.service"].map((name) => cluster.api.destroy(name)),
+    );
   });
 
   it("move with their units, and stay where they are if the copy differs", async () => {

@@ -13,6 +13,7 @@ import { LocalVolumes } from "../volumes/local-volumes.js";
 import { VolumeDisk } from "../volumes/volume-disk.js";
 import { VolumeHook } from "../volumes/volume-hook.js";
 import type { Feature, FeatureContext } from "./feature.js";
+import { startRollCall } from "./roll-call.js";
 
 /** Adds volumes and sticky units to the daemon. It must come after images, whose result its hook reads. */
 export async function openVolumes(given: FeatureContext): Promise<Feature> {
@@ -30,7 +31,10 @@ export async function openVolumes(given: FeatureContext): Promise<Feature> {
       cluster: () => clusterFindings(context),
       machine: () => machineFindings(context, local),
     },
-    start({ router, units: { supervisor } }) {
+    start(running) {
+      const { router } = running;
+      const { supervisor } = running.units;
+      startRollCall(given, running, closing.signal);
       for (const { name, mainPid, active } of supervisor.list()) {
         const content = supervisor.content(name) ?? "";
         const isRunning = mainPid > 0 || active === "deactivating";

@@ -12,11 +12,11 @@ import type { UnseenChanges, ViewChanges } from "./view-changes.js";
  * its engine leads or not.
  */
 export class ClusterPlanner {
+  readonly grace: RestartGrace | undefined;
   readonly #view: ClusterView;
   readonly #models: UnitModels;
   readonly #unseen: ViewChanges;
   readonly #strategy: Strategy;
-  readonly #grace: RestartGrace | undefined;
   /** Units whose job depends on the records of volumes and moves. */
   readonly #withData = new Set<string>();
   /** Units that the restart grace keeps on an absent machine. */
@@ -29,7 +29,7 @@ export class ClusterPlanner {
     strategy: Strategy = "least-units",
     grace?: RestartGrace,
   ) {
-    this.#grace = grace;
+    this.grace = grace;
     this.#strategy = strategy;
     this.#view = view;
     this.#models = models;
@@ -63,7 +63,7 @@ export class ClusterPlanner {
     const view = this.#view;
     const names = new Set(units);
     for (const name of this.#inGrace) {
-      if (schedule.has(name) || this.#grace?.tieOf(name) === undefined) names.add(name);
+      if (schedule.has(name) || this.grace?.tieOf(name) === undefined) names.add(name);
     }
     for (const [name, { value }] of machines.size > 0 ? view.schedule : []) {
       if (machines.has(value.machine)) names.add(name);
@@ -100,7 +100,7 @@ export class ClusterPlanner {
     const model = modelOf(name, this.#view, this.#models);
     if (job.tie !== undefined || (model && hasHome(model))) this.#withData.add(name);
     const mayWait = job.tie === undefined && desired !== "inactive" && !finished;
-    const tie = mayWait && !job.fleet.global ? this.#grace?.tieOf(name) : undefined;
+    const tie = mayWait && !job.fleet.global ? this.grace?.tieOf(name) : undefined;
     if (tie === undefined) return job;
     this.#inGrace.add(name);
     return { ...job, tie };

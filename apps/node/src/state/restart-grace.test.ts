@@ -17,12 +17,13 @@ function restart(listed: Record<string, number>) {
     },
   };
   const grace = new RestartGrace(view, { graceMs: 60_000, ttlMs: 3_000, now: () => now });
-  const at = (ms: number, machines: Record<string, number>): boolean => {
+  const at = (ms: number, machines: Record<string, number>, answers?: string): boolean => {
     now = ms;
     view.machines = new Map(
       Object.entries(machines).map(([id, modRevision]) => [id, { modRevision }]),
     );
     notify();
+    if (answers) grace.noteAlive(answers);
     return grace.tieOf("db") !== undefined;
   };
   at(0, listed);
@@ -37,14 +38,19 @@ it("holds a unit from the expiry of stale records until the grace period ends", 
 });
 
 it("does not hold it if only this daemon has restarted", () => {
-  expect(restart({ self: 99, late: 10, steady: 5 })(5_001, { self: 99, steady: 5 })).toBe(false);
+  expect(restart({ self: 99, late: 10, steady: 5 })(10, { self: 99, steady: 5 }, "steady")).toBe(
+    false,
+  );
 });
 
 it("does not hold it for a machine that fails after it was seen alive", () => {
   const returned = restart({ self: 99, late: 10 });
   returned(1_000, { self: 99, late: 101 });
   expect(returned(2_000, { self: 99 })).toBe(false);
+  const answered = restart({ self: 99, late: 10 });
+  answered(10, { self: 99, late: 10 }, "late");
+  expect(answered(3_000, { self: 99 })).toBe(false);
   const stayed = restart({ self: 99, late: 10 });
-  stayed(9_000, { self: 99, late: 10 });
-  expect(stayed(12_000, { self: 99 })).toBe(false);
+  stayed(40_000, { self: 99, late: 10 });
+  expect(stayed(43_000, { self: 99 })).toBe(false);
 });

@@ -9,16 +9,16 @@ export interface RestartGraceOptions {
   readonly now: () => number;
 }
 
-/** Allows for an election, and for the store to notice that a lease has expired. */
-const EXPIRY_SLACK_MS = 2_000;
+/** Each election renews all leases, and a cluster that is booting may have several. */
+const EXPIRY_SLACK_MS = 30_000;
 
 /**
  * Keeps units on their machines for a while after the whole cluster has restarted, because machines
  * boot at different speeds. It does not delay an ordinary failover: a machine gets no grace if it was
  * seen alive since this daemon started, or if another daemon has been running since it was.
  *
- * A restarted store renews all leases, so the records of dead machines remain for one more TTL. Until
- * then, the presence of a record proves nothing.
+ * A restarted store renews all leases, so the records of dead machines remain for a while. A machine
+ * therefore counts as seen only if it answers, registers again or keeps its record for much longer.
  */
 export class RestartGrace {
   readonly #view: ClusterView;
@@ -48,11 +48,17 @@ export class RestartGrace {
     if (this.#ageMs() >= this.#options.graceMs) return undefined;
     if (placed.modRevision > this.#start.revision) return undefined;
     const lastSeen = Math.max(placed.modRevision, this.#listed.get(machine) ?? 0);
-    const hasWitness = [...machines.values()].some(({ modRevision }) => modRevision < lastSeen);
-    if (hasWitness && this.#isSettled()) return undefined;
+    const isWitness = (id: string): boolean =>
+      (machines.get(id)?.modRevision ?? lastSeen) < lastSeen;
+    if ([...this.#seenAlive].some(isWitness)) return undefined;
     const seconds = this.#options.graceMs / 1_000;
     const reason = `after a restart of the cluster it waits up to ${seconds} s for its machine`;
     return { machine, reason };
+  }
+
+  /** Notes that a machine's daemon has answered. The view must show its current record. */
+  noteAlive(machine: string): void {
+    this.#seenAlive.add(machine);
   }
 
   #observe(): void {
@@ -62,7 +68,7 @@ export class RestartGrace {
       this.#start = { at: this.#options.now(), revision };
       for (const [id, { modRevision }] of machines) this.#listed.set(id, modRevision);
     }
-    const isSettled = this.#isSettled();
+    const isSettled = this.#ageMs() > this.#options.ttlMs + EXPIRY_SLACK_MS;
     for (const [id, { modRevision }] of machines) {
       if (isSettled || modRevision > this.#start.revision) this.#seenAlive.add(id);
     }
@@ -70,9 +76,5 @@ export class RestartGrace {
 
   #ageMs(): number {
     return this.#start === undefined ? 0 : this.#options.now() - this.#start.at;
-  }
-
-  #isSettled(): boolean {
-    return this.#ageMs() > this.#options.ttlMs + EXPIRY_SLACK_MS;
   }
 }

@@ -1,3 +1,4 @@
+import { statfs } from "node:fs/promises";
 import { messageOf, NodeError } from "../errors.js";
 import { PassLoop } from "../pass-loop.js";
 import { encodeRecord, type Records } from "../state/records.js";
@@ -14,6 +15,9 @@ export interface Use extends CopyName {
 }
 
 const UPKEEP_MS = 2_000;
+/** The store and the journals may be on the same file system, and must not run out of space. */
+const RESERVE_BYTES = 256 << 20;
+const SPACE_CHECK_BYTES = 32 << 20;
 
 /** The volumes of this machine: their records, their users, and deletion on request. */
 export class LocalVolumes implements AsyncDisposable {
@@ -112,7 +116,7 @@ export class LocalVolumes implements AsyncDisposable {
     expected?: () => Promise<string>,
   ): Promise<void> {
     return this.disk.create(copy, async (directory) => {
-      await unpack(archive, directory, signal);
+      await unpack(whileRoomLasts(archive, directory), directory, signal);
       if (expected === undefined) return;
       const [own, original] = await Promise.all([digestOf(directory, signal), expected()]);
       if (own === original) return;
@@ -145,6 +149,25 @@ export class LocalVolumes implements AsyncDisposable {
       const { revision } = await store.delete(keys.of("volumeCopy", copyKey(copy, machineId)));
       await view.reaches(revision);
     }
+  }
+}
+
+async function* whileRoomLasts(
+  archive: AsyncIterable<Uint8Array>,
+  directory: string,
+): AsyncGenerator<Uint8Array> {
+  let unchecked = 0;
+  for await (const chunk of archive) {
+    unchecked += chunk.length;
+    if (unchecked >= SPACE_CHECK_BYTES) {
+      unchecked = 0;
+      const { bavail, bsize } = await statfs(directory);
+      if (bavail * bsize < RESERVE_BYTES) {
+        const message = `the machine's disk has less than ${RESERVE_BYTES >> 20} MiB left`;
+        throw conflict(message, "free some space, or choose another machine");
+      }
+    }
+    yield chunk;
   }
 }
 

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { NOTIFY_MOUNT } from "../oci/config.js";
@@ -185,10 +185,9 @@ async function planMounts(
 }
 
 async function populateVolumes({ host, container, signal }: Start, view: ImageView): Promise<void> {
-  const copy = async (from: string, to: string): Promise<void> => {
-    const path = findProgram("cp") ?? "/bin/cp";
+  const run = async (...argv: [string, ...string[]]): Promise<void> => {
+    const path = findProgram(argv[0]) ?? `/bin/${argv[0]}`;
     let output = "";
-    const argv = ["cp", "-a", "--", from, to];
     const command = await host.commands.start({ path, argv }, (text) => {
       output = (output + text).slice(-500);
     });
@@ -198,6 +197,11 @@ async function populateVolumes({ host, container, signal }: Start, view: ImageVi
     const succeeded = await command.succeeded;
     signal.removeEventListener("abort", abort);
     if (!succeeded) throw new Error(output.trim().split("\n").at(-1) || "the copy was interrupted");
+  };
+  const copy = async (from: string, to: string): Promise<void> => {
+    await run("cp", "-a", "--", from, to);
+    // After a power loss, files without their content would pass for the volume's data.
+    if ((await readdir(to)).length > 0) await run("sync", "-f", to);
   };
   for (const mount of container.mounts ?? []) {
     if (mount.kind !== "bind" || !mount.populate) continue;
