@@ -37,6 +37,11 @@ export class WrittenFiles {
     return written;
   }
 
+  /** Returns a view that has only the credentials. */
+  withoutMounts(): WrittenFiles {
+    return new WrittenFiles({ ...this.#files, mounts: [] }, this.#settings);
+  }
+
   /** The directory of the credentials on the host; undefined if the hook has none. */
   get credentials(): string | undefined {
     const has = Object.keys(this.#files.credentials ?? {}).length > 0;

@@ -268,10 +268,13 @@ export class Activation {
     snapshot: ServiceSnapshot,
     settings = this.#options.settings,
   ): Promise<ProcessSpec> {
-    // The hooks of a container unit provide for the container, not for its commands on the host.
-    const prepared = this.#options.container ? undefined : this.#options.prepared?.();
-    const context = await this.#context(sandbox, settings, prepared);
-    return processSpec(context, sandbox, section, command, snapshot);
+    const context = await this.#context(sandbox, settings, this.#options.prepared?.());
+    // The hooks' variables and mounts are for the container. Its commands on the host get credentials.
+    const onHost = this.#options.container && {
+      preparedEnvironment: undefined,
+      preparedFiles: async () => (await context.preparedFiles(undefined))?.withoutMounts(),
+    };
+    return processSpec({ ...context, ...onHost }, sandbox, section, command, snapshot);
   }
 
   async #containerSpec(sandbox: Sandbox): Promise<ProcessSpec> {
