@@ -1,0 +1,37 @@
+import type { Project } from "../model/project.js";
+import type { Service } from "../model/service.js";
+import type { Extension } from "./extension.js";
+import type { Report } from "./report.js";
+import type { BindPlan, ConvertedService, External, StoredFile } from "./types.js";
+import type { UnitWriter } from "./unit-writer.js";
+import type { Uploads } from "./uploads.js";
+
+/** The inputs and outputs of converting one service. */
+export interface ServiceContext {
+  readonly project: Project;
+  readonly name: string;
+  readonly service: Service;
+  readonly extension: Extension;
+  readonly mode: ConvertedService["mode"];
+  readonly replicas: number;
+  /** By absolute local path. */
+  readonly binds: ReadonlyMap<string, BindPlan>;
+  readonly uploads: Uploads;
+  readonly report: Report;
+  readonly unit: UnitWriter;
+  readonly needs: {
+    readonly files: StoredFile[];
+    readonly externals: External[];
+    readonly volumes: Set<string>;
+  };
+}
+
+/** Returns the number of replicas that a service asks for. */
+export function replicasOf({ scale, deploy }: Service): number {
+  return scale ?? deploy?.replicas ?? 1;
+}
+
+/** Returns a mapping's entries sorted by key, so that their order in the file changes no unit. */
+export function sortedEntries<T>(mapping: Readonly<Record<string, T>> = {}): [string, T][] {
+  return Object.entries(mapping).sort(([a], [b]) => (a < b ? -1 : 1));
+}

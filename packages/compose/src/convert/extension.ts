@@ -1,0 +1,105 @@
+import { closest } from "@flotilla/units";
+import type { KeyPath } from "../model/project.js";
+import type { Service } from "../model/service.js";
+import type { Mapping } from "../model/values.js";
+import type { ServiceContext } from "./context.js";
+import type { UnitWriter } from "./unit-writer.js";
+
+/** A service's `x-flotilla` section. */
+export interface Extension {
+  readonly ingress?: unknown;
+  readonly machine?: string | undefined;
+  readonly metadata: Mapping<readonly string[]>;
+  readonly spread: readonly string[];
+  readonly job?: boolean | undefined;
+}
+
+/** Reports a problem at a key. */
+type Refuse = (path: KeyPath, message: string, hint?: string) => void;
+
+const KEYS = ["ingress", "machine", "metadata", "spread", "job"];
+const INGRESS_OPTIONS = ["tls", "cert", "key", "strip", "shared"];
+
+/** Returns `value` if it is a mapping. Reports other values, and keys that are not in `known`. */
+export function readMapping(
+  value: unknown,
+  known: readonly string[] | undefined,
+  path: KeyPath,
+  refuse: Refuse,
+): Mapping<unknown> {
+  if (value === undefined || value === null) return {};
+  if (typeof value !== "object" || Array.isArray(value)) {
+    refuse(path, "expected a mapping", known && `its keys are ${known.join(", ")}`);
+    return {};
+  }
+  for (const key of Object.keys(value)) {
+    if (known === undefined || known.includes(key)) continue;
+    const similar = closest(key, known);
+    const hint = similar ? `did you mean ${similar}?` : `the keys are ${known.join(", ")}`;
+    refuse([...path, key], "unknown key", hint);
+  }
+  return value as Mapping<unknown>;
+}
+
+/** Validates a service's `x-flotilla` section. */
+export function readExtension(service: Service, unit: UnitWriter): Extension {
+  const refuse: Refuse = (...problem) => unit.refuse(...problem);
+  const given = readMapping(service["x-flotilla"], KEYS, ["x-flotilla"], refuse);
+  const texts = (value: unknown, ...path: string[]): string[] => {
+    const list = value === undefined ? [] : [value].flat();
+    if (list.every((one) => typeof one !== "object")) return list.map(String);
+    refuse(["x-flotilla", ...path], "expected a string or a list of strings");
+    return [];
+  };
+  const [machine, ...more] = texts(given["machine"], "machine");
+  if (more.length > 0) {
+    refuse(["x-flotilla", "machine"], "expected one name", "select several with metadata");
+  }
+  const job = given["job"] === undefined ? undefined : `${given["job"]}`;
+  if (job !== undefined && !/^(true|false)$/.test(job)) {
+    refuse(["x-flotilla", "job"], "expected true or false");
+  }
+  const metadata = readMapping(given["metadata"], undefined, ["x-flotilla", "metadata"], refuse);
+  return {
+    ingress: given["ingress"],
+    machine,
+    metadata: Object.fromEntries(
+      Object.entries(metadata).map(([key, value]) => [key, texts(value, "metadata", key)]),
+    ),
+    spread: texts(given["spread"], "spread"),
+    job: job === "true",
+  };
+}
+
+/** Converts `x-flotilla.ingress`: one entry or a list, each a string or a mapping. */
+export function writeIngress({ service, extension: { ingress }, unit }: ServiceContext): void {
+  if (ingress === undefined || ingress === null) return;
+  for (const [index, entry] of [ingress].flat().entries()) {
+    const path = ["x-flotilla", "ingress", ...(Array.isArray(ingress) ? [index] : [])];
+    const [address = "", ...rest] =
+      typeof entry === "string" ? entry.trim().split(/\s+/) : ingressWords(entry, path, unit);
+    const hasPort = rest[0] !== undefined && !rest[0].includes("=");
+    const port = hasPort ? rest.shift() : onlyPort(service);
+    if (port !== undefined) unit.words("X-Flotilla.Ingress", [address, port, ...rest], path);
+    else unit.refuse(path, "the port is missing", `add the container's port: ${address} 8080`);
+  }
+}
+
+function ingressWords(entry: unknown, at: KeyPath, unit: UnitWriter): string[] {
+  const known = ["host", "path", "port", ...INGRESS_OPTIONS];
+  const given = readMapping(entry, known, at, (...problem) => unit.refuse(...problem));
+  const { host, path = "", port } = given;
+  if (host === undefined) unit.refuse(at, "the host is missing", "add host: shop.example.com");
+  const options = INGRESS_OPTIONS.filter((key) => given[key] !== undefined);
+  return [
+    `${host}${`${path}`.replace(/^(?=[^/])/, "/")}`,
+    ...(port === undefined ? [] : [`${port}`]),
+    ...options.map((key) => `${key}=${given[key]}`),
+  ];
+}
+
+function onlyPort({ expose = [], ports = [] }: Service): string | undefined {
+  const all = [...expose, ...ports.map(({ target, protocol }) => `${target}/${protocol}`)];
+  const [port, ...others] = new Set(all.flatMap((one) => /^(\d+)(\/tcp)?$/.exec(one)?.[1] ?? []));
+  return others.length === 0 ? port : undefined;
+}

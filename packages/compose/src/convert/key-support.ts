@@ -1,0 +1,162 @@
+import type { Deploy } from "../model/deploy.js";
+import type { KeyPath, Network, Project, Volume } from "../model/project.js";
+import type { Build, Service, ServiceNetwork } from "../model/service.js";
+import type { ServiceContext } from "./context.js";
+import type { Report } from "./report.js";
+
+/** A key is converted, ignored for a reason, or refused with a hint. */
+type Rule =
+  | "converted"
+  | { readonly ignored: string }
+  | { readonly warning: string }
+  /** `except` matches the values that ask for what Flotilla does anyway. */
+  | { readonly refused: string; readonly except?: RegExp };
+
+/** The type checker ensures that every key of the model has a rule. */
+type Rules<T> = { readonly [Key in Exclude<keyof T, `x-${string}`>]-?: Rule };
+
+function all<Key extends string>(rule: Rule, ...keys: readonly Key[]): Record<Key, Rule> {
+  return Object.fromEntries(keys.map((key) => [key, rule])) as Record<Key, Rule>;
+}
+
+const REMOVE: Rule = { refused: "remove it" };
+const METADATA = { ignored: "nothing reads this metadata" };
+const WINDOWS = { ignored: "it applies only to Windows" };
+const BY_NAME = { refused: "remove it, and address the service by its name" };
+
+const SERVICE: Rules<Service> = {
+  ...all("converted", "build", "image", "platform", "pull_policy", "profiles", "scale", "deploy"),
+  ...all("converted", "command", "entrypoint", "environment", "user", "group_add", "working_dir"),
+  ...all("converted", "init", "stop_signal", "stop_grace_period", "ulimits", "sysctls", "restart"),
+  ...all("converted", "cap_add", "cap_drop", "privileged", "security_opt", "userns_mode"),
+  ...all("converted", "networks", "network_mode", "links", "ports", "expose", "hostname"),
+  ...all("converted", "container_name", "extra_hosts", "dns", "dns_opt", "dns_search"),
+  ...all("converted", "volumes", "volumes_from", "tmpfs", "read_only", "shm_size", "devices"),
+  ...all("converted", "secrets", "configs", "healthcheck", "depends_on", "labels", "logging"),
+  ...all("converted", "cpus", "cpu_shares", "cpu_quota", "cpu_period", "cpuset", "pids_limit"),
+  ...all("converted", "mem_limit", "mem_reservation", "memswap_limit", "oom_score_adj"),
+  ...all(WINDOWS, "cpu_count", "cpu_percent", "credential_spec", "isolation"),
+  ...all({ warning: "ignored: the main process has no terminal or input" }, "tty", "stdin_open"),
+  ...all({ ignored: "cgroup v2 has no such setting" }, "mem_swappiness", "oom_kill_disable"),
+  annotations: METADATA,
+  label_file: "converted",
+  attach: { ignored: "up does not show logs" },
+  develop: { ignored: "only compose watch reads it" },
+  pull_refresh_after: { ignored: "images are refreshed by up --pull always" },
+  ...all(REMOVE, "blkio_config", "cgroup_parent", "cpu_rt_period", "cpu_rt_runtime", "storage_opt"),
+  ...all(REMOVE, "mac_address", "models", "provider", "use_api_socket"),
+  ...all({ refused: "list the device nodes under devices" }, "gpus", "device_cgroup_rules"),
+  ...all({ refused: "use a job with depends_on, or the entrypoint" }, "pre_start", "post_start"),
+  pre_stop: { refused: "handle stop_signal in the container's entrypoint" },
+  domainname: { refused: "put the full name in hostname" },
+  external_links: { refused: "join the other project's network with external: true" },
+  cgroup: { ...REMOVE, except: /^private$/ },
+  ipc: { refused: "each container has its own IPC namespace", except: /^(private|shareable)$/ },
+  pid: { refused: "each container has its own PID namespace" },
+  uts: { refused: "set hostname instead" },
+  runtime: { refused: "containers run under crun or runc", except: /^(crun|runc)$/ },
+};
+
+const BUILD: Rules<Build> = {
+  ...all("converted", "context", "dockerfile", "dockerfile_inline", "args", "labels", "tags"),
+  ...all("converted", "target", "no_cache", "no_cache_filter", "pull", "secrets", "platforms"),
+  ...all({ ignored: "the cluster has its own build cache" }, "cache_from", "cache_to"),
+  ...all({ ignored: "builds create no attestations" }, "provenance", "sbom"),
+  ...all({ ignored: "build steps have the builder's limits" }, "shm_size", "ulimits"),
+  isolation: WINDOWS,
+  network: { refused: "use host or none", except: /^(default|host|none)$/ },
+  ...all(
+    { refused: "build the image elsewhere, and name it in image" },
+    ...(["additional_contexts", "entitlements", "extra_hosts", "privileged", "ssh"] as const),
+  ),
+};
+
+const DEPLOY: Rules<Deploy> = {
+  ...all("converted", "replicas", "update_config", "resources", "restart_policy", "placement"),
+  mode: {
+    refused: "use replicated, global or replicated-job",
+    except: /^(replicated(-job)?|global)$/,
+  },
+  labels: METADATA,
+  rollback_config: { ignored: "a rollback runs at the pace of update_config" },
+  endpoint_mode: { refused: "a name resolves to one virtual address", except: /^vip$/ },
+};
+
+const ATTACHMENT: Rules<ServiceNetwork> = {
+  aliases: "converted",
+  ...all({ ignored: "a container has one interface" }, "priority", "gw_priority"),
+  ...all(BY_NAME, "ipv4_address", "ipv6_address", "link_local_ips"),
+  ...all(REMOVE, "driver_opts", "interface_name", "mac_address"),
+};
+
+const NETWORK: Rules<Network> = {
+  ...all("converted", "name", "external", "internal", "enable_ipv4"),
+  driver: { refused: "use bridge or overlay", except: /^(bridge|overlay|default)$/ },
+  driver_opts: { warning: "ignored: the cluster's network settings apply" },
+  ipam: { warning: "ignored: addresses come from the cluster's range" },
+  enable_ipv6: { warning: "ignored: containers have IPv4 only" },
+  attachable: { ignored: "any unit can join a network" },
+  labels: METADATA,
+};
+
+const VOLUME: Rules<Volume> = {
+  ...all("converted", "name", "external"),
+  driver: { refused: "volumes are local to a machine", except: /^local$/ },
+  driver_opts: { refused: "mount the file system on the machines, and bind its absolute path" },
+  labels: METADATA,
+};
+
+/** Reports the keys of a service that are not converted. */
+export function checkServiceKeys({ name, service, report }: ServiceContext): void {
+  const path = ["services", name];
+  apply(SERVICE, service, path, report);
+  apply(BUILD, service.build, [...path, "build"], report);
+  apply(DEPLOY, service.deploy, [...path, "deploy"], report);
+  for (const [network, settings] of Object.entries(service.networks ?? {})) {
+    apply(ATTACHMENT, settings, [...path, "networks", network], report);
+  }
+  const { labels = {}, logging } = service;
+  if (Object.keys(labels).some((label) => /^(traefik|caddy)\b/.test(label))) {
+    report.warn([...path, "labels"], "ignored: declare routes in x-flotilla.ingress instead");
+  } else if (Object.keys(labels).length > 0) report.ignore([...path, "labels"], METADATA.ignored);
+  if (logging === undefined) return;
+  if (/^(json-file|local|journald|none)$/.test(logging.driver ?? "local")) {
+    report.ignore([...path, "logging"], "output goes to the unit's journal");
+  } else {
+    const hint = "remove it; output goes to the unit's journal";
+    report.refuse([...path, "logging", "driver"], `${logging.driver} is not supported`, hint);
+  }
+}
+
+/** Reports the keys of top-level networks and volumes that are not converted. */
+export function checkProjectKeys({ networks, volumes }: Project, report: Report): void {
+  for (const [key, network] of Object.entries(networks)) {
+    apply(NETWORK, network, ["networks", key], report);
+    if (network.enable_ipv4 === false) {
+      report.refuse(["networks", key, "enable_ipv4"], "containers have IPv4 only", "remove it");
+    }
+  }
+  for (const [key, volume] of Object.entries(volumes)) {
+    apply(VOLUME, volume, ["volumes", key], report);
+  }
+}
+
+function apply(
+  rules: Readonly<Record<string, Rule>>,
+  section: object | null | undefined,
+  parent: KeyPath,
+  report: Report,
+): void {
+  for (const [key, value] of Object.entries(section ?? {})) {
+    const isEmpty = typeof value === "object" ? Object.keys(value ?? {}).length === 0 : !value;
+    const rule: Rule = rules[key] ?? REMOVE;
+    const path = [...parent, key];
+    if (rule === "converted" || isEmpty || key.startsWith("x-")) continue;
+    if ("ignored" in rule) report.ignore(path, rule.ignored);
+    else if ("warning" in rule) report.warn(path, rule.warning);
+    else if (rule.except === undefined) report.refuse(path, "not supported", rule.refused);
+    else if (!rule.except.test(value)) {
+      report.refuse(path, `${JSON.stringify(value)} is not supported`, rule.refused);
+    }
+  }
+}

@@ -1,0 +1,81 @@
+import type { Port } from "../model/service.js";
+import { type ServiceContext, sortedEntries } from "./context.js";
+
+const MODES = ["host", "none", "bridge", "default"];
+/** Aliases become options of Network=, so they must not contain its separators. */
+const NAME = /^\w[\w.-]*$/;
+
+/** Converts networks, names, published ports and DNS settings. */
+export function writeNetworks(context: ServiceContext): void {
+  const { service, unit } = context;
+  const mode = networkMode(context);
+  if (mode === undefined) writeAttachments(context);
+  else if (MODES.includes(mode)) unit.raw("Container.Network", mode);
+  else {
+    const hint = "put both services on one network, and address the other by its name";
+    unit.refuse(["network_mode"], `${JSON.stringify(mode)} is not supported`, hint);
+  }
+  unit.plain("Container.HostName", service.hostname, ["hostname"]);
+  if (mode === "host" || mode === "none") {
+    if (service.ports?.length) unit.ignore(["ports"], `network_mode is ${mode}`);
+  } else {
+    for (const [index, port] of (service.ports ?? []).entries()) {
+      unit.plain("Container.PublishPort", portText(port), ["ports", index]);
+    }
+  }
+  for (const [index, entry] of (service.extra_hosts ?? []).entries()) {
+    unit.plain("Container.AddHost", entry.replace("=", ":"), ["extra_hosts", index]);
+  }
+  const resolver = { DNS: "dns", DNSSearch: "dns_search", DNSOption: "dns_opt" } as const;
+  for (const [key, from] of Object.entries(resolver)) {
+    for (const value of service[from] ?? []) unit.plain(`Container.${key}`, value, [from]);
+  }
+}
+
+/** Returns true if a service binds a fixed port of its machine. */
+export function hasFixedPort(context: ServiceContext): boolean {
+  const mode = networkMode(context);
+  if (mode === "host" || mode === "none") return false;
+  return (context.service.ports ?? []).some(({ published }) => /^[1-9]\d*$/.test(published ?? ""));
+}
+
+/** Docker's predefined networks can also be joined as external ones. */
+function networkMode({ project, service }: ServiceContext): string | undefined {
+  const names = Object.keys(service.networks ?? {}).map((key) => project.networks[key]?.name);
+  return service.network_mode ?? names.find((name) => name === "host" || name === "none");
+}
+
+function writeAttachments({ project, name, service, unit }: ServiceContext): void {
+  for (const [key, settings] of sortedEntries(service.networks)) {
+    const { name: network = key, internal } = project.networks[key] ?? {};
+    const aliases = settings?.aliases ?? [];
+    const invalid = [network, ...aliases].find((one) => !NAME.test(one));
+    if (invalid !== undefined) {
+      const hint = "use letters, digits, _, . and -";
+      unit.refuse(["networks", key], `${JSON.stringify(invalid)} is not a valid name`, hint);
+    }
+    const options = [
+      ...aliases.map((one) => `alias=${one}`),
+      ...(internal ? ["internal=true"] : []),
+    ];
+    const text = options.length === 0 ? network : `${network}:${options.join(",")}`;
+    unit.plain("Container.Network", text, ["networks", key]);
+  }
+  unit.plain("Container.NetworkAlias", name, []);
+  // As aliases, these names keep their address when the container moves.
+  const { container_name: container, hostname } = service;
+  if (container !== name) unit.plain("Container.NetworkAlias", container, ["container_name"]);
+  if (hostname !== name && hostname !== container) {
+    unit.plain("Container.NetworkAlias", hostname, ["hostname"]);
+  }
+  for (const [index, link] of (service.links ?? []).entries()) {
+    if (link.includes(":")) unit.plain("Container.NetworkLink", link, ["links", index]);
+  }
+}
+
+function portText({ host_ip: ip, published, target, protocol }: Port): string {
+  const host = published === "0" ? "" : (published ?? "");
+  const address = ip?.includes(":") ? `[${ip}]` : ip;
+  const prefix = address && address !== "0.0.0.0" ? `${address}:${host}:` : host && `${host}:`;
+  return `${prefix}${target}${protocol === "tcp" ? "" : `/${protocol}`}`;
+}

@@ -1,0 +1,75 @@
+import { parseDuration } from "../syntax/duration.js";
+import { type ServiceContext, sortedEntries } from "./context.js";
+
+/** Converts the keys that describe the main process. */
+export function writeProcess({ service, unit }: ServiceContext): void {
+  const { entrypoint, command, stop_grace_period: grace } = service;
+  if (entrypoint?.length === 0 && !command?.length) {
+    unit.refuse(["entrypoint"], "an empty entrypoint needs a command", "add command");
+  }
+  if (entrypoint) unit.json("Container.Entrypoint", entrypoint, ["entrypoint"]);
+  if (command?.length) unit.arguments("Container.Exec", command, ["command"]);
+  for (const [name, value] of sortedEntries(service.environment)) {
+    const path = ["environment", name];
+    if (name.includes("=")) unit.refuse(path, "a variable's name cannot contain =");
+    // Only values are expanded, so only their dollar signs are doubled.
+    if (value === null) continue;
+    unit.words("Container.Environment", [`${name}=${value.replaceAll("$", "$$$$")}`], path);
+  }
+  unit.plain("Container.User", service.user, ["user"]);
+  for (const [index, group] of (service.group_add ?? []).entries()) {
+    unit.plain("Container.GroupAdd", group, ["group_add", index]);
+  }
+  unit.plain("Container.WorkingDir", service.working_dir, ["working_dir"]);
+  if (service.init) unit.raw("Container.RunInit", "true");
+  unit.plain("Container.StopSignal", service.stop_signal?.toUpperCase(), ["stop_signal"]);
+  if (grace !== undefined) {
+    unit.raw("Container.StopTimeout", Math.ceil(durationMs(grace) / 1_000), ["stop_grace_period"]);
+  }
+  for (const [name, limit] of sortedEntries(service.ulimits)) {
+    const value = typeof limit === "number" ? limit : `${limit.soft ?? 0}:${limit.hard ?? 0}`;
+    unit.plain("Container.Ulimit", `${name}=${value}`, ["ulimits", name]);
+  }
+  for (const [name, value] of sortedEntries(service.sysctls)) {
+    unit.words("Container.Sysctl", [`${name}=${value}`], ["sysctls", name]);
+  }
+}
+
+/** Converts capabilities and the other keys that confine a container. */
+export function writeSecurity({ service, unit }: ServiceContext): void {
+  const { privileged, cap_add: added = [], cap_drop: dropped = [], userns_mode: users } = service;
+  if (privileged) {
+    const message = "the container gets all capabilities, but only the devices that it lists";
+    unit.warn(["privileged"], message);
+    unit.raw("Container.AddCapability", "all");
+  } else {
+    if (dropped.length > 0) unit.words("Container.DropCapability", dropped, ["cap_drop"]);
+    if (added.length > 0) unit.words("Container.AddCapability", added, ["cap_add"]);
+  }
+  // The host's user namespace owns the network namespace, so these work only there.
+  const managesNetwork = added.some((name) => /^(CAP_)?(NET_ADMIN|NET_RAW|ALL)$/i.test(name));
+  if (privileged || managesNetwork || users === "host") unit.raw("Container.UserNS", "host");
+  else if (users !== undefined) unit.refuse(["userns_mode"], "only host is supported");
+  let noNewPrivileges = false;
+  let seccomp = !privileged;
+  for (const [index, option] of (service.security_opt ?? []).entries()) {
+    const path = ["security_opt", index];
+    if (/^no-new-privileges([:=](true|false))?$/.test(option)) {
+      noNewPrivileges = !option.endsWith("false");
+    } else if (/^seccomp[:=]unconfined$/.test(option)) seccomp = false;
+    else if (/^(label[:=]disable|apparmor[:=]unconfined)$/.test(option)) {
+      unit.ignore(path, "containers have no SELinux label or AppArmor profile");
+    } else {
+      const hint = "the options are no-new-privileges and seccomp:unconfined";
+      unit.refuse(path, `${JSON.stringify(option)} is not supported`, hint);
+    }
+  }
+  // Docker's default, which images that use sudo rely on.
+  if (!noNewPrivileges) unit.raw("Container.NoNewPrivileges", "false");
+  if (!seccomp) unit.raw("Container.SeccompProfile", "unconfined");
+}
+
+/** Converts a duration that the loader has validated. An absent one is 0. */
+export function durationMs(text: string | undefined): number {
+  return text === undefined ? 0 : Math.ceil(parseDuration(text) ?? 0);
+}

@@ -1,0 +1,66 @@
+import { ComposeError, formatLocation } from "../errors.js";
+import type { KeyPath, Project } from "../model/project.js";
+import type { Notice } from "./types.js";
+
+interface Problem {
+  readonly path: KeyPath;
+  readonly message: string;
+  readonly hint: string | undefined;
+}
+
+/** Collects the problems of a whole project, so that one run reports all of them. */
+export class Report {
+  readonly #project: Project;
+  readonly #notices = new Map<string, Notice>();
+  readonly #problems = new Map<string, Problem>();
+
+  constructor(project: Project) {
+    this.#project = project;
+  }
+
+  get notices(): readonly Notice[] {
+    return [...this.#notices.values()];
+  }
+
+  ignore(path: KeyPath, reason: string): void {
+    this.#notice("ignored", path, reason);
+  }
+
+  warn(path: KeyPath, message: string): void {
+    this.#notice("warning", path, message);
+  }
+
+  /** Records the first problem of a key. */
+  refuse(path: KeyPath, message: string, hint?: string): void {
+    const key = keyOf(path);
+    if (!this.#problems.has(key)) this.#problems.set(key, { path, message, hint });
+  }
+
+  /** Throws ComposeError `unsupported` if anything was refused. */
+  check(): void {
+    const { locate, name } = this.#project;
+    const problems = [...this.#problems.values()];
+    const [first] = problems;
+    if (first === undefined) return;
+    if (problems.length === 1) {
+      const options = { location: locate(first.path), hint: first.hint };
+      throw new ComposeError("unsupported", `${keyOf(first.path)}: ${first.message}`, options);
+    }
+    const details = problems.flatMap(({ path, message, hint }) => [
+      `${formatLocation(locate(path))}: ${keyOf(path)}: ${message}`,
+      ...(hint === undefined ? [] : [`  hint: ${hint}`]),
+    ]);
+    const message = `cannot run project ${name}: it has ${problems.length} problems`;
+    throw new ComposeError("unsupported", message, { details });
+  }
+
+  #notice(kind: Notice["kind"], path: KeyPath, message: string): void {
+    const key = keyOf(path);
+    this.#notices.set(key, { kind, key, message, location: this.#project.locate(path) });
+  }
+}
+
+function keyOf(path: KeyPath): string {
+  const parts = path.map((part) => (typeof part === "number" ? `[${part}]` : `.${part}`));
+  return parts.join("").slice(1);
+}

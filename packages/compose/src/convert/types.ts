@@ -1,0 +1,156 @@
+import type { SourceLocation } from "../errors.js";
+import type { Mapping } from "../model/values.js";
+
+/** The facts about a local path that decide how it is mounted. */
+export interface PathFacts {
+  readonly kind: "file" | "directory" | "other";
+  /** The size of a file, in bytes. */
+  readonly size: number;
+  readonly executable: boolean;
+  /** The names in a directory. Undefined if it cannot be listed. */
+  readonly entries?: readonly string[] | undefined;
+}
+
+/** The converter's only access to the machine that has the Compose file. Paths are absolute. */
+export interface LocalFiles {
+  /** Follows symbolic links. Resolves to undefined if the path does not exist. */
+  inspect(path: string): Promise<PathFacts | undefined>;
+  read(path: string): Promise<Uint8Array>;
+  /**
+   * Returns a gzipped tar that has the file or directory as its entry `content`. Equal content must
+   * give equal bytes. `skip` lists directories, relative to `path`, to pack as empty. Resolves to
+   * undefined if the archive would exceed `bytesMax`.
+   */
+  pack(path: string, skip: readonly string[], bytesMax: number): Promise<Uint8Array | undefined>;
+}
+
+/** Options of `convertProject`. */
+export interface ConvertOptions {
+  readonly files: LocalFiles;
+  /**
+   * Returns a suffix for the name of a stored value, so that a changed value changes its units. Use
+   * a keyed hash: names are not secret. Without it, names have no suffix.
+   */
+  readonly fingerprint?: ((value: Uint8Array) => string) | undefined;
+  /** The cluster's volumes. A bind mount that already has one stays pinned. */
+  readonly existingVolumes?: ReadonlySet<string> | undefined;
+}
+
+/** A project as units, and everything that the units need in the cluster. */
+export interface Conversion {
+  readonly project: string;
+  /** Each service comes after those that it depends on. */
+  readonly services: readonly ConvertedService[];
+  readonly binds: readonly BindPlan[];
+  readonly notices: readonly Notice[];
+}
+
+/** One service as a unit file. */
+export interface ConvertedService {
+  readonly service: string;
+  /** `shop-web@.container`, or `shop-web.container` for a global service. */
+  readonly file: string;
+  /** The cluster's name for `file`. */
+  readonly unit: string;
+  readonly content: string;
+  /** The units that must run: the template's instances, or the global unit. */
+  readonly instances: readonly string[];
+  /** A job runs to completion once. */
+  readonly mode: "replicated" | "global" | "job";
+  readonly image: ImagePlan;
+  readonly dependencies: readonly ServiceDependency[];
+  readonly update: UpdatePolicy;
+  /** True if each replica needs its own machine, such as for a fixed host port. */
+  readonly onePerMachine: boolean;
+  /** The secrets and config files to store before the unit is submitted. */
+  readonly files: readonly StoredFile[];
+  /** The secrets, config files and volumes that must exist already. */
+  readonly externals: readonly External[];
+  /** The named volumes that belong to the project. */
+  readonly volumes: readonly string[];
+}
+
+/** The source of a service's image. */
+export interface ImagePlan {
+  readonly reference: string;
+  /** `pull_policy`, reduced to when `up` fetches or builds the image. */
+  readonly policy: "missing" | "always" | "never" | "build";
+  readonly platform?: string | undefined;
+  readonly build?: BuildPlan | undefined;
+}
+
+/** The arguments of an image build. */
+export interface BuildPlan {
+  readonly context: string;
+  /** An absolute path, or the text itself. */
+  readonly dockerfile: string | { readonly content: string };
+  readonly tags: readonly string[];
+  readonly args: Mapping;
+  readonly labels: Mapping;
+  readonly target?: string | undefined;
+  readonly network?: "host" | "none" | undefined;
+  readonly noCache: boolean;
+  readonly pull: boolean;
+  readonly secrets: Mapping<Uint8Array>;
+}
+
+/** An entry of `depends_on`. */
+export interface ServiceDependency {
+  readonly service: string;
+  readonly state: "started" | "healthy" | "completed";
+  readonly required: boolean;
+  /** Restart the dependant after `up` has updated the dependency. */
+  readonly restart: boolean;
+}
+
+/** The settings of a service's rolling updates. Times are milliseconds. */
+export interface UpdatePolicy {
+  readonly atOnce: number;
+  readonly healthyMs: number;
+  readonly deadlineMs: number;
+  readonly revert: boolean;
+  /** Run one more replica during the update. */
+  readonly surge: boolean;
+}
+
+/** A secret or config file for the cluster's store. */
+export interface StoredFile {
+  readonly kind: "secret" | "config";
+  readonly name: string;
+  readonly value: Uint8Array;
+  /** Its origin, for people: "secret db-password" or "./nginx.conf". */
+  readonly origin: string;
+}
+
+/** An object with `external: true`. */
+export interface External {
+  readonly kind: "secret" | "config" | "volume";
+  readonly name: string;
+  readonly location: SourceLocation;
+}
+
+/** The treatment of a local path that services mount. */
+export interface BindPlan {
+  /** The absolute local path. */
+  readonly source: string;
+  /** The path relative to the project directory. */
+  readonly shown: string;
+  /** `upload` copies it at each `up`, `pin` keeps it in a volume, `host` mounts the machine's path. */
+  readonly action: "upload" | "pin" | "host";
+  readonly reason: string;
+  readonly isFile: boolean;
+  /** The volume of a pinned path. A file is its entry `content`. */
+  readonly volume: string;
+  /** The path has content that a new volume must start with. */
+  readonly hasContent: boolean;
+  readonly services: readonly string[];
+}
+
+/** A key that has no effect, or another effect than in Docker. */
+export interface Notice {
+  readonly kind: "ignored" | "warning";
+  /** Such as `services.web.logging`. */
+  readonly key: string;
+  readonly message: string;
+  readonly location: SourceLocation;
+}

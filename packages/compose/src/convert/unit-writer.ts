@@ -1,0 +1,99 @@
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import type { KeyPath } from "../model/project.js";
+import { isPassable, plainValue, quoteArgument, quoteJson, quoteWord } from "./quoting.js";
+import type { Report } from "./report.js";
+
+const SECTIONS = ["Unit", "Container", "Service", "X-Fleet", "X-Flotilla", "X-Compose"] as const;
+
+/** A section and a key, such as `Container.Image`. */
+export type UnitKey = `${(typeof SECTIONS)[number]}.${string}`;
+
+interface Line {
+  readonly text: string;
+  /** The Compose key that the line comes from, relative to the service. */
+  readonly from: KeyPath;
+}
+
+/** Builds a service's unit file, and reports its faults at the Compose keys that caused them. */
+export class UnitWriter {
+  readonly #report: Report;
+  readonly #service: KeyPath;
+  readonly #sections = new Map<string, Line[]>(SECTIONS.map((name) => [name, []]));
+
+  constructor(report: Report, service: string) {
+    this.#report = report;
+    this.#service = ["services", service];
+  }
+
+  /** Adds a value that is already in unit syntax. */
+  raw(key: UnitKey, value: string | number, from: KeyPath = []): void {
+    const [section = "", name] = key.split(".");
+    this.#sections.get(section)?.push({ text: `${name}=${value}`, from });
+  }
+
+  /** Like {@link raw}, but leaves out a repetition. */
+  once(key: UnitKey, value: string): void {
+    const [section = "", name] = key.split(".");
+    const lines = this.#sections.get(section) ?? [];
+    if (!lines.some(({ text }) => text === `${name}=${value}`)) this.raw(key, value);
+  }
+
+  /** Adds a value of a key that takes no quotes, unless the value is undefined. */
+  plain(key: UnitKey, value: string | number | undefined, from: KeyPath): void {
+    if (value === undefined) return;
+    const text = isPassable(`${value}`) ? plainValue(`${value}`) : undefined;
+    if (text !== undefined) this.raw(key, text, from);
+    else {
+      const hint = "remove control characters, and spaces, quotes or backslashes at its ends";
+      this.refuse(from, `the value ${JSON.stringify(value)} is not supported`, hint);
+    }
+  }
+
+  /** Adds a list of words. */
+  words(key: UnitKey, words: readonly string[], from: KeyPath): void {
+    if (this.#check(words, from)) this.raw(key, words.map(quoteWord).join(" "), from);
+  }
+
+  /** Adds a list of words to a key that expands variables. */
+  arguments(key: UnitKey, words: readonly string[], from: KeyPath): void {
+    if (this.#check(words, from)) this.raw(key, words.map(quoteArgument).join(" "), from);
+  }
+
+  /** Adds a command as a JSON array. */
+  json(key: UnitKey, words: readonly string[], from: KeyPath): void {
+    if (this.#check(words, from)) this.raw(key, quoteJson(words), from);
+  }
+
+  refuse(from: KeyPath, message: string, hint?: string): void {
+    this.#report.refuse([...this.#service, ...from], message, hint);
+  }
+
+  ignore(from: KeyPath, reason: string): void {
+    this.#report.ignore([...this.#service, ...from], reason);
+  }
+
+  warn(from: KeyPath, message: string): void {
+    this.#report.warn([...this.#service, ...from], message);
+  }
+
+  /** Returns the file, after checking it with the parser that the cluster uses. */
+  finish(unit: string): string {
+    const lines = [...this.#sections].flatMap(([section, own]): Line[] =>
+      own.length === 0 ? [] : [{ text: `[${section}]`, from: [] }, ...own, { text: "", from: [] }],
+    );
+    const content = lines.map(({ text }) => text).join("\n");
+    const { diagnostics } = loadUnit(unit, parseUnitFile(content, { file: unit }));
+    for (const { severity, code, message, hint, span } of diagnostics) {
+      // The cluster drops a line with a bad value and only warns. Other warnings are advice.
+      if (severity !== "error" && code !== "bad-value") continue;
+      this.refuse(lines[(span?.start.line ?? 0) - 1]?.from ?? [], message, hint);
+    }
+    return content;
+  }
+
+  #check(words: readonly string[], from: KeyPath): boolean {
+    if (words.every(isPassable)) return true;
+    this.refuse(from, "the value contains a NUL character or invalid Unicode");
+    return false;
+  }
+}

@@ -1,0 +1,43 @@
+import { posix } from "node:path";
+import type { KeyPath } from "../model/project.js";
+import type { Mount } from "../model/service.js";
+import { quotePath } from "./quoting.js";
+import type { UnitWriter } from "./unit-writer.js";
+
+/** The directory on a machine, below /var/cache, that holds a unit's unpacked uploads. */
+export const UPLOADS = "flotilla-compose/%n";
+
+/** A host path, a volume's name, an upload's number, or undefined for an anonymous volume. */
+type Source = string | number | undefined;
+
+/** Writes Volume=, or Mount= if a path contains one of the former's separators. */
+export function writeVolume(
+  unit: UnitWriter,
+  source: Source,
+  { target, read_only: readOnly }: Mount,
+  { nocopy, subpath }: { readonly nocopy?: boolean; readonly subpath?: string | undefined },
+  path: KeyPath,
+): void {
+  const destination = posix.resolve("/", target);
+  const flags = [readOnly && "ro", subpath && `subpath=${subpath}`].filter((flag) => !!flag);
+  const upload = typeof source === "number" ? `%C/${UPLOADS}/${source}/content` : undefined;
+  const given = typeof source === "string" ? source : undefined;
+  if (!/[^\w./@+-]/.test(`${given ?? ""}${destination}${subpath ?? ""}`)) {
+    const options = [...flags, ...(nocopy ? ["nocopy"] : [])].join(",");
+    const from = upload ?? given ?? (options === "" ? undefined : "");
+    const parts = [from, destination, options || undefined].filter((part) => part !== undefined);
+    unit.raw("Container.Volume", parts.join(":"), path);
+    return;
+  }
+  const type = upload !== undefined || given?.startsWith("/") ? "bind" : "volume";
+  const fields = [`type=${type}`, given && `source=${given}`, `destination=${destination}`]
+    .concat(flags as string[], nocopy ? ["volume-nocopy"] : [])
+    .flatMap((field) => (field ? [csvField(field)] : []));
+  // The upload's path has specifiers, so it must not be quoted.
+  const prefix = upload === undefined ? "" : `source=${upload},`;
+  unit.raw("Container.Mount", `${prefix}${quotePath(fields.join(","))}`, path);
+}
+
+function csvField(text: string): string {
+  return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}

@@ -1,0 +1,60 @@
+import { createHash } from "node:crypto";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { convertProject, type LocalFiles } from "../../src/convert/index.js";
+import { loadProject } from "../../src/index.js";
+
+/** Files below /app. A name that ends with / is a directory, and one with * is executable. */
+export function memoryFiles(entries: Record<string, string>): LocalFiles {
+  const all = Object.entries(entries).map(([name, text]) => ({
+    path: `/app/${name.replace(/\*$/, "")}`.replace("/app/../", "/"),
+    text,
+    executable: name.endsWith("*"),
+  }));
+  const below = (path: string) => all.filter((one) => `${one.path}/`.startsWith(`${path}/`));
+  return {
+    async inspect(path) {
+      const file = all.find((one) => one.path === path);
+      if (file) return { kind: "file", size: file.text.length, executable: file.executable };
+      const names = below(path).map((one) => one.path.slice(path.length + 1).split("/")[0]);
+      if (names.length === 0) return undefined;
+      return { kind: "directory", size: 0, executable: true, entries: names.filter(Boolean) };
+    },
+    read: async (path) => Buffer.from(all.find((one) => one.path === path).text),
+    async pack(path, skip, bytesMax) {
+      const kept = below(path).filter(
+        (one) => !skip.some((s) => one.path.startsWith(`${path}/${s}`)),
+      );
+      const archive = Buffer.from(kept.map(({ text }) => text).join(""));
+      return archive.length > bytesMax ? undefined : archive;
+    },
+  };
+}
+
+/** Converts a Compose file of the project `shop`, as if it were in /app. */
+export async function convert(text: string, files = {}, options = {}) {
+  const project = await loadProject({
+    cwd: "/app",
+    files: ["-"],
+    name: "shop",
+    environment: { TOKEN: "from-the-environment" },
+    stdin: (async function* () {
+      yield text;
+    })(),
+  });
+  const fingerprint = (value) => createHash("sha256").update(value).digest("hex").slice(0, 4);
+  const result = await convertProject(project, {
+    files: memoryFiles(files),
+    fingerprint,
+    ...options,
+  });
+  const of = (name: string) => result.services.find(({ service }) => service === name);
+  /** The model that a machine reads for the first replica. */
+  const model = (name: string) =>
+    loadUnit(of(name).instances[0], parseUnitFile(of(name).content)).unit;
+  return { ...result, of, model };
+}
+
+/** A file with one service, `web`, whose keys start in line 4. */
+export function web(keys: string, rest = ""): string {
+  return `services:\n  web:\n    image: localhost/web\n${keys.replace(/^/gm, "    ")}\n${rest}`;
+}
