@@ -2,9 +2,10 @@ import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
 import { addConfig } from "./config.js";
+import { addLifecycleCommands } from "./lifecycle-commands.js";
 
 /** Adds `flotilla compose`. Its commands import `@flotilla/compose` only when they run. */
-export function addCompose(program: Command, _context: ContextOf, environment: Environment): void {
+export function addCompose(program: Command, context: ContextOf, environment: Environment): void {
   const collect = (value: string, previous: string[] = []): string[] => [...previous, value];
   const compose = program
     .command("compose")
@@ -23,5 +24,6 @@ export function addCompose(program: Command, _context: ContextOf, environment: E
       "--project-directory <path>",
       "base of relative paths (default: the first file's directory)",
     );
+  addLifecycleCommands(compose, context, environment);
   addConfig(compose, environment);
 }

@@ -17,7 +17,10 @@ export interface ComposeOptions {
 export async function loadComposeProject(
   command: Command,
   environment: Environment,
-  overrides: Pick<LoadOptions, "services" | "profiles"> = {},
+  {
+    quiet = false,
+    ...overrides
+  }: Pick<LoadOptions, "services" | "profiles"> & { quiet?: boolean } = {},
 ): Promise<Project> {
   const options = command.parent?.opts<ComposeOptions>() ?? {};
   const { formatLocation, loadProject } = await import("@flotilla/compose");
@@ -31,15 +34,26 @@ export async function loadComposeProject(
       envFiles: options.envFile,
       projectDirectory: options.projectDirectory,
       // Opens standard input only if a file is `-`.
-      stdin: { [Symbol.asyncIterator]: () => process.stdin[Symbol.asyncIterator]() },
+      stdin: readStdin(),
       ...overrides,
     }),
   );
-  for (const { message, location } of project.warnings) {
+  for (const { message, location } of quiet ? [] : project.warnings) {
     const place = location === undefined ? "" : `${formatLocation(location)}: `;
     process.stderr.write(`WARNING: ${printable(place + message)}\n`);
   }
   return project;
+}
+
+const stdinChunks: Uint8Array[] = [];
+
+/** A command may load its project twice, so the input is replayed. The loader limits its size. */
+async function* readStdin(): AsyncGenerator<Uint8Array> {
+  yield* [...stdinChunks];
+  for await (const chunk of process.stdin.readableEnded ? [] : process.stdin) {
+    stdinChunks.push(chunk);
+    yield chunk;
+  }
 }
 
 /** Runs `action`, and converts a `ComposeError` to a {@link CliError} with the same hint. */

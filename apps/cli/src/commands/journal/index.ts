@@ -88,7 +88,13 @@ async function warnOfDownMachines({ api, warn }: Context, unit: string): Promise
   }
 }
 
-function queryOf({ follow, since, tail, lines = tail }: JournalCommandOptions): JournalQuery {
+/** Converts the options that select lines. */
+export function queryOf({
+  follow,
+  since,
+  tail,
+  lines = tail,
+}: JournalCommandOptions): JournalQuery {
   const last = lines ?? (since === undefined ? LINES : "all");
   if (last !== "all" && !/^\d+$/.test(last)) {
     throw new CliError(`--lines: "${last}" is neither a number nor "all"`, { exitCode: 2 });
@@ -110,7 +116,7 @@ function timeOf(since: string): number {
 }
 
 /** One that has no machine, or does not answer, hides nothing of the others. */
-async function* linesOf(
+export async function* linesOf(
   { api, warn }: Context,
   unit: string,
   query: JournalQuery,

@@ -1,0 +1,20 @@
+import { convertProject } from "@flotilla/compose/convert";
+import { type Invocation, loadWithSelection } from "./invocation.js";
+import { localFiles } from "./local-files.js";
+import { printNotices } from "./notices.js";
+
+/** `flotilla compose convert`. Stored files are named without the suffix that `up` gives them. */
+export async function convert(invocation: Invocation, names: readonly string[]): Promise<void> {
+  const { context } = invocation;
+  const { project, selected } = await loadWithSelection(invocation, names);
+  const { services, notices } = await convertProject(project, { files: localFiles });
+  printNotices(context, notices);
+  const units = services
+    .filter(({ service }) => selected.has(service))
+    .map(({ service, file, instances, content }) => ({ service, file, instances, content }));
+  await context.output.show(units, () =>
+    units
+      .map(({ file, instances, content }) => `# ${file}: ${instances.join(" ")}\n${content}`)
+      .join("\n"),
+  );
+}

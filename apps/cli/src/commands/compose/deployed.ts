@@ -1,0 +1,71 @@
+import { type Client, ClientError, type UnitInfo } from "@flotilla/client";
+import { CliError } from "../../errors.js";
+
+/** The units of one service in the cluster. */
+export interface DeployedService {
+  readonly service: string;
+  /** Templates and instances. */
+  readonly units: readonly UnitInfo[];
+  /** The units that can run, by replica number. */
+  readonly instances: readonly UnitInfo[];
+}
+
+/** Groups a project's units by service. */
+export function deployedServices(
+  units: readonly UnitInfo[],
+  project: string,
+): ReadonlyMap<string, DeployedService> {
+  const byService = new Map<string, UnitInfo[]>();
+  for (const unit of units) {
+    if (unit.compose?.project !== project) continue;
+    byService.set(unit.compose.service, [...(byService.get(unit.compose.service) ?? []), unit]);
+  }
+  return new Map(
+    [...byService].map(([service, own]) => {
+      const instances = own
+        .filter(({ name }) => !name.includes("@."))
+        .sort((a, b) => (replicaOf(a.name) ?? 0) - (replicaOf(b.name) ?? 0));
+      return [service, { service, units: own, instances }];
+    }),
+  );
+}
+
+/** Returns the named services of a deployed project, or all of them. Throws for an unknown name. */
+export function selectDeployed(
+  units: readonly UnitInfo[],
+  project: string,
+  names: readonly string[],
+): DeployedService[] {
+  const services = deployedServices(units, project);
+  if (names.length === 0) return [...services.values()];
+  return names.map((name) => {
+    const found = services.get(name);
+    if (found !== undefined) return found;
+    const known = [...services.keys()].join(", ");
+    throw new CliError(`project ${project} has no deployed service ${name}`, {
+      code: "not-found",
+      hint: known === "" ? "flotilla compose up deploys it" : `its services are ${known}`,
+    });
+  });
+}
+
+/** Returns the number of an instance. */
+export function replicaOf(unit: string): number | undefined {
+  const digits = /@(\d+)\.service$/.exec(unit)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
+/** Returns the short name of a service's unit, such as `web-2`. */
+export function containerName(service: string, unit: string): string {
+  const replica = replicaOf(unit);
+  return replica === undefined ? service : `${service}-${replica}`;
+}
+
+/** Destroys units. Those that are gone already are skipped. */
+export async function destroyUnits(api: Client, names: readonly string[]): Promise<void> {
+  for (const name of names) {
+    await api.destroy(name).catch((error: unknown) => {
+      if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
+    });
+  }
+}

@@ -1,0 +1,98 @@
+import { parseUnitFile } from "@flotilla/units";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+import { type DeployedService, destroyUnits, selectDeployed } from "./deployed.js";
+import { type Invocation, projectNameOf } from "./invocation.js";
+import { loadComposeProject } from "./project.js";
+import { removeUnusedFiles } from "./stored-files.js";
+import { ClusterPoller } from "./up/cluster-poller.js";
+import { projectVolumes } from "./volumes.js";
+
+/** Options of `flotilla compose down`. */
+export interface DownOptions {
+  readonly volumes?: boolean;
+  readonly dryRun?: boolean;
+}
+
+const STOP_MS = 600_000;
+
+/** `flotilla compose down`. */
+export async function down(
+  invocation: Invocation,
+  names: readonly string[],
+  { volumes: deletesData = false, dryRun = false }: DownOptions,
+): Promise<void> {
+  const { context, command, environment } = invocation;
+  const { api, output } = context;
+  if (deletesData && names.length > 0) {
+    const hint = "delete single volumes with flotilla volume rm";
+    throw new CliError("--volumes applies to a whole project", { hint, exitCode: 2 });
+  }
+  // Only the file says which volumes belong to the project.
+  const file = deletesData
+    ? await loadComposeProject(command, environment, { profiles: ["*"] })
+    : undefined;
+  const project = file?.name ?? (await projectNameOf(invocation));
+  const units = await api.units();
+  const services = selectDeployed(units, project, names);
+  const volumes = file ? await projectVolumes(api, file, services) : [];
+  const result = { project, services: services.map(({ service }) => service), volumes };
+  if (dryRun) {
+    const lines = [
+      ...result.services.map((service) => `  remove ${printable(service)}\n`),
+      ...volumes.map((volume) => `  delete volume ${volume}\n`),
+    ];
+    return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
+  }
+  await removeServices(context, services, new ClusterPoller(api));
+  await removeUnusedFiles(api, project);
+  for (const volume of volumes) {
+    await api.volumes.remove(volume);
+    await output.say(`  volume ${volume}: deleted\n`);
+  }
+  await output.show(result, () => {
+    if (services.length + volumes.length === 0) return `Project ${project} is not deployed.\n`;
+    const subject =
+      names.length === 0 ? `Project ${project} is down` : `Removed ${names.join(", ")}`;
+    return `${subject}.${deletesData ? "" : " Volumes are kept."}\n`;
+  });
+}
+
+/** Destroys services and waits until they have stopped. Dependants stop first. */
+export async function removeServices(
+  { api, output }: Context,
+  services: readonly DeployedService[],
+  poller: ClusterPoller,
+): Promise<void> {
+  const awaited = new Map<DeployedService, readonly string[]>();
+  for (const service of services) {
+    const { content = "" } = (await api.findUnit(service.units[0]?.name ?? "")) ?? {};
+    const values = parseUnitFile(content).values("X-Flotilla", "WaitFor");
+    awaited.set(
+      service,
+      values.map((value) => value.split(" ", 1)[0] ?? ""),
+    );
+  }
+  const deadline = performance.now() + STOP_MS;
+  while (awaited.size > 0) {
+    const needed = new Set([...awaited.values()].flat());
+    const left = [...awaited.keys()];
+    const free = left.filter(({ units }) => !units.some(({ name }) => needed.has(name)));
+    // Files from different runs of `up` can form a cycle.
+    const batch = free.length > 0 ? free : left;
+    const names = batch.flatMap(({ units }) => units.map(({ name }) => name));
+    await destroyUnits(api, names);
+    while ((await poller.next()).states.some(({ name }) => names.includes(name))) {
+      if (performance.now() < deadline) continue;
+      throw new CliError(`timed out waiting for ${batch.map(({ service }) => service)} to stop`, {
+        code: "timeout",
+        hint: "run the command again to remove the remaining services",
+      });
+    }
+    for (const service of batch) {
+      awaited.delete(service);
+      await output.say(`  ${printable(service.service)}: removed\n`);
+    }
+  }
+}

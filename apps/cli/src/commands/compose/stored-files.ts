@@ -1,0 +1,84 @@
+import { createHmac, randomBytes } from "node:crypto";
+import { type Client, ClientError, type SecretInfo } from "@flotilla/client";
+import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
+
+type Kind = StoredFile["kind"];
+
+const KINDS = ["secret", "config"] as const;
+
+/**
+ * A project's secrets and config files in the cluster. Each name ends with a keyed hash of the value,
+ * so a new value changes the unit and is rolled out, and back, with it. The key is a config file,
+ * which only roles that could print the secrets anyway may read.
+ */
+export class StoredFiles {
+  readonly #api: Client;
+  readonly #prefix: string;
+  readonly #known: Readonly<Record<Kind, Set<string>>>;
+  readonly #key: Uint8Array;
+
+  private constructor(
+    api: Client,
+    prefix: string,
+    known: Record<Kind, Set<string>>,
+    key: Uint8Array,
+  ) {
+    this.#api = api;
+    this.#prefix = prefix;
+    this.#known = known;
+    this.#key = key;
+  }
+
+  /** Reads the names in the cluster. A new project's key is stored with its first file. */
+  static async open(api: Client, project: string): Promise<StoredFiles> {
+    const prefix = storedFilePrefix(project);
+    const namesOf = async (kind: Kind): Promise<Set<string>> =>
+      new Set((await api.secrets.list(kind)).map(({ name }) => name));
+    const [secret, config] = await Promise.all([namesOf("secret"), namesOf("config")]);
+    const key = config.has(`${prefix}key`)
+      ? await api.secrets.readConfig(`${prefix}key`)
+      : Buffer.from(randomBytes(32).toString("hex"));
+    return new StoredFiles(api, prefix, { secret, config }, key);
+  }
+
+  readonly fingerprint = (value: Uint8Array): string =>
+    createHmac("sha256", this.#key).update(value).digest("hex").slice(0, 16);
+
+  has(kind: Kind, name: string): boolean {
+    return this.#known[kind].has(name);
+  }
+
+  /** Stores the files that the cluster lacks. */
+  async store(files: readonly StoredFile[]): Promise<void> {
+    if (files.length === 0) return;
+    const key = { kind: "config", name: `${this.#prefix}key`, value: this.#key } as const;
+    for (const { kind, name, value } of [key, ...files]) {
+      if (this.has(kind, name)) continue;
+      await this.#api.secrets.set(kind, name, value);
+      this.#known[kind].add(name);
+    }
+  }
+}
+
+/** Removes a project's files that no unit or rollback needs, and its key with the last of them. */
+export async function removeUnusedFiles(api: Client, project: string): Promise<void> {
+  const prefix = storedFilePrefix(project);
+  const remove = (kind: Kind, { name }: Pick<SecretInfo, "name">): Promise<boolean> =>
+    api.secrets.remove(kind, name).then(
+      () => true,
+      (error: unknown) => {
+        if (!ClientError.is(error) || ![404, 409].includes(error.status ?? 0)) throw error;
+        return error.status === 404;
+      },
+    );
+  let hasKey = false;
+  let isEmpty = true;
+  for (const kind of KINDS) {
+    for (const file of await api.secrets.list(kind)) {
+      if (!file.name.startsWith(prefix)) continue;
+      if (file.name === `${prefix}key`) hasKey = true;
+      else if (file.units.length > 0 || !(await remove(kind, file))) isEmpty = false;
+    }
+  }
+  if (hasKey && isEmpty) await remove("config", { name: `${prefix}key` });
+}

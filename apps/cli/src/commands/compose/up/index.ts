@@ -1,0 +1,165 @@
+import type { Client, ImageInfo } from "@flotilla/client";
+import type { Project } from "@flotilla/compose";
+import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
+import { CliError } from "../../../errors.js";
+import { numberOption } from "../../../number-option.js";
+import { hostNames } from "../../../output/machine-names.js";
+import { spanOption } from "../../../span-option.js";
+import { deployedServices } from "../deployed.js";
+import { removeServices } from "../down.js";
+import { type Invocation, loadWithSelection } from "../invocation.js";
+import { localFiles } from "../local-files.js";
+import { printNotices } from "../notices.js";
+import { removeUnusedFiles, StoredFiles } from "../stored-files.js";
+import { seedVolume, volumeNames } from "../volumes.js";
+import { applyPlans, submitNew } from "./apply.js";
+import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js";
+import { digestOf, fetchImage, type ImageOptions, planImages } from "./images.js";
+import { planService, type ServicePlan } from "./plan.js";
+import { type ProjectPlan, planText } from "./plan-text.js";
+import { checkCluster } from "./preflight.js";
+import { printSummary } from "./summary.js";
+
+/** Options of `flotilla compose up`. */
+export interface UpOptions extends ImageOptions {
+  readonly dryRun?: boolean;
+  readonly deps: boolean;
+  readonly forceRecreate?: boolean;
+  readonly removeOrphans?: boolean;
+  readonly scale?: readonly string[];
+  readonly waitTimeout?: string;
+}
+
+/** `flotilla compose up`. Nothing changes before the plan is printed. */
+export async function up(
+  invocation: Invocation,
+  names: readonly string[],
+  options: UpOptions,
+): Promise<void> {
+  const { context } = invocation;
+  const { api, output } = context;
+  const { waitTimeout } = options;
+  const timeoutMs = waitTimeout === undefined ? 0 : spanOption("--wait-timeout", waitTimeout);
+  const loaded = await loadWithSelection(invocation, names);
+  const project = scaled(loaded.project, options.scale ?? []);
+  const [stored, volumes, machines, images, snapshot] = await Promise.all([
+    StoredFiles.open(api, project.name),
+    volumeNames(api),
+    api.machines(),
+    api.images.list(),
+    readSnapshot(api),
+  ]);
+  const conversion = await convertProject(project, {
+    files: localFiles,
+    fingerprint: stored.fingerprint,
+    existingVolumes: volumes,
+  });
+  const isNamed = (service: string): boolean => names.length === 0 || names.includes(service);
+  const services = conversion.services.filter(({ service }) =>
+    options.deps ? loaded.selected.has(service) : isNamed(service),
+  );
+  const restarts = (service: string): boolean => options.forceRecreate === true && isNamed(service);
+  const planAll = (now: Snapshot, known: readonly ImageInfo[]): Promise<ServicePlan[]> =>
+    planServices(api, project.name, services, { snapshot: now, images: known, restarts });
+
+  printNotices(context, conversion.notices);
+  const files = services.flatMap((service) => service.files);
+  const missing = files.filter(({ kind, name }) => !stored.has(kind, name));
+  const defined = [...Object.keys(project.services), ...project.disabledServices];
+  const orphans = [...deployedServices(snapshot.units, project.name).values()].filter(
+    ({ service }) => !defined.includes(service),
+  );
+  let plan: ProjectPlan = {
+    project: project.name,
+    images: planImages(services, images, options),
+    uploads: [...new Set(missing.map(({ origin }) => origin))],
+    binds: conversion.binds
+      .filter((bind) => services.some(({ service }) => bind.services.includes(service)))
+      .map((bind) => ({ ...bind, isNew: bind.action === "pin" && !volumes.has(bind.volume) })),
+    services: await planAll(snapshot, images),
+    orphans: orphans.map(({ service }) => ({ service, remove: options.removeOrphans === true })),
+  };
+  checkCluster(project, services, plan.services, {
+    machines,
+    units: snapshot.units,
+    has: ({ kind, name }) => (kind === "volume" ? volumes.has(name) : stored.has(kind, name)),
+  });
+  if (orphans.length > 0 && !options.removeOrphans) {
+    const list = orphans.map(({ service }) => service).join(", ");
+    context.warn(`warning: not in the Compose file: ${list}; --remove-orphans removes them`);
+  }
+  await output.say(planText(plan, services));
+  if (options.dryRun) return output.show(plan, () => "Dry run: nothing was changed.\n");
+
+  let initial = snapshot;
+  if (plan.images.length > 0) {
+    for (const image of plan.images) await fetchImage(invocation, image, services, options);
+    initial = await readSnapshot(api);
+    plan = { ...plan, services: await planAll(initial, await api.images.list()) };
+  }
+  const poller = new ClusterPoller(api);
+  await stored.store(missing);
+  if (options.removeOrphans) await removeServices(context, orphans, poller);
+  await submitNew(api, services, plan.services);
+  for (const bind of plan.binds.filter(({ isNew, hasContent }) => isNew && hasContent)) {
+    await seedVolume(context, bind);
+  }
+  await applyPlans(services, plan.services, {
+    ...{ context, poller, initial, machineName: hostNames(context) },
+    timeoutMs: timeoutMs || undefined,
+  });
+  const isChanged = plan.services.some(({ action }) => action !== "none");
+  const isCleaned = options.removeOrphans === true && orphans.length > 0;
+  if (isChanged || isCleaned) await removeUnusedFiles(api, project.name);
+  await printSummary(context, plan, services, poller);
+}
+
+/** Applies `--scale`. */
+function scaled(project: Project, assignments: readonly string[]): Project {
+  const services = { ...project.services };
+  for (const assignment of assignments) {
+    const [name = "", count = ""] = assignment.split("=");
+    const service = Object.hasOwn(services, name) ? services[name] : undefined;
+    if (service === undefined || service.deploy?.mode === "global") {
+      throw new CliError(`--scale: ${name} is not a replicated service`, { exitCode: 2 });
+    }
+    services[name] = { ...service, scale: numberOption("--scale", count) };
+  }
+  return { ...project, services };
+}
+
+async function planServices(
+  api: Client,
+  project: string,
+  services: readonly ConvertedService[],
+  known: {
+    readonly snapshot: Snapshot;
+    readonly images: readonly ImageInfo[];
+    readonly restarts: (service: string) => boolean;
+  },
+): Promise<ServicePlan[]> {
+  const { snapshot, images, restarts } = known;
+  const deployed = deployedServices(snapshot.units, project);
+  const contents = await Promise.all(
+    services.map(async ({ service, unit }) => {
+      const exists = deployed.get(service)?.units.some(({ name }) => name === unit);
+      return exists ? (await api.unit(unit)).content : undefined;
+    }),
+  );
+  const plans: ServicePlan[] = [];
+  for (const [index, converted] of services.entries()) {
+    const { service, image, dependencies } = converted;
+    const current = {
+      units: deployed.get(service)?.units ?? [],
+      states: snapshot.states,
+      content: contents[index],
+      digest: digestOf(image.reference, images),
+    };
+    const follows = dependencies.some(({ service: other, restart }) => {
+      const action = plans.find((plan) => plan.service === other)?.action;
+      return restart && (action === "update" || action === "replace" || action === "restart");
+    });
+    plans.push(planService(converted, current, { restart: follows || restarts(service) }));
+  }
+  return plans;
+}

@@ -1,0 +1,74 @@
+import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
+import { printable } from "../../../output/printable.js";
+import type { ImageAction } from "./images.js";
+import type { ServicePlan } from "./plan.js";
+
+/** Everything that `up` will do. `-o json` prints it, so it has no values of secrets or variables. */
+export interface ProjectPlan {
+  readonly project: string;
+  readonly images: readonly ImageAction[];
+  /** The secrets, config files and uploads that the cluster lacks. */
+  readonly uploads: readonly string[];
+  readonly binds: readonly (BindPlan & { readonly isNew: boolean })[];
+  readonly services: readonly ServicePlan[];
+  readonly orphans: readonly { readonly service: string; readonly remove: boolean }[];
+}
+
+/** Formats a plan as aligned lines: verb, object, explanation. */
+export function planText(plan: ProjectPlan, services: readonly ConvertedService[]): string {
+  const fetched = new Set(plan.images.flatMap((image) => image.services));
+  const mounted = new Set(plan.binds.map(({ shown }) => shown));
+  const rows = [
+    ...plan.images.map(({ action, reference, services }) => [
+      ...[action, reference, `for ${services.join(", ")}`],
+    ]),
+    ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
+    ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown))),
+    ...plan.orphans
+      .filter(({ remove }) => remove)
+      .map(({ service }) => ["remove", service, "orphan"]),
+    ...plan.services.map((one) => {
+      const converted = services.find(({ service }) => service === one.service);
+      return serviceRow(one, converted, fetched.has(one.service));
+    }),
+  ].map((row) => row.map(printable));
+  const width = Math.max(0, ...rows.map(([, object = ""]) => object.length));
+  const lines = rows.map(([verb = "", object = "", why]) =>
+    `  ${verb.padEnd(8)} ${object.padEnd(width)}  ${why}`.trimEnd(),
+  );
+  return `Plan for project ${plan.project}:\n${lines.map((line) => `${line}\n`).join("")}`;
+}
+
+function bindRow(bind: ProjectPlan["binds"][number], isChanged: boolean): string[] {
+  const { action, shown, reason, volume, source, isNew, hasContent } = bind;
+  if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
+  if (action === "upload") {
+    const text = `configuration (${reason}); writes are not kept`;
+    return isChanged ? ["upload", shown, text] : ["keep", shown, "uploaded, unchanged"];
+  }
+  if (!isNew) return ["keep", shown, `pinned in volume ${volume}; the local path is not read`];
+  const start = hasContent ? ", which starts as a copy" : "";
+  return ["pin", shown, `data (${reason}); kept on one machine in volume ${volume}${start}`];
+}
+
+function serviceRow(
+  { service, action, changed, add, start, remove }: ServicePlan,
+  converted: ConvertedService | undefined,
+  mayChange: boolean,
+): string[] {
+  const count = converted?.instances.length ?? 0;
+  const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
+  if (action === "create") {
+    const shape = { replicated: replicas, global: "on every machine", job: "job, runs once" };
+    return ["create", service, shape[converted?.mode ?? "replicated"]];
+  }
+  const notes = [
+    ...(changed.length > 0 ? [`changed: ${changed.join(", ")}`] : []),
+    ...(add.length + remove.length > 0
+      ? [`from ${count - add.length + remove.length} to ${replicas}`]
+      : []),
+    ...(start.length > 0 ? [`${start.length} not running`] : []),
+    ...(mayChange && changed.length === 0 ? ["updated if its image changes"] : []),
+  ];
+  return [action === "none" ? "keep" : action, service, notes.join("; ") || "unchanged"];
+}

@@ -1,0 +1,84 @@
+import { splitPins, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { parseUnitFile } from "@flotilla/units";
+import { isServing, statesOf, statusOf } from "../status.js";
+
+/** The cluster's side of one service. */
+export interface Current {
+  /** All units that belong to the service. */
+  readonly units: readonly UnitInfo[];
+  readonly states: readonly UnitStateInfo[];
+  /** The stored file of its template or global unit. */
+  readonly content: string | undefined;
+  /** The digest that the service's image reference names now. */
+  readonly digest: string | undefined;
+}
+
+/** The changes that bring one service to its Compose definition. */
+export interface ServicePlan {
+  readonly service: string;
+  /**
+   * `update` is a rolling update. `replace` changes all units at once, because none works.
+   * `start` and `scale` keep the unit file.
+   */
+  readonly action: "create" | "update" | "replace" | "restart" | "scale" | "start" | "none";
+  /** The unit keys that differ. Their values may be confidential. */
+  readonly changed: readonly string[];
+  /** Instances to create, to start again, and to destroy. */
+  readonly add: readonly string[];
+  readonly start: readonly string[];
+  readonly remove: readonly string[];
+}
+
+/** Compares a service with the cluster. */
+export function planService(
+  { service, unit, content, instances }: ConvertedService,
+  current: Current,
+  { restart }: { readonly restart: boolean },
+): ServicePlan {
+  const { units, states } = current;
+  const own = units.find(({ name }) => name === unit);
+  const kept = units.filter(({ name }) => instances.includes(name));
+  const add = instances.filter((name) => !kept.some((one) => one.name === name));
+  const remove = units
+    .map(({ name }) => name)
+    .filter((name) => name !== unit && !instances.includes(name));
+  const statusesOf = (one: UnitInfo) => statesOf(one, states).map((state) => statusOf(one, state));
+  const start = kept
+    .filter((one) => statusesOf(one).some((status) => /^(stopped|exited|failed)$/.test(status)))
+    .map(({ name }) => name);
+  const changed = current.content === undefined ? [] : changedKeys(content, current);
+  if (changed.length === 0 && kept.some(({ hash }) => hash !== own?.hash)) changed.push("replicas");
+  const plan = { service, changed, add, start, remove };
+  if (own === undefined && kept.length === 0) return { ...plan, changed: [], action: "create" };
+  if (changed.length > 0) {
+    // A replica that is briefly down still has a version that is worth returning to.
+    const works = kept
+      .flatMap(statusesOf)
+      .some((status) => isServing(status) || /^(completed|starting)$/.test(status));
+    return { ...plan, action: works && own !== undefined ? "update" : "replace" };
+  }
+  if (restart && kept.length > start.length) return { ...plan, action: "restart" };
+  if (add.length + remove.length > 0) return { ...plan, action: "scale" };
+  return { ...plan, action: start.length > 0 ? "start" : "none" };
+}
+
+function changedKeys(wanted: string, { content = "", digest }: Current): string[] {
+  const { source, pins } = splitPins(content);
+  const pinned = Object.entries(pins).find(([reference]) => reference.startsWith("image:"))?.[1];
+  const keys = new Set(digest !== undefined && pinned !== digest ? ["Image"] : []);
+  if (source === wanted) return [...keys];
+  const [before, after] = [valuesByKey(source), valuesByKey(wanted)];
+  for (const key of [...after.keys(), ...before.keys()]) {
+    if (before.get(key) !== after.get(key)) keys.add(key);
+  }
+  return keys.size === 0 ? ["layout"] : [...keys];
+}
+
+function valuesByKey(content: string): Map<string, string> {
+  const values = new Map<string, string>();
+  for (const { key, value } of parseUnitFile(content).assignments) {
+    values.set(key, `${values.get(key) ?? ""}\n${value}`);
+  }
+  return values;
+}

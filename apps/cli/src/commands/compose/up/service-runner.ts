@@ -1,0 +1,265 @@
+import { ClientError, type RolloutInfo } from "@flotilla/client";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import type { Context } from "../../../context.js";
+import { CliError } from "../../../errors.js";
+import { printable } from "../../../output/printable.js";
+import { containerName, destroyUnits } from "../deployed.js";
+import { statesOf, statusOf } from "../status.js";
+import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller.js";
+import { lastLines } from "./last-lines.js";
+import type { ServicePlan } from "./plan.js";
+import { Readiness } from "./readiness.js";
+
+/** The parts that all services of one `up` share. */
+export interface RunnerOptions {
+  readonly context: Context;
+  readonly poller: ClusterPoller;
+  /** The snapshot that the plan was made from. */
+  readonly initial: Snapshot;
+  readonly machineName: (id: string) => Promise<string>;
+  /** Overrides the services' own deadlines. */
+  readonly timeoutMs: number | undefined;
+}
+
+/** The exit code of timeout(1). */
+const TIMED_OUT = 124;
+
+const isActive = ({ phase }: RolloutInfo): boolean => phase === "running" || phase === "reverting";
+
+/** Carries out the plan of one service, and reports its containers' progress. */
+export class ServiceRunner {
+  readonly #service: ConvertedService;
+  readonly #options: RunnerOptions;
+  /** The last status that was printed for each container. */
+  readonly #printed = new Map<string, string>();
+
+  constructor(service: ConvertedService, options: RunnerOptions) {
+    this.#service = service;
+    this.#options = options;
+  }
+
+  get #api(): Context["api"] {
+    return this.#options.context.api;
+  }
+
+  get #deadlineMs(): number {
+    return this.#options.timeoutMs ?? this.#service.update.deadlineMs;
+  }
+
+  /** Resolves when every replica is healthy. Rejects with the failed one's last lines. */
+  async run({ action, add, start, remove }: ServicePlan): Promise<void> {
+    const { unit, content, instances, onePerMachine } = this.#service;
+    await this.#report(this.#options.initial, { silently: true });
+    if (action === "none") return this.#untilReady(instances, this.#options.initial);
+    // Surplus replicas keep serving during an update, unless they take up needed machines.
+    const early = action !== "update" || onePerMachine;
+    if (early) await this.#remove(remove);
+    const running = instances.filter((name) => !add.includes(name) && !start.includes(name));
+    if (action === "update") await this.#update(remove.length > 0 && !early);
+    else if (action === "restart") await this.#restart(running);
+    if (action === "create" || action === "replace") {
+      await this.#untilNoRollout();
+      const desired = instances.includes(unit) ? "launched" : "inactive";
+      await this.#api.put(unit, { content, desired, replace: true });
+      // The stored file has the pins, so all replicas get the same image.
+      const stored = { content: (await this.#api.unit(unit)).content, replace: true };
+      for (const name of instances) await this.#api.put(name, { ...stored, desired: "launched" });
+    } else {
+      for (const name of [...add, ...start]) await this.#api.put(name, { desired: "launched" });
+    }
+    await this.#untilReady(instances);
+    if (!early) await this.#remove(remove);
+  }
+
+  async #remove(units: readonly string[]): Promise<void> {
+    if (units.length === 0) return;
+    await destroyUnits(this.#api, units);
+    const deadline = performance.now() + this.#deadlineMs;
+    while ((await this.#options.poller.next()).states.some(({ name }) => units.includes(name))) {
+      if (performance.now() > deadline) throw this.#timedOut(`${units.join(", ")} to stop`);
+    }
+    for (const name of units.filter((one) => !one.includes("@."))) {
+      await this.#say(`${containerName(this.#service.service, name)}: removed`);
+    }
+  }
+
+  async #restart(units: readonly string[]): Promise<void> {
+    for (const name of units) {
+      if (this.#service.mode === "job") {
+        // Launching a unit that is not launched starts another run.
+        await this.#api.put(name, { desired: "loaded" });
+        await this.#api.put(name, { desired: "launched" });
+      } else await this.#api.restart(name);
+      this.#printed.clear();
+      await this.#untilReady([name]);
+    }
+  }
+
+  async #update(hasSurplus: boolean): Promise<void> {
+    const { unit, content, instances, update } = this.#service;
+    const { atOnce, healthyMs, revert } = update;
+    await this.#untilNoRollout();
+    const extra =
+      update.surge && !hasSurplus ? [unit.replace("@.", `@${instances.length + 1}.`)] : [];
+    try {
+      for (const name of extra) await this.#api.put(name, { desired: "launched" });
+      await this.#untilReady(extra);
+      const deadlineMs = this.#deadlineMs + (this.#service.mode === "job" ? 0 : healthyMs);
+      await this.#follow(
+        await this.#api.putRollout(unit, { content, atOnce, healthyMs, deadlineMs, revert }),
+      );
+    } finally {
+      await this.#remove(extra);
+    }
+  }
+
+  /** An earlier `up` may have been interrupted while its rollout continues. */
+  async #untilNoRollout(): Promise<void> {
+    const read = (): Promise<RolloutInfo | undefined> =>
+      this.#api.rollout(this.#service.unit).catch((error: unknown) => {
+        if (!ClientError.is(error) || error.code !== "not-found") throw error;
+        return undefined;
+      });
+    for (let rollout = await read(), first = true; rollout && isActive(rollout); first = false) {
+      if (first) await this.#say(`${this.#service.service}: waiting for an earlier update`);
+      await this.#report(await this.#options.poller.next());
+      rollout = await withRetries(read);
+    }
+  }
+
+  /** The cluster enforces the rollout's deadlines. */
+  async #follow(first: RolloutInfo): Promise<void> {
+    const { service, unit, mode } = this.#service;
+    let rollout = first;
+    let culprit: { readonly reason: string; readonly lines: string[] } | undefined;
+    const blame = async (reason: string): Promise<typeof culprit> => {
+      const name = rollout.units.find((one) => reason.startsWith(`${one.name} `))?.name;
+      if (name === undefined) return { reason, lines: [] };
+      const lines = await lastLines(this.#api, name, { replaced: rollout.phase !== "failed" });
+      return { reason: reason.replace(name, containerName(service, name)), lines };
+    };
+    while (isActive(rollout)) {
+      const snapshot = await this.#options.poller.next();
+      await this.#report(snapshot);
+      rollout = await withRetries(() => this.#api.rollout(unit));
+      const exited =
+        rollout.phase === "running" && mode !== "job" && (await this.#exited(rollout, snapshot));
+      if (exited) {
+        // The cluster would wait until the deadline for a container that exited with code 0.
+        culprit = await blame(`${exited} exited`);
+        rollout = await this.#api.turnRollout(unit, "revert");
+      }
+      if (rollout.phase !== "running" && rollout.phase !== "done") {
+        if (culprit === undefined && rollout.phase === "reverting") {
+          await this.#say(`${service}: rolling back`);
+        }
+        culprit ??= await blame(rollout.reason);
+      }
+    }
+    if (rollout.phase === "done") return;
+    const outcome = rollout.phase === "reverted" ? "it was rolled back" : "the update is stopped";
+    throw new CliError(`cannot update ${service}: ${culprit?.reason}; ${outcome}`, {
+      code: "rollout-failed",
+      details: culprit?.lines ?? [],
+      hint: `flotilla compose logs ${service} shows more`,
+    });
+  }
+
+  async #exited(rollout: RolloutInfo, { units, states }: Snapshot): Promise<string | undefined> {
+    for (const { name } of rollout.units.filter(({ updated }) => updated)) {
+      const unit = units.find((one) => one.name === name);
+      if (!unit || !statesOf(unit, states).some((one) => statusOf(unit, one) === "exited"))
+        continue;
+      const reports = await this.#api.status(name).catch(() => []);
+      const before = this.#options.initial.units.find((one) => one.name === name)?.hash;
+      const hasExited = reports.some(
+        ({ active, exitCode }) => active === "inactive" && exitCode === 0,
+      );
+      if (hasExited && unit.hash !== before) return name;
+    }
+    return undefined;
+  }
+
+  async #untilReady(names: readonly string[], untouched?: Snapshot): Promise<void> {
+    if (names.length === 0) return;
+    const { service, mode } = this.#service;
+    const judges = new Map<string, Readiness>();
+    const deadline = performance.now() + this.#deadlineMs;
+    for (let snapshot = untouched; ; snapshot = undefined) {
+      const { units, states } = snapshot ?? (await this.#options.poller.next());
+      await this.#report({ units, states });
+      let waiting: string | undefined;
+      for (const name of names) {
+        const unit = units.find((one) => one.name === name);
+        const container = containerName(service, name);
+        if (unit === undefined)
+          throw new CliError(`cannot start ${service}: ${name} was destroyed`);
+        const own = statesOf(unit, states);
+        for (const state of own) {
+          const key = unit.global ? `${state?.machine}` : name;
+          const judge = judges.get(key) ?? new Readiness({ isUntouched: untouched !== undefined });
+          judges.set(key, judge);
+          const isStale = unit.global && state?.hash !== unit.hash;
+          const verdict = judge.judge(unit, isStale ? undefined : state, performance.now());
+          if (verdict.type === "failed") {
+            throw new CliError(`cannot start ${service}: ${container} ${verdict.reason}`, {
+              code: "service-failed",
+              details: await lastLines(this.#api, name, { replaced: false }),
+              hint: `flotilla compose logs ${service} shows more; fix it and run up again`,
+            });
+          }
+          const isDone = verdict.type === "ready" && (mode !== "job" || unit.finished);
+          if (!isDone) waiting ??= name;
+        }
+        if (unit.global && own.length < (await this.#fittingMachines(name))) waiting ??= name;
+      }
+      if (waiting === undefined) return;
+      if (performance.now() > deadline) {
+        const { awaits } = await this.#api.unit(waiting);
+        const lines = awaits ? [awaits] : await lastLines(this.#api, waiting, { replaced: false });
+        throw this.#timedOut(containerName(service, waiting), lines);
+      }
+    }
+  }
+
+  async #fittingMachines(unit: string): Promise<number> {
+    const { machines } = await withRetries(() => this.#api.explain(unit));
+    const count = machines.filter(({ fits }) => fits).length;
+    if (count > 0) return count;
+    throw new CliError(`cannot start ${this.#service.service}: no machine fits`, {
+      hint: `flotilla explain ${unit} gives the reasons`,
+    });
+  }
+
+  #timedOut(what: string, details: readonly string[] = []): CliError {
+    return new CliError(`timed out after ${this.#deadlineMs / 1_000} s waiting for ${what}`, {
+      code: "timeout",
+      details,
+      hint: "the cluster keeps trying; see flotilla compose ps, or raise --wait-timeout",
+      exitCode: TIMED_OUT,
+    });
+  }
+
+  /** Prints each container whose status or machine has changed. */
+  async #report({ units, states }: Snapshot, { silently = false } = {}): Promise<void> {
+    const { service, instances } = this.#service;
+    for (const unit of units.filter(({ name }) => instances.includes(name))) {
+      for (const state of statesOf(unit, states)) {
+        const status = statusOf(unit, state);
+        const key = `${unit.name} ${unit.global ? state?.machine : ""}`;
+        const detail = status === "unplaced" ? unit.unplaced : state?.progress;
+        const seen = `${status} ${state?.machine} ${state?.hash} ${detail}`;
+        if (status === "pending" || this.#printed.get(key) === seen) continue;
+        this.#printed.set(key, seen);
+        if (silently) continue;
+        const where = state ? ` on ${await this.#options.machineName(state.machine)}` : "";
+        const name = containerName(service, unit.name);
+        await this.#say(`${name}: ${status}${where}${detail ? `: ${detail}` : ""}`);
+      }
+    }
+  }
+
+  #say(line: string): Promise<void> {
+    return this.#options.context.output.say(`  ${printable(line)}\n`);
+  }
+}

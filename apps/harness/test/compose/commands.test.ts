@@ -1,0 +1,192 @@
+import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { writeFiles } from "../images/support.js";
+import {
+  BUSYBOX,
+  canRunNetworkCluster,
+  type NetworkCluster,
+  startNetworkCluster,
+} from "../network/cluster.js";
+
+const LITERAL = `100% %i $HOME \${HOME} $$ "a" 'b' \\n \\\n[Service]\r\n\té😀\u2028 `;
+const IDLE = {
+  image: BUSYBOX,
+  command: ["sleep", "1000"],
+  healthcheck: { test: "true" },
+  deploy: { update_config: { monitor: "0s" } },
+};
+
+let cluster: NetworkCluster;
+
+/** A project directory. `write` replaces its Compose file; values are taken literally. */
+function project(name: string, files: Record<string, string> = {}) {
+  const directory = writeFiles(cluster.root, files);
+  const file = join(directory, "compose.yaml");
+  const args = ["compose", "-p", name, "-f", file];
+  return {
+    directory,
+    write(model: object): void {
+      const json = JSON.stringify(model, null, 2).replaceAll("\u2028", "\\u2028");
+      writeFileSync(file, json.replaceAll("$", "$$$$"));
+    },
+    ok: (...more: string[]) => cluster.ok(...args, ...more),
+    run: (...more: string[]) => cluster.flotilla(...args, ...more),
+    async pids() {
+      const states = (await cluster.api.states()).filter((one) => one.name.startsWith(`${name}-`));
+      return Object.fromEntries(
+        states.map((one) => [one.name.slice(name.length + 1, -8), one.mainPid]),
+      );
+    },
+  };
+}
+
+describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
+  beforeAll(async () => {
+    cluster = await startNetworkCluster({ machines: 1 });
+    await cluster.buildBusybox();
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  it("passes values literally, uploads configuration and pins data", async () => {
+    const app = project("files", {
+      "app.conf": "first",
+      "etc/run.sh": "#!/bin/sh\necho executed",
+      "data/seed": "seeded",
+      "state.db": "state",
+      token: "hunter2",
+    });
+    chmodSync(join(app.directory, "etc/run.sh"), 0o755);
+    const web = {
+      ...IDLE,
+      entrypoint: ["sh", "-c", 'printf %s "$0$1" >/arguments; exec sleep 1000', LITERAL],
+      command: [LITERAL],
+      environment: { VALUE: LITERAL },
+      healthcheck: { test: ["CMD", "sh", "-c", 'test "$0" = "$VALUE"', LITERAL] },
+      volumes: [
+        "./app.conf:/app.conf",
+        "./etc:/etc/old:ro",
+        "./data:/data",
+        "./state.db:/state.db",
+      ],
+      secrets: ["token"],
+    };
+    app.write({ services: { web }, secrets: { token: { file: "token" } } });
+    const exec = (script: string) => app.ok("exec", "web", "sh", "-c", script);
+
+    const plan = await app.ok("up", "--dry-run");
+    expect(plan).toMatch(
+      /upload +\.\/app\.conf .*upload +\.\/etc .*pin +\.\/data .*pin +\.\/state\.db/s,
+    );
+    expect((await cluster.api.units()).filter(({ name }) => name.startsWith("files-"))).toEqual([]);
+    expect(await app.ok("up", "-o", "json")).not.toContain("hunter2");
+    expect(await exec('cat /arguments; printf %s "$VALUE"')).toBe(LITERAL.repeat(3));
+    const read = "cat /app.conf /data/* /state.db /run/secrets/token; /etc/old/run.sh";
+    expect(await exec(`${read}; echo 1 >/data/z; echo 2 >>/state.db`)).toBe(
+      "firstseededstatehunter2executed\n",
+    );
+
+    writeFileSync(join(app.directory, "app.conf"), "second");
+    writeFileSync(join(app.directory, "token"), "hunter3");
+    expect(await app.ok("up")).toMatch(/update +web +changed: (Config, Secret|Secret, Config)\n/);
+    await app.ok("down");
+    await app.ok("up");
+    expect(await exec(read)).toBe("secondseeded1\nstate2\nhunter3executed\n");
+
+    expect(await app.ok("down", "-v")).toContain("volume files.bind.data: deleted");
+    const left = [
+      ...(await cluster.api.volumes.list()).filter(({ state }) => state !== "deleting"),
+      ...(await cluster.api.secrets.list("secret")),
+      ...(await cluster.api.secrets.list("config")),
+    ];
+    expect(left.filter(({ name }) => name.includes("files."))).toEqual([]);
+    expect(readFileSync(join(app.directory, "state.db"), "utf8")).toBe("state");
+  });
+
+  it("changes only what differs, and leaves dependants running", async () => {
+    const app = project("diff");
+    const web = {
+      ...IDLE,
+      depends_on: { db: { condition: "service_healthy" } },
+      ports: ["8080-8082:80"],
+    };
+    const everywhere = { ...IDLE, deploy: { mode: "global" } };
+    app.write({ services: { web, db: IDLE, everywhere } });
+    await app.ok("up");
+    const first = await app.pids();
+    expect(await app.ok("up")).toContain("Project diff is up to date.");
+    expect(await app.pids()).toEqual(first);
+
+    app.write({ services: { web: { ...web, scale: 2 }, db: { ...IDLE, user: "7" } } });
+    const { stdout, stderr } = await app.run("up");
+    expect(stdout).toMatch(/update +db +changed: User\n +scale +web +from 1 to 2 replicas/);
+    expect(stderr).toContain("not in the Compose file: everywhere");
+    const second = await app.pids();
+    expect(second).toMatchObject({ "web@1": first["web@1"], everywhere: first.everywhere });
+    expect(second["db@1"]).not.toBe(first["db@1"]);
+    expect(await app.ok("ps", "web")).toMatch(
+      /web-1\s+n1\s+healthy.*:8080->80.*\nweb-2.*:8081->80/,
+    );
+
+    await app.ok("up", "--remove-orphans", "--scale", "web=1");
+    expect(Object.keys(await app.pids())).toEqual(["db@1", "web@1"]);
+    expect((await app.run("exec", "web", "sh", "-c", "exit 7")).code).toBe(7);
+    expect(await cluster.ok("compose", "-p", "diff", "down")).toMatch(/web: removed.*db: removed/s);
+  });
+
+  it("rolls a failed service or job back, with its last lines", async () => {
+    const app = project("fail");
+    const write = (migrate: string, web: string) =>
+      app.write({
+        services: {
+          migrate: { image: BUSYBOX, command: ["sh", "-c", migrate] },
+          web: {
+            ...IDLE,
+            command: ["sh", "-c", web],
+            healthcheck: { test: "test -e /ready" },
+            depends_on: { migrate: { condition: "service_completed_successfully" } },
+          },
+        },
+      });
+    const good = "echo serving; touch /ready; exec sleep 1000";
+    write("echo migrated", good);
+    await app.ok("up");
+    const before = await app.pids();
+
+    write("echo no such table; exit 1", `${good}0`);
+    const job = await app.run("up");
+    expect(job.code).toBe(1);
+    expect(job.stderr).toMatch(
+      /not started or updated: web.*cannot update migrate: .*no such table/s,
+    );
+    expect(await app.pids()).toEqual(before);
+
+    write("echo migrated", "echo bad flag; exit 3");
+    const service = await app.run("up");
+    expect(service.code).toBe(1);
+    expect(service.stderr).toMatch(
+      /cannot update web: web-1 failed; it was rolled back.*bad flag/s,
+    );
+    expect(await app.ok("ps")).toMatch(/migrate-1\s+n1\s+completed.*web-1\s+n1\s+healthy/s);
+    await waitFor("the log", async () => {
+      const lines = await app.ok("logs");
+      expect(lines.match(/migrate-1 \| migrated/g)).toHaveLength(1);
+      return lines.match(/web-1 +\| serving/g).length === 2;
+    });
+  });
+
+  it("reports unsupported keys and missing objects before it changes anything", async () => {
+    const app = project("bad");
+    app.write({ services: { a: IDLE, b: { ...IDLE, pid: "host" } } });
+    expect((await app.run("up")).stderr).toMatch(
+      /compose\.yaml:\d+: services\.b\.pid: not supported/,
+    );
+    const b = { ...IDLE, secrets: ["s"], ports: ["81:80"], scale: 2 };
+    app.write({ services: { a: IDLE, b }, secrets: { s: { external: true } } });
+    const { code, stderr } = await app.run("up");
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/external secret s does not exist.*each need their own machine/s);
+    expect((await cluster.api.units()).filter(({ name }) => name.startsWith("bad-"))).toEqual([]);
+  });
+});
