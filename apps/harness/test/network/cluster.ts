@@ -1,14 +1,14 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, rmdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkContainerSupport } from "@flotilla/container";
 import { canCreateNetworks, type TestHost, TestNetwork, waitFor } from "@flotilla/test-support";
+import { Boot, childOf, removeCgroups } from "../../src/cluster/boot.js";
 import { FLOTILLA } from "../../src/index.js";
 import { busyboxContext } from "../images/support.js";
 import { Machine } from "../membership/machines.js";
 import { type RunResult, run } from "../run.js";
-import { Boot, childOf } from "./boot.js";
 
 /** The image that {@link NetworkCluster.buildBusybox} builds. */
 export const BUSYBOX = "localhost/busybox:1";
@@ -227,23 +227,5 @@ export async function startNetworkCluster(
   } catch (error) {
     await cluster[Symbol.asyncDispose]();
     throw error;
-  }
-}
-
-/** Control groups are not namespaced, so those of a machine outlive its processes. */
-async function removeCgroups(machineId: string): Promise<void> {
-  const pattern = `*/flotilla/${machineId}`;
-  const found = await run("find", ["/sys/fs/cgroup", "-type", "d", "-path", pattern, "-prune"]);
-  const remove = (path: string): void => {
-    for (const entry of readdirSync(path, { withFileTypes: true })) {
-      if (entry.isDirectory()) remove(join(path, entry.name));
-    }
-    rmdirSync(path);
-  };
-  for (const path of found.stdout.split("\n").filter(Boolean)) {
-    await waitFor(`${path} to be removable`, () => {
-      if (existsSync(path)) remove(path);
-      return true;
-    });
   }
 }

@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn } from "node:child_process";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
-import type { TestHost } from "@flotilla/test-support";
+import { existsSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
+import { join } from "node:path";
+import { type TestHost, waitFor } from "@flotilla/test-support";
 
 /** The shell stays as process 1, and reaps orphans while it waits for `cat`. */
 const INIT = `set -e
@@ -38,7 +39,7 @@ export class Boot {
   }
 
   static async start(host: TestHost): Promise<Boot> {
-    const [command, ...args] = host.enter;
+    const [command = "", ...args] = host.enter;
     const unshare = ["unshare", "--pid", "--fork", "--mount-proc", "sh", "-c", INIT];
     const holder = spawn(command, [...args, ...unshare], { stdio: ["pipe", "pipe", "inherit"] });
     const [first] = await Promise.race([once(holder.stdout, "data"), once(holder, "exit")]);
@@ -51,5 +52,26 @@ export class Boot {
     if (this.#holder.exitCode !== null || this.#holder.signalCode !== null) return;
     this.#holder.stdin!.end();
     await once(this.#holder, "exit");
+  }
+}
+
+/** Control groups are not namespaced, so those of a machine outlive its processes. */
+export async function removeCgroups(machineId: string): Promise<void> {
+  const args = ["/sys/fs/cgroup", "-type", "d", "-path", `*/flotilla/${machineId}`, "-prune"];
+  // `find` fails if another group vanishes meanwhile, but its output is still valid.
+  const found = await new Promise<string>((resolve) => {
+    execFile("find", args, (_, stdout) => resolve(stdout));
+  });
+  const remove = (path: string): void => {
+    for (const entry of readdirSync(path, { withFileTypes: true })) {
+      if (entry.isDirectory()) remove(join(path, entry.name));
+    }
+    rmdirSync(path);
+  };
+  for (const path of found.split("\n").filter(Boolean)) {
+    await waitFor(`${path} to be removable`, () => {
+      if (existsSync(path)) remove(path);
+      return true;
+    });
   }
 }

@@ -1,0 +1,3 @@
+#!/bin/sh
+date >>/data/visits
+printf 'Content-Type: text/plain\r\n\r\n%s\n' "$(wc -l </data/visits)"
