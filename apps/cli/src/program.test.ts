@@ -73,7 +73,8 @@ it("gives programs the result of every command, and tells its shape", () => {
   const check = (command: Command, words: string): void => {
     for (const each of command.commands) check(each, `${words} ${each.name()}`.trim());
     // These two print an archive and a container's output.
-    if (command.commands.length > 0 || ["image save", "run"].includes(words)) return;
+    if (command.commands.length > 0 || ["compose exec", "image save", "run"].includes(words))
+      return;
     const formats = command.options.find(({ long }) => long === "--output")?.argChoices;
     expect([words, formats ?? []]).toEqual([words, expect.arrayContaining(["json", "yaml"])]);
     if (words !== "journal") expect([words, formats]).toEqual([words, FORMATS]);
