@@ -1,4 +1,4 @@
-import { createHmac, generateKeyPairSync } from "node:crypto";
+import { createHmac, generateKeyPairSync, sign } from "node:crypto";
 import { describe, expect, test, vi } from "vitest";
 import { KvError } from "../api/errors.js";
 import type { AuthAction, Author, Command, PlainCommand } from "../api/types.js";
@@ -136,9 +136,27 @@ describe("signed tokens", () => {
     expect(await ownerOf(tokens, token)).toBeNull();
   });
 
-  test("a short RSA key is refused at startup", () => {
-    const privateKey = pem(generateKeyPairSync("rsa", { modulusLength: 1024 }).privateKey);
-    expect(() => new JwtTokens({ signMethod: "RS256", privateKey })).toThrow("at least 2048");
+  const shortRsa = pem(generateKeyPairSync("rsa", { modulusLength: 1024 }).privateKey);
+  const ed448 = pem(generateKeyPairSync("ed448").privateKey);
+
+  test("a short RSA key verifies tokens in the first release's format, and checks their claims", async () => {
+    const tokens = new JwtTokens({ signMethod: "RS256", privateKey: shortRsa });
+    const signed = (times: object, alg = "RS256"): string => {
+      const body = [
+        { alg, typ: "JWT" },
+        { username: "ann", revision: 4, ...times },
+      ]
+        .map((part) => Buffer.from(JSON.stringify(part)).toString("base64url"))
+        .join(".");
+      return `${body}.${sign(`sha${alg.slice(2)}`, Buffer.from(body), shortRsa).toString("base64url")}`;
+    };
+    const now = Math.floor(Date.now() / 1000);
+    expect(await ownerOf(tokens, signed({ exp: now + 300 }))).toEqual({ user: "ann", revision: 4 });
+    expect(await ownerOf(tokens, signed({}))).toEqual({ user: "ann", revision: 4 });
+    expect(await ownerOf(tokens, signed({}, "RS384"))).toBeNull();
+    expect(await ownerOf(tokens, signed({}).replace(/[^.]+$/, ""))).toBeNull();
+    expect(await ownerOf(tokens, signed({ nbf: now + 300 }))).toBeNull();
+    expect(await ownerOf(tokens, signed({ exp: "tomorrow" }))).toBeNull();
   });
 
   test.each([
@@ -146,6 +164,10 @@ describe("signed tokens", () => {
     ["PS512", rsa],
     ["ES256", ec],
     ["EdDSA", ed],
+    ["RS512", shortRsa],
+    ["PS256", shortRsa],
+    ["EdDSA", ed448],
+    ["HS256", ec],
     ["HS384", Buffer.from("shared")],
   ])("%s: of the right key, whole and in time", async (signMethod, privateKey) => {
     const tokens = new JwtTokens({ signMethod, privateKey });

@@ -1,12 +1,11 @@
 import { Buffer } from "node:buffer";
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
 import { KvError } from "../api/errors.js";
+import { type JwtLibrary, libraryFor } from "./jwt-libraries.js";
 import type { TokenOwner, TokenProvider } from "./token-provider.js";
 
 /** RFC 7518 §3.1 and RFC 8037: the methods that etcd takes. */
 const METHOD = /^(?:(RS|PS|ES|HS)(256|384|512)|EdDSA)$/;
-/** RFC 7518 §3.3. */
-const RSA_BITS_MIN = 2048;
 /** Verified tokens that are remembered; the oldest is verified again on its next use. */
 const VERIFIED_MAX = 10_000;
 
@@ -32,6 +31,7 @@ export class JwtTokens implements TokenProvider {
   readonly #method: string;
   readonly #signer: KeyObject | null;
   readonly #verifier: KeyObject;
+  readonly #library: JwtLibrary;
   readonly #ttlSeconds: number;
   readonly #verified = new Map<string, VerifiedToken>();
   /** Concurrent calls with one token share a verification, which also keeps them in order. */
@@ -49,10 +49,7 @@ export class JwtTokens implements TokenProvider {
     } catch (error) {
       throw KvError.is(error) ? error : invalidKeys("the keys cannot be read", error);
     }
-    const bits = this.#verifier.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN;
-    if (bits < RSA_BITS_MIN) {
-      throw invalidKeys(`the RSA key has ${bits} bits; use one with at least ${RSA_BITS_MIN}`);
-    }
+    this.#library = libraryFor(this.#verifier);
   }
 
   /** The log's entry needs none: whoever applies it signs nothing. */
@@ -63,11 +60,8 @@ export class JwtTokens implements TokenProvider {
   /** Rejects with KvError `auth-failed` on a member that can only verify. */
   async issue(user: string, _token: string, revision: number): Promise<string> {
     if (this.#signer === null) throw new KvError("auth-failed");
-    const { SignJWT } = await import("jose/jwt/sign");
     const exp = Math.floor(Date.now() / 1000) + this.#ttlSeconds;
-    return await new SignJWT({ exp, revision, username: user })
-      .setProtectedHeader({ alg: this.#method, typ: "JWT" })
-      .sign(this.#signer);
+    return await this.#library.sign({ exp, revision, username: user }, this.#method, this.#signer);
   }
 
   verify(token: string): Promise<void> | undefined {
@@ -92,14 +86,12 @@ export class JwtTokens implements TokenProvider {
   }
 
   async #check(token: string): Promise<void> {
-    const { jwtVerify } = await import("jose/jwt/verify");
-    const result = await jwtVerify(token, this.#verifier, { algorithms: [this.#method] }).catch(
-      () => null,
-    );
-    if (result === null) return;
+    const claims = await this.#library.verify(token, this.#method, this.#verifier);
+    if (claims === null) return;
     // Another issuer may omit the expiry (RFC 7519 §4.1).
-    const { username, revision, exp = Number.POSITIVE_INFINITY } = result.payload;
+    const { username, revision, exp = Number.POSITIVE_INFINITY } = claims;
     if (typeof username !== "string" || typeof revision !== "number") return;
+    if (typeof exp !== "number") return;
     this.#verified.set(token, { owner: { user: username, revision }, expiresAt: exp * 1000 });
     const [oldest = ""] = this.#verified.keys();
     if (this.#verified.size > VERIFIED_MAX) this.#verified.delete(oldest);
