@@ -44,17 +44,17 @@ export function errorText(error: unknown): string {
   const lines = [`flotilla: ${messageOf(error)}`];
   if (error instanceof CliError || ClientError.is(error)) {
     lines.push(...error.details.map((detail) => `  ${detail}`));
-    if (error.hint !== undefined) lines.push(`  mend: ${error.hint}`);
+    if (error.hint !== undefined) lines.push(`  hint: ${error.hint}`);
   } else if (messageOf(error).startsWith("etcdserver: permission denied: ")) {
     // flotillad appends the reason if the caller's role forbids the request.
-    lines.push("  mend: run the command as root on a manager, or with an admin context");
+    lines.push("  hint: run the command as root on a manager, or with an admin context");
   } else if (/certificate/.test(messageOf(error))) {
     // Of the store, which is asked without the nodes in between.
     lines.push(
-      "  mend: the store's clients show certificates: --ca-file, --cert-file and --key-file",
+      "  hint: the store's clients show certificates: --ca-file, --cert-file and --key-file",
     );
   } else if (error instanceof Error && error.name === "KvError") {
-    lines.push("  mend: flotilla doctor tells whether a majority of the store's members is up");
+    lines.push("  hint: flotilla doctor tells whether a majority of the store's members is up");
   }
   return lines.join("\n");
 }

@@ -27,7 +27,7 @@ describe("flotillad refuses", () => {
     const bad = await flotillad("--cluster-id=a cluster!");
     expect(bad.code).toBe(2);
     expect(bad.stderr).toMatch(/--cluster-id: "a cluster!" must be/);
-    expect(bad.stderr).toMatch(/mend: /);
+    expect(bad.stderr).toMatch(/hint: /);
   });
 
   it("a port in use, naming address and option", async () => {
@@ -68,7 +68,7 @@ describe("flotillad refuses", () => {
     );
     expect(stranger.code).toBe(1);
     expect(stranger.stderr).toMatch(/cluster/);
-    expect(stranger.stderr).toMatch(/mend: members of one cluster have the same --cluster-id/);
+    expect(stranger.stderr).toMatch(/hint: members of one cluster have the same --cluster-id/);
     for (const member of [first, second]) expect(member?.running).toBe(true);
     await first?.ready();
   });

@@ -356,7 +356,7 @@ describe("flotilla against a cluster", () => {
     const unknown = await flotilla("status", "nothing");
     expect(unknown).toMatchObject({ code: 1, stdout: "" });
     expect(unknown.stderr).toMatch(
-      /^flotilla: unit nothing\.service is not in the cluster\n {2}mend: /,
+      /^flotilla: unit nothing\.service is not in the cluster\n {2}hint: /,
     );
     expect((await flotilla("launch", "x")).code).toBe(2);
     expect((await flotilla("list-units", "--fields", "colour")).code).toBe(2);

@@ -17,7 +17,7 @@ describe("a unit that fails at once", () => {
     expect(start.stdout).toBe("");
     expect(start.stderr).toMatch(/^flotilla: broken\.service failed on [0-9a-f]{8}\.\.\./);
     expect(start.stderr).toMatch(/exit-code.*7/);
-    expect(start.stderr).toMatch(/mend: .*flotilla status broken\.service/);
+    expect(start.stderr).toMatch(/hint: .*flotilla status broken\.service/);
     const status = await one.flotilla("status", "broken");
     expect(status.stdout).toMatch(/^× broken\.service/);
     expect(status.stdout).toMatch(/Active: failed \(Result: exit-code\)/);

@@ -33,7 +33,7 @@ export function machineAccess(
       `${name} is not a setting and has no effect`,
     );
   }
-  for (const { what, mend } of openDoors(config)) log.warn({ mend }, what);
+  for (const { what, mend } of openDoors(config)) log.warn({ hint: mend, mend }, what);
   const trustsNetwork = !missesClientTls(config, misspelt);
   return {
     authorizer: new StoreAuthorizer({ ...context, domain: config.domain, trustsNetwork }),

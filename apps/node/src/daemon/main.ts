@@ -195,7 +195,7 @@ API ${apiUrl}, for who has a token (flotilla token create)${dns === undefined ? 
 function failure(error: unknown, exitCode: number): number {
   process.stderr.write(`flotillad: ${messageOf(error)}\n`);
   if (NodeError.is(error) && error.hint !== undefined) {
-    process.stderr.write(`  mend: ${error.hint}\n`);
+    process.stderr.write(`  hint: ${error.hint}\n`);
   }
   return NodeError.is(error) && error.code === "machine-removed" ? EXIT_REMOVED : exitCode;
 }

@@ -33,7 +33,7 @@ export class RefusedPeers {
     this.#told.set(reason, now);
     const mend = MENDS.find(([what]) => what.test(reason))?.[1];
     this.#log.error(
-      { reason, ...(mend && { mend }) },
+      { reason, ...(mend && { hint: mend, mend }) },
       "a peer was refused, or refused this member",
     );
   }

@@ -198,7 +198,7 @@ describe("units lint", () => {
     "tells who names a unit where its file is",
     async () => {
       const { err, code } = await run("lint", "basic.target");
-      expect([code, err]).toEqual([2, expect.stringMatching(/mend: .*\/basic\.target\n$/)]);
+      expect([code, err]).toEqual([2, expect.stringMatching(/hint: .*\/basic\.target\n$/)]);
     },
   );
 
@@ -298,7 +298,7 @@ describe("units cat and graph", () => {
     for (const verb of ["cat", "graph"]) {
       const { err, code } = await run(verb, path);
       expect([code, err]).toEqual([2, expect.stringContaining(`--path ${folder} web.service`)]);
-      expect((await run(verb, ".")).err).toContain("mend: write --path .\n");
+      expect((await run(verb, ".")).err).toContain("hint: write --path .\n");
     }
     expect((await run("cat", folder)).err).toContain(".mount.\n");
   });
