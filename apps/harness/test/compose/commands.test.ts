@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -91,6 +91,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     writeFileSync(join(app.directory, "token"), "hunter3");
     expect(await app.ok("up")).toMatch(/update +web +changed: (Config, Secret|Secret, Config)\n/);
     await app.ok("down");
+    expect(existsSync("/var/cache/flotilla-compose/files-web@1.service")).toBe(false);
     await app.ok("up");
     expect(await exec(read)).toBe("secondseeded1\nstate2\nhunter3executed\n");
 

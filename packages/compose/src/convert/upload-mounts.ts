@@ -11,7 +11,7 @@ import { UPLOADS, writeVolume } from "./volume-line.js";
 /** Uploads are kept in the store, which every manager holds in memory. */
 const ARCHIVE_BYTES_MAX = 8 * 1024 * 1024;
 
-const UNPACK = 'rm -rf "$0" && mkdir "$0" && cat "$@" | tar -xzf - -C "$0"';
+const UNPACK = 'rm -rf "$0" && umask 077 && mkdir -p "$0" && cat "$@" | tar -xpzf - -C "$0"';
 
 /**
  * Mounts a local path whose content travels with the unit. A small file becomes a config file.
@@ -57,9 +57,7 @@ export async function writeUpload(
     unit.raw("X-Flotilla.Config", `${file.name},type=credential,target=${credential}`, path);
     parts.push(`%d/${credential}`);
   }
-  unit.once("Service.CacheDirectory", UPLOADS);
-  unit.once("Service.CacheDirectoryMode", "0700");
-  unit.once("Service.ExecStopPost", `/bin/rm -rf %C/${UPLOADS}`);
+  unit.once("Service.ExecStopPost", `-/bin/rm -rf %C/${UPLOADS}`);
   const command = `/bin/sh -c ${quoteArgument(UNPACK)} %C/${UPLOADS}/${number} ${parts.join(" ")}`;
   unit.raw("Service.ExecStartPre", command, path);
   writeVolume(unit, number, mount, {}, path);
