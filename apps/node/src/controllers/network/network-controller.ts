@@ -7,6 +7,7 @@ import { encodeRecord, type Records } from "../../state/records.js";
 import { deleteOp, putOp, touchOp, unchanged } from "../../state/registry.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import type { ViewChanges } from "../../state/view-changes.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
 import type { LeaderDuty } from "../engine.js";
 import { type Leases, planLeases } from "./plan-leases.js";
 
@@ -44,7 +45,8 @@ export class NetworkController implements LeaderDuty {
     this.#readUnits();
     const revision = networkRevision(view);
     if (revision === this.#settled) return;
-    const writes = [...this.#leaseWrites(), ...this.#cleanUpWrites()].slice(0, WRITES_MAX);
+    const writesMax = Math.min(WRITES_MAX, txnOpsMax(store) - 1);
+    const writes = [...this.#leaseWrites(), ...this.#cleanUpWrites()].slice(0, writesMax);
     this.#settled = writes.length === 0 ? revision : undefined;
     if (writes.length === 0) return;
     // As for a plan: touching the engine's key refuses any earlier write that is still on its way.
