@@ -1,3 +1,4 @@
+import type { UnitDetail, UnitInfo } from "@flotilla/client";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
 import { containerName, selectDeployed } from "./deployed.js";
@@ -20,9 +21,17 @@ export async function ps(
     publishedPorts(api),
     machineNames(context),
   ]);
+  // Running replicas with the same file share one request.
+  const details = new Map<string, Promise<UnitDetail | undefined>>();
+  const detailOf = ({ name, hash, current }: UnitInfo): Promise<UnitDetail | undefined> => {
+    const key = `${hash} ${current}`;
+    const detail = details.get(key) ?? api.findUnit(name);
+    details.set(key, detail);
+    return detail;
+  };
   const rows = selectDeployed(units, project, names).flatMap(({ service, instances }) =>
     instances.map(async (unit) => {
-      const { content = "", awaits } = (await api.findUnit(unit.name)) ?? {};
+      const { content = "", awaits } = (await detailOf(unit)) ?? {};
       const reason = unit.unplaced ?? awaits;
       return statesOf(unit, states).map((state) => ({
         name: containerName(service, unit.name),

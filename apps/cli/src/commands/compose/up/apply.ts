@@ -17,34 +17,54 @@ export async function submitNew(
   }
 }
 
+/** The two phases of a service's change. Each resolves to whether it succeeded. */
+interface Task {
+  readonly launched: Promise<boolean>;
+  readonly ready: Promise<boolean>;
+}
+
 /**
- * Runs each service's plan after those of its dependencies, and independent ones concurrently. After
- * a failure no further service is changed, but those in progress are finished.
+ * Runs each service's plan after those of its dependencies, and independent ones concurrently. A
+ * failure holds back only the services that require the failed one.
  */
 export async function applyPlans(
   services: readonly ConvertedService[],
   plans: readonly ServicePlan[],
   options: RunnerOptions,
 ): Promise<void> {
-  const { warn } = options.context;
-  const planOf = new Map(plans.map((plan) => [plan.service, plan]));
   const failures: unknown[] = [];
   const skipped: string[] = [];
-  const tasks = new Map<string, Promise<void>>();
-  const run = async (service: ConvertedService, plan: ServicePlan): Promise<void> => {
-    await Promise.all(service.dependencies.map((one) => tasks.get(one.service)));
-    if (failures.length > 0) {
-      if (plan.action !== "none") skipped.push(service.service);
-      return;
-    }
-    await new ServiceRunner(service, options).run(plan).catch((error) => failures.push(error));
-  };
+  const tasks = new Map<string, Task>();
   for (const service of services) {
-    const plan = planOf.get(service.service);
-    if (plan !== undefined) tasks.set(service.service, run(service, plan));
+    const plan = plans.find((one) => one.service === service.service);
+    if (plan === undefined) continue;
+    const abandoned = new AbortController();
+    const runner = new ServiceRunner(service, options, abandoned.signal);
+    const attempt = (work: Promise<void>): Promise<boolean> =>
+      work.then(
+        () => true,
+        (error: unknown) => {
+          if (error !== abandoned.signal.reason) failures.push(error);
+          return false;
+        },
+      );
+    const gates = service.dependencies.map(async ({ service: name, state, required }) => {
+      const { launched, ready } = tasks.get(name) ?? {};
+      void ready?.then((isReady) => isReady || !required || abandoned.abort());
+      // A service that only has to be started may not become healthy before its dependant runs.
+      return (await (state === "started" ? launched : ready)) !== false || !required;
+    });
+    const launched = Promise.all(gates).then((open) => {
+      if (open.every(Boolean)) return attempt(runner.launch(plan));
+      if (plan.action !== "none") skipped.push(service.service);
+      return false;
+    });
+    const ready = launched.then((isLaunched) => isLaunched && attempt(runner.untilReady(plan)));
+    tasks.set(service.service, { launched, ready });
   }
-  await Promise.all(tasks.values());
+  await Promise.all([...tasks.values()].map(({ ready }) => ready));
   if (failures.length === 0) return;
+  const { warn } = options.context;
   if (skipped.length > 0) warn(`not started or updated: ${skipped.join(", ")}`);
   for (const error of failures.slice(1)) warn(errorText(error));
   throw failures[0];

@@ -33,9 +33,13 @@ export class ServiceRunner {
   /** The last status that was printed for each container. */
   readonly #printed = new Map<string, string>();
 
-  constructor(service: ConvertedService, options: RunnerOptions) {
+  readonly #abandoned: AbortSignal;
+
+  /** `abandoned` ends the wait for readiness, because a dependency has failed. */
+  constructor(service: ConvertedService, options: RunnerOptions, abandoned: AbortSignal) {
     this.#service = service;
     this.#options = options;
+    this.#abandoned = abandoned;
   }
 
   get #api(): Context["api"] {
@@ -46,11 +50,10 @@ export class ServiceRunner {
     return this.#options.timeoutMs ?? this.#service.update.deadlineMs;
   }
 
-  /** Resolves when every replica is healthy. Rejects with the failed one's last lines. */
-  async run({ action, add, start, remove }: ServicePlan): Promise<void> {
+  /** Makes the changes. Resolves when an update is complete, or when new replicas are launched. */
+  async launch({ action, add, start, remove }: ServicePlan): Promise<void> {
     const { unit, content, instances, onePerMachine } = this.#service;
     await this.#report(this.#options.initial, { silently: true });
-    if (action === "none") return this.#untilReady(instances, this.#options.initial);
     // Surplus replicas keep serving during an update, unless they take up needed machines.
     const early = action !== "update" || onePerMachine;
     if (early) await this.#remove(remove);
@@ -67,8 +70,13 @@ export class ServiceRunner {
     } else {
       for (const name of [...add, ...start]) await this.#api.put(name, { desired: "launched" });
     }
-    await this.#untilReady(instances);
     if (!early) await this.#remove(remove);
+  }
+
+  /** Resolves when every replica is healthy. Rejects with the failed one's last lines. */
+  untilReady({ action }: ServicePlan): Promise<void> {
+    const untouched = action === "none" ? this.#options.initial : undefined;
+    return this.#untilReady(this.#service.instances, untouched);
   }
 
   async #remove(units: readonly string[]): Promise<void> {
@@ -214,6 +222,7 @@ export class ServiceRunner {
         if (unit.global && own.length < (await this.#fittingMachines(name))) waiting ??= name;
       }
       if (waiting === undefined) return;
+      this.#abandoned.throwIfAborted();
       if (performance.now() > deadline) {
         const { awaits } = await this.#api.unit(waiting);
         const lines = awaits ? [awaits] : await lastLines(this.#api, waiting, { replaced: false });
