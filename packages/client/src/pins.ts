@@ -12,6 +12,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["secret", "secrets"],
   ["config", "secrets"],
   ["volumes", "volumes"],
+  ["wait-for", "wait-for"],
 ]);
 
 /**

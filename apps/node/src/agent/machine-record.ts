@@ -34,6 +34,7 @@ export function machineRecord(
     bootId: randomUUID(),
     schedulable: true,
     architecture: ARCHITECTURES[process.arch] ?? process.arch,
-    capabilities: [...capabilities].sort(),
+    // Every agent of this version honours WaitFor=.
+    capabilities: [...capabilities, "wait-for"].sort(),
   };
 }

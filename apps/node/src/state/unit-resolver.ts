@@ -28,5 +28,6 @@ export async function resolveUnit(
     resolvers.map((resolve) => resolve({ name, model, content, pins })),
   );
   const network = model.container?.requiresNetwork ? { "network:container": "required" } : {};
-  return withPins(content, Object.assign(network, ...resolved));
+  const waitFor = model.flotilla.waitFor && { "wait-for:units": "required" };
+  return withPins(content, Object.assign(network, waitFor, ...resolved));
 }
