@@ -5,19 +5,35 @@ import { pathToFileURL } from "node:url";
 import { checkContainerSupport } from "@flotilla/container";
 import { expect, it } from "vitest";
 import { REPOSITORY } from "../src/cluster/executables.js";
+import { canRunNetworkCluster } from "./network/cluster.js";
 import { run } from "./run.js";
 import { temporaryDirectory } from "./support.js";
 
 const { available } = await checkContainerSupport();
 
 /** The main job as a person starts it, on an already built checkout. */
-it.runIf(available)("npm start builds an image, and a container survives its builder", async () => {
-  const { code, stdout, stderr } = await run(
-    "npm",
-    ["--prefix", REPOSITORY, "start", "--", "--once", "--fresh"],
-    { timeoutMs: 170_000 },
-  );
+async function npmStart(...args: string[]): Promise<string> {
+  const command = ["--prefix", REPOSITORY, "start", "--", "--once", "--fresh", ...args];
+  const { code, stdout, stderr } = await run("npm", command, { timeoutMs: 170_000 });
   expect(code, stdout + stderr).toBe(0);
+  expect(stdout).toMatch(/^Dashboard: http:\/\/\S+$/m);
+  return stdout;
+}
+
+it.runIf(canRunNetworkCluster)(
+  "npm start deploys a Compose application, which survives a machine",
+  async () => {
+    const stdout = await npmStart();
+    expect(stdout).toContain("Project hello is up.");
+    expect(stdout).toMatch(/Hello from hello-web-\d, visit 1\n/);
+    expect(stdout).toMatch(
+      /web-\d moved from n\d to n\d and is healthy again: [\d.]+ s.*visit \d/s,
+    );
+  },
+);
+
+it.runIf(available)("with --loopback, a container survives its builder", async () => {
+  const stdout = await npmStart("--loopback");
   const before = stdout.slice(0, stdout.indexOf("Killing"));
   const answers = [
     ...before.matchAll(/hello@(\d)\.service {2}(n\d) .* Hello from container hello-\1/g),

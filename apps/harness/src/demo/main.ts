@@ -3,11 +3,14 @@ import { join } from "node:path";
 import { isFree } from "@flotilla/test-support";
 import { REPOSITORY } from "../cluster/executables.js";
 import { FlotillaCluster } from "../cluster/flotilla-cluster.js";
+import type { RealProcess } from "../process/real-process.js";
+import { ComposeDemo, WEB_PORT } from "./compose-demo.js";
 import { containerDemo } from "./container-demo.js";
-import { prepareContainers } from "./prerequisites.js";
+import { startDashboard } from "./dashboard.js";
+import { prepareContainers, prepareNetworks } from "./prerequisites.js";
 import { processDemo } from "./process-demo.js";
 import { bold, dim, relative, say, step } from "./progress.js";
-import { printUsage } from "./usage.js";
+import { type Application, printUsage, type Scenario } from "./usage.js";
 
 /**
  * Fixed, so that a second start finds the data of the first, and what is told to type stays true. No outgoing connection
@@ -23,12 +26,13 @@ const HELP = `npm start [-- OPTIONS]
 
   --once        stop the cluster after the demo instead of leaving it running
   --fresh       delete the data of earlier runs first
+  --loopback    run single containers on this host's network, where image registries are reachable
   --processes   run plain processes instead of containers, and install nothing
 `;
 
 /** The main job: a cluster that runs a real unit and survives a member's death. Resolves to the exit code. */
 export async function demo(args: readonly string[]): Promise<number> {
-  const known = ["--once", "--fresh", "--processes"];
+  const known = ["--once", "--fresh", "--loopback", "--processes"];
   const unknown = args.find((arg) => !known.includes(arg));
   if (unknown !== undefined) {
     process.stdout.write(HELP);
@@ -39,16 +43,19 @@ export async function demo(args: readonly string[]): Promise<number> {
   mkdirSync(directory, { recursive: true });
   if (!(await portsAreFree())) return 1;
   const busybox = args.includes("--processes") ? undefined : await prepareContainers();
-  const cluster = await FlotillaCluster.create({ directory, ports: PORTS, clusterId: "demo" });
+  const isolated = busybox !== undefined && !args.includes("--loopback") && prepareNetworks();
+  const scenario = isolated
+    ? new ComposeDemo(join(directory, "compose"), busybox)
+    : await loopbackDemo(directory, busybox);
   const stopping = stopOnSignal();
+  let dashboard: RealProcess | undefined;
   const work = async (): Promise<void> => {
-    say(bold("Three flotillad processes, each a machine with a data directory"));
-    await step("starting n1, n2, n3 and waiting for a leader", () => cluster.startAll());
-    const application = await (busybox === undefined
-      ? processDemo(cluster, directory)
-      : containerDemo(cluster, directory, busybox));
+    await scenario.run();
+    const started = startDashboard(scenario.endpoints, directory);
+    dashboard = started.command;
+    say(`\n${bold("Dashboard")}: ${await started.url}`);
     if (args.includes("--once")) return;
-    await printUsage(cluster, directory, application);
+    await scenario.printUsage();
     await stopping;
   };
   try {
@@ -56,17 +63,37 @@ export async function demo(args: readonly string[]): Promise<number> {
   } catch (error) {
     say();
     say(`The demo failed: ${error instanceof Error ? error.message : String(error)}`);
-    say(`Logs: ${relative(directory)}/n1.log, n2.log, n3.log`);
+    say(`Logs: ${relative(scenario.directory)}/n1.log, n2.log, n3.log`);
     return 1;
   } finally {
-    await step("stopping the members", () => cluster.stopAll());
+    await dashboard?.kill();
+    await step("stopping the members", () => scenario.stop());
   }
   say(dim(`The data stays in ${relative(directory)}: the next npm start finds it.`));
   return 0;
 }
 
+/** Three machines that share this host's network, with containers if there is a busybox. */
+async function loopbackDemo(directory: string, busybox: string | undefined): Promise<Scenario> {
+  const cluster = await FlotillaCluster.create({ directory, ports: PORTS, clusterId: "demo" });
+  let application: Application;
+  return {
+    directory,
+    endpoints: cluster.members.map(({ socket }) => socket),
+    async run() {
+      say(bold("Three flotillad processes, each a machine with a data directory"));
+      await step("starting n1, n2, n3 and waiting for a leader", () => cluster.startAll());
+      application = await (busybox === undefined
+        ? processDemo(cluster, directory)
+        : containerDemo(cluster, directory, busybox));
+    },
+    printUsage: () => printUsage(cluster, directory, application),
+    stop: () => cluster.stopAll(),
+  };
+}
+
 async function portsAreFree(): Promise<boolean> {
-  for (const port of PORTS.flatMap((each) => Object.values(each))) {
+  for (const port of [WEB_PORT, ...PORTS.flatMap((each) => Object.values(each))]) {
     if (await isFree(port)) continue;
     say(`Port ${port} of 127.0.0.1 is in use: is the demo running already, in another terminal?`);
     say("Stop it there with Ctrl-C, or stop what listens on that port, then try again.");

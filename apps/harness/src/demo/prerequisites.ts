@@ -2,6 +2,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { checkContainerSupport } from "@flotilla/container";
+import { canCreateNetworks } from "@flotilla/test-support";
 import { REPOSITORY } from "../cluster/executables.js";
 import { bold, say } from "./progress.js";
 
@@ -14,11 +15,7 @@ export async function prepareContainers(): Promise<string | undefined> {
     ...((onPath("crun") ?? onPath("runc")) === undefined ? ["crun"] : []),
     ...(staticBusybox() === undefined ? ["busybox-static"] : []),
   ];
-  if (packages.length > 0 && process.geteuid?.() === 0 && onPath("apt-get") !== undefined) {
-    say(`Installing with apt-get what containers need: ${packages.join(", ")}`);
-    const script = join(REPOSITORY, "scripts/apt-install.sh");
-    spawnSync("sh", [script, ...packages], { stdio: "inherit" });
-  }
+  install("containers", packages);
   const busybox = staticBusybox();
   const missing = [
     ...(await checkContainerSupport()).missing,
@@ -29,6 +26,37 @@ export async function prepareContainers(): Promise<string | undefined> {
   for (const item of missing) say(`  - ${item}`);
   say();
   return undefined;
+}
+
+/** Like {@link prepareContainers}, for machines in network namespaces. Returns whether they can run. */
+export function prepareNetworks(): boolean {
+  const programs = { ip: "iproute2", nft: "nftables", conntrack: "conntrack" };
+  const missing = (): string[] =>
+    Object.entries(programs).flatMap(([program, name]) => (onPath(program) ? [] : name));
+  install("networks", missing());
+  const probe = "ip link add name v0 type vxlan id 1 dstport 4789 && nft add table ip probe";
+  const isolated = ["--net", "--pid", "--fork", "--mount-proc", "sh", "-c", probe];
+  if (
+    missing().length === 0 &&
+    canCreateNetworks() &&
+    spawnSync("unshare", isolated).status === 0
+  ) {
+    return true;
+  }
+  const needed = missing().join(", ") || "network namespaces, VXLAN or nftables in the kernel";
+  say(
+    bold(
+      `The Compose demo cannot run here, so the demo runs single containers. Missing: ${needed}`,
+    ),
+  );
+  say();
+  return false;
+}
+
+function install(purpose: string, packages: readonly string[]): void {
+  if (packages.length === 0 || process.geteuid?.() !== 0 || onPath("apt-get") === undefined) return;
+  say(`Installing with apt-get what ${purpose} need: ${packages.join(", ")}`);
+  spawnSync("sh", [join(REPOSITORY, "scripts/apt-install.sh"), ...packages], { stdio: "inherit" });
 }
 
 /** The image has no libraries, so its busybox must not need any. */

@@ -1,6 +1,17 @@
 import type { FlotillaCluster, Member } from "../cluster/flotilla-cluster.js";
 import { bold, dim, relative, say } from "./progress.js";
 
+/** One variant of the demo. */
+export interface Scenario {
+  /** Holds the machines' data and logs. */
+  readonly directory: string;
+  /** The unix sockets of the machines' APIs. */
+  readonly endpoints: readonly string[];
+  run(): Promise<void>;
+  printUsage(): Promise<void>;
+  stop(): Promise<void>;
+}
+
 /** The application that the demo left running. */
 export interface Application {
   /** The name of its template and of its service in discovery. */

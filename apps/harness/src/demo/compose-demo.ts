@@ -1,0 +1,172 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { copyFileSync, cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { type TestHost, TestNetwork, waitFor } from "@flotilla/test-support";
+import { FLOTILLA, REPOSITORY } from "../cluster/executables.js";
+import { IsolatedMachine } from "./isolated-machine.js";
+import { relayPort } from "./port-relay.js";
+import { bold, dim, relative, say, step } from "./progress.js";
+import type { Scenario } from "./usage.js";
+
+/** The loopback port that leads to the application's published ports. */
+export const WEB_PORT = 18_090;
+
+const WEB_URL = `http://127.0.0.1:${WEB_PORT}/`;
+
+/** Deploys examples/compose on three machines in network namespaces, and powers one of them off. */
+export class ComposeDemo implements Scenario {
+  readonly directory: string;
+  readonly endpoints: readonly string[];
+  readonly #busybox: string;
+  readonly #file: string;
+  readonly #machines: readonly IsolatedMachine[];
+  readonly #hosts = new Map<IsolatedMachine, TestHost>();
+  #network: TestNetwork | undefined;
+  #stopRelay: (() => void) | undefined;
+
+  constructor(directory: string, busybox: string) {
+    this.directory = directory;
+    this.#busybox = busybox;
+    this.#file = join(directory, "app/compose.yaml");
+    this.#machines = ["n1", "n2", "n3"].map((name) => new IsolatedMachine(directory, name));
+    this.endpoints = this.#machines.map(({ socket }) => socket);
+  }
+
+  async run(): Promise<void> {
+    say(bold("Three machines in network namespaces, set up with flotillad init and join"));
+    await step("starting n1, n2, n3", () => this.#start());
+    cpSync(join(REPOSITORY, "examples/compose"), join(this.directory, "app"), { recursive: true });
+    copyFileSync(this.#busybox, join(this.directory, "app/busybox"));
+    say();
+    say(bold("Deploying examples/compose, without a network or a registry"));
+    // Replicas from an earlier run would stay where its failover left them.
+    const units = await this.#machines[0]!.api.units();
+    if (units.some(({ compose }) => compose?.project === "hello")) await this.#compose("down");
+    await this.#compose("up", "--build");
+    await visit(3);
+    await this.#failOver();
+    await visit(3);
+  }
+
+  async printUsage(): Promise<void> {
+    const flotilla = "npm run -s flotilla --";
+    const [victim] = await this.#statelessMachine();
+    say(`
+${bold("The cluster is running.")} In another terminal, in this folder:
+
+  export FLOTILLA_ENDPOINT=${this.endpoints.join(",")}
+  export COMPOSE_FILE=${this.#file}
+  curl ${WEB_URL}
+  ${flotilla} compose ps
+  ${flotilla} compose logs -f
+  ${flotilla} compose exec web nslookup counter
+  GREETING=Hi ${flotilla} compose up      ${dim("(a rolling update)")}
+
+${bold("Kill a machine yourself")}: ${victim.name} runs a replica of web
+
+  kill -9 ${victim.pid}
+  sleep 7; ${flotilla} compose ps
+
+The machines cannot reach the internet. Logs are in ${relative(this.directory)}/*.log.
+${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
+`);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopRelay?.();
+    await Promise.all(this.#machines.map((machine) => machine.powerOff()));
+    await this.#network?.[Symbol.asyncDispose]();
+  }
+
+  async #start(): Promise<void> {
+    const marker = join(this.directory, "formed");
+    const isFormed = existsSync(marker);
+    // A cluster that was interrupted while it formed has no data yet.
+    if (!isFormed) rmSync(this.directory, { recursive: true, force: true });
+    mkdirSync(this.directory, { recursive: true });
+    this.#network = await TestNetwork.create();
+    for (const one of this.#machines) this.#hosts.set(one, await this.#network.addHost(one.name));
+    const targets = [...this.#hosts.values()].flatMap(({ ip }) => `${ip}:8080`);
+    this.#stopRelay = await relayPort(WEB_PORT, await this.#network.addHost("client"), targets);
+    const first = this.#machines[0]!;
+    for (const [machine, host] of this.#hosts) {
+      if (isFormed) await machine.powerOn(host);
+      else if (machine === first) await machine.powerOn(host, ["init"]).then(() => first.ready());
+      else {
+        const create = () => first.api.membership.createJoinToken({ role: "manager" });
+        await machine.powerOn(host, ["join", (await waitFor("a join token", create)).token]);
+      }
+    }
+    await Promise.all(this.#machines.map((machine) => machine.ready()));
+    await waitFor("three voters", async () => {
+      const members = await first.api.membership.members();
+      return members.filter(({ store, state }) => store === "voter" && state === "up").length === 3;
+    });
+    writeFileSync(marker, "");
+  }
+
+  async #failOver(): Promise<void> {
+    const [victim, unit] = await this.#statelessMachine();
+    const { api } = this.#machines.find((machine) => machine !== victim)!;
+    const name = unit.replace(/^hello-web@(\d+).*/, "web-$1");
+    say();
+    say(bold(`Powering off ${victim.name}, which runs ${name}`));
+    const start = performance.now();
+    await victim.powerOff();
+    const target = await waitFor(`${name} to be healthy on another machine`, async () => {
+      const { states } = await api.unit(unit);
+      const moved = states.find(
+        ({ machine, health }) => machine !== victim.id && health === "healthy",
+      );
+      return this.#machines.find(({ id }) => id === moved?.machine);
+    });
+    const seconds = `${((performance.now() - start) / 1_000).toFixed(1)} s`;
+    say(
+      `    ${name} moved from ${victim.name} to ${target.name} and is healthy again: ${bold(seconds)} later`,
+    );
+    await step(`starting ${victim.name} again`, async () => {
+      await victim.powerOn(this.#hosts.get(victim)!);
+      await victim.ready();
+    });
+  }
+
+  /** Returns a machine that runs a web replica but does not hold the volume, and that replica. */
+  async #statelessMachine(): Promise<[IsolatedMachine, string]> {
+    const units = await this.#machines[0]!.api.units();
+    const holder = units.find(({ name }) => name === "hello-counter@1.service")?.target;
+    const web = units.filter(({ name, target }) => name.startsWith("hello-web@") && target);
+    const unit = web.find(({ target }) => target !== holder) ?? web[0];
+    const machine = this.#machines.find(({ id }) => id === unit?.target);
+    if (unit === undefined || machine === undefined) throw new Error("web runs nowhere");
+    return [machine, unit.name];
+  }
+
+  /** Runs the command line as a user would. Its progress on standard error is shown if it fails. */
+  async #compose(...args: string[]): Promise<void> {
+    say(`${dim("$")} flotilla compose ${args.join(" ")}`);
+    const child = spawn(process.execPath, [FLOTILLA, "compose", "-f", this.#file, ...args], {
+      env: { ...process.env, FLOTILLA_ENDPOINT: this.endpoints.join(",") },
+      stdio: ["ignore", "pipe", "pipe"],
+    });
+    let errors = "";
+    child.stderr.on("data", (chunk) => {
+      errors += chunk;
+    });
+    createInterface(child.stdout).on("line", (line) => say(`    ${line}`));
+    const [code] = await once(child, "close");
+    if (code !== 0) throw new Error(`flotilla compose ${args[0]} failed:\n${errors}`);
+  }
+}
+
+async function visit(times: number): Promise<void> {
+  say(`${dim("$")} curl ${WEB_URL}`);
+  for (let i = 0; i < times; i++) {
+    const answer = await waitFor("the application to answer", async () => {
+      const response = await fetch(WEB_URL, { signal: AbortSignal.timeout(5_000) });
+      return response.ok && (await response.text()).trim();
+    });
+    say(`    ${answer}`);
+  }
+}
