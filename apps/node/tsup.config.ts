@@ -8,7 +8,7 @@ export default defineConfig(
     "image-service": "src/images/service/main.ts",
     "acme-worker": "src/ingress/certificates/acme/main.ts",
     "name-server": "src/network/names/main.ts",
-    "volume-digest": "src/volumes/digest-main.ts",
+    "volume-digest": "src/volumes/digest/main.ts",
     "etcd/main": "src/etcd/main.ts",
   }),
 );

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Readable } from "node:stream";
 import { afterAll, describe, expect, it } from "vitest";
 import { pack, packCommand, unpack } from "./archive.js";
-import { digestArchive } from "./digest.js";
+import { digestArchive } from "./digest/digest-archive.js";
 
 const root = mkdtempSync(join(tmpdir(), "flotilla-archive-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -15,7 +15,8 @@ const sh = (cwd: string, script: string): string =>
   execFileSync("sh", ["-ec", script], { cwd, encoding: "utf8" });
 
 const canSetAttributes =
-  process.getuid?.() === 0 && spawnSync("setfattr", ["-n", "user.a", "-v", "1", root]).status === 0;
+  process.getuid?.() === 0 &&
+  spawnSync("sh", ["-c", "setfattr -n user.a -v 1 ."], { cwd: root }).status === 0;
 if (!canSetAttributes) console.warn("skipped: needs root, attr and extended attributes in /tmp");
 
 /** Chunks of an odd size split headers and records. */

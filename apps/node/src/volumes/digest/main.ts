@@ -1,8 +1,8 @@
 /** Prints the digest of the directory that its argument names. */
-import { messageOf } from "../errors.js";
-import { packCommand } from "./archive.js";
-import { digestArchive } from "./digest.js";
-import { startProgram } from "./run-program.js";
+import { messageOf } from "../../errors.js";
+import { packCommand } from "../archive.js";
+import { startProgram } from "../run-program.js";
+import { digestArchive } from "./digest-archive.js";
 
 try {
   const tar = startProgram(packCommand(process.argv[2] ?? ""), new AbortController().signal);
