@@ -51,10 +51,11 @@ export function errorText(error: unknown): string {
   } else if (/certificate/.test(messageOf(error))) {
     // Of the store, which is asked without the nodes in between.
     lines.push(
-      "  hint: the store's clients show certificates: --ca-file, --cert-file and --key-file",
+      "  hint: the store requires a client certificate: give --ca-file, --cert-file and " +
+        "--key-file",
     );
   } else if (error instanceof Error && error.name === "KvError") {
-    lines.push("  hint: flotilla doctor tells whether a majority of the store's members is up");
+    lines.push("  hint: run flotilla doctor to check that a majority of the store's members is up");
   }
   return lines.join("\n");
 }

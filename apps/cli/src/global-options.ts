@@ -38,24 +38,30 @@ export function addGlobalOptions(program: Command, environment: Environment): vo
   };
   add(
     "--endpoint <urls>",
-    "API of one or more nodes: http(s)://HOST:PORT or unix:///PATH, with commas [FLOTILLA_ENDPOINT]",
+    "comma-separated API endpoints: http(s)://HOST:PORT or unix:///PATH [FLOTILLA_ENDPOINT]",
   );
-  add("--context <name>", "the cluster, as flotilla context knows it; the one in use when absent");
-  add("--token <token>", "who you are, for nodes that ask [FLOTILLA_TOKEN]");
-  add("--ca-file <file>", "PEM of who signed the nodes' certificates; the system's when absent");
-  add("--cert-file <file>", "PEM of your own certificate, for nodes that ask who you are");
-  add("--key-file <file>", "its key");
-  add("--request-timeout <seconds>", "how long a node may take to answer", "10");
-  add("--tunnel <host>", "reach the endpoint, and machines, through ssh to HOST[:PORT]");
-  add("--ssh-username <name>", "user on the machines; ssh's own choice when absent");
-  add("--ssh-timeout <seconds>", "how long ssh may take to connect", "10");
-  add("--known-hosts-file <file>", "where ssh keeps the machines' keys; its own when absent");
+  add("--context <name>", "context to use instead of the current one; see flotilla context");
+  add("--token <token>", "API token [FLOTILLA_TOKEN]");
+  add(
+    "--ca-file <file>",
+    "CA certificate (PEM) that verifies the nodes (default: the system's CAs)",
+  );
+  add("--cert-file <file>", "client certificate (PEM) to authenticate with");
+  add("--key-file <file>", "private key (PEM) for --cert-file");
+  add("--request-timeout <seconds>", "time limit for a node's response", "10");
+  add(
+    "--tunnel <host>",
+    "connect to the endpoint and to machines through an SSH tunnel to HOST[:PORT]",
+  );
+  add("--ssh-username <name>", "SSH user name (default: from the SSH configuration)");
+  add("--ssh-timeout <seconds>", "time limit for establishing an SSH connection", "10");
+  add("--known-hosts-file <file>", "SSH known hosts file (default: from the SSH configuration)");
   add(
     "--strict-host-key-checking [boolean]",
-    "refuse machines whose key has changed; new ones are remembered",
+    "refuse SSH hosts whose key has changed; new keys are saved",
     "true",
   );
-  add("--debug [boolean]", "tell with an error where it came from");
+  add("--debug [boolean]", "print stack traces with errors");
   for (const flags of OF_ETCD) program.addOption(ignored(flags));
 }
 
@@ -64,7 +70,7 @@ const OF_ETCD = ["--driver <name>", "--etcd-key-prefix <key>", "--experimental-a
 
 /** An option of fleetctl's that is taken although nothing depends on it here; {@link tellIgnored} says so. */
 export function ignored(flags: string): Option {
-  return new Option(flags, "taken for fleetctl's sake").hideHelp();
+  return new Option(flags, "accepted for fleetctl compatibility").hideHelp();
 }
 
 /** Warns of what was given and is ignored. */
@@ -73,7 +79,7 @@ export function tellIgnored(program: Command, command: Command): void {
     for (const option of each.options) {
       const isGiven = each.getOptionValueSource(option.attributeName()) === "cli";
       if (!option.hidden || !isGiven) continue;
-      process.stderr.write(`WARNING: ${option.long} is fleetctl's, and changes nothing here\n`);
+      process.stderr.write(`WARNING: ${option.long} is a fleetctl option and has no effect\n`);
     }
   }
 }
@@ -101,7 +107,7 @@ export function credentialFiles({ caFile, certFile, keyFile }: GlobalOptions): C
 export function credentials(options: GlobalOptions): Pick<ConnectionOptions, "token" | "tls"> {
   const { token, caFile, certFile, keyFile } = options;
   if ((certFile === undefined) !== (keyFile === undefined)) {
-    throw new CliError("--cert-file and --key-file go together", { exitCode: 2 });
+    throw new CliError("--cert-file and --key-file must be given together", { exitCode: 2 });
   }
   const tls = {
     ...(caFile === undefined ? {} : { ca: read("--ca-file", caFile) }),
@@ -122,7 +128,7 @@ function read(option: string, file: string): string {
 export function seconds(option: string, text: string): number {
   const number = Number(text);
   if (number > 0) return number;
-  throw new CliError(`${option}: "${text}" is no number of seconds`, { exitCode: 2 });
+  throw new CliError(`${option}: "${text}" is not a positive number of seconds`, { exitCode: 2 });
 }
 
 /** Whether errors are told with where they came from; a value that is none counts as yes. */

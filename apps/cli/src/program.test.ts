@@ -29,12 +29,12 @@ it.each([
 ])("takes fleetctl's %s, and says what changes nothing", async (words) => {
   const { code, errors } = await run(words);
   expect(code).toBe(1);
-  expect(errors).toMatch(/^WARNING: --[a-z-]+ is fleetctl's, and changes nothing here$/m);
+  expect(errors).toMatch(/^WARNING: --[a-z-]+ is a fleetctl option and has no effect$/m);
 });
 
 it("knows fleetctl's old names of the certificates", async () => {
   const { errors } = await run("--etcd-cafile=/nowhere/ca --etcd-keyfile /nowhere/key list-units");
-  expect(errors).toContain("--cert-file and --key-file go together");
+  expect(errors).toContain("--cert-file and --key-file must be given together");
   expect((await run("--etcd-cafile=/nowhere/ca list-units")).errors).toContain("--ca-file: ENOENT");
 });
 

@@ -42,9 +42,9 @@ const { version } = createRequire(import.meta.url)("@flotilla/cli/package.json")
 /** The whole command line. fleetctl's verbs come first, with its flags and its output. */
 export function createProgram(environment: Environment): Command {
   const program = new Command("flotilla")
-    .description("the command line of a Flotilla cluster")
+    .description("manage a Flotilla cluster")
     .version(`flotilla version ${version}`)
-    .showHelpAfterError("(flotilla help shows what there is)")
+    .showHelpAfterError("(flotilla help lists the commands)")
     .addHelpText("after", `\nflotilla version ${version}`)
     .configureHelp({ formatHelp })
     .exitOverride()
@@ -56,7 +56,7 @@ export function createProgram(environment: Environment): Command {
   addScale(program, context);
   addRollouts(program, context);
   addPlan(program, context);
-  program.commandsGroup("What they do:");
+  program.commandsGroup("Inspection:");
   addInspection(program, context);
   addLists(program, context);
   addServiceConfig(program, context);
@@ -80,7 +80,7 @@ export function createProgram(environment: Environment): Command {
   addMachines(program, context);
   addMember(program, context);
   addApart(program, sshCommand(context).helpGroup("Machines:"));
-  addApart(program, execCommand(context).helpGroup("What they do:"));
+  addApart(program, execCommand(context).helpGroup("Inspection:"));
   program.commandsGroup("Without a cluster:");
   addApart(program, unitsCommand(environment).helpGroup("Without a cluster:"));
   addApart(program, discoveryCommand().helpGroup("Without a cluster:"));
@@ -93,7 +93,7 @@ export function createProgram(environment: Environment): Command {
   addCompletion(program, context, environment);
   program
     .command("fd-forward <socket>")
-    .description("join standard input and output to a unix socket")
+    .description("connect standard input and output to a unix socket")
     .action((path: string) => fdForward(path));
   tells(program.command("version"))
     .description("print the version")
@@ -107,7 +107,7 @@ export function createProgram(environment: Environment): Command {
 /** Whoever writes a command wrongly is told where it is explained. */
 function pointToHelp(command: Command, parent: string): void {
   const words = `${parent} ${command.name()}`;
-  command.showHelpAfterError(`(${words} --help tells more)`);
+  command.showHelpAfterError(`(see ${words} --help)`);
   for (const each of command.commands) pointToHelp(each, words);
 }
 

@@ -6,6 +6,9 @@ export function spanOption(option: string, text: string): number {
   try {
     return Math.round(parseTimeSpan(text));
   } catch (error) {
-    throw new CliError(`${option}: "${text}" is no time, as 30s is`, { exitCode: 2, cause: error });
+    throw new CliError(`${option}: "${text}" is not a time span such as 30s`, {
+      exitCode: 2,
+      cause: error,
+    });
   }
 }

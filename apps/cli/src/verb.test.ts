@@ -26,7 +26,7 @@ it.each([
 });
 
 it("names those that a beginning may stand for, and what other tools' verbs are here", () => {
-  expect(() => full("list-u")).toThrow('"list-u" may be list-units, list-unit-files');
-  expect(() => full("help nonsense")).toThrow('there is no verb "nonsense"');
+  expect(() => full("list-u")).toThrow('"list-u" is ambiguous: list-units, list-unit-files');
+  expect(() => full("help nonsense")).toThrow('unknown command "nonsense"');
   expect(() => full("ps")).toThrow(expect.objectContaining({ hint: "flotilla list-units" }));
 });

@@ -54,7 +54,7 @@ export function withFullVerb(program: Command, argv: readonly string[]): string[
   const namesOf = (command: Command): string[] => [command.name(), ...command.aliases()];
   if (program.commands.some((command) => namesOf(command).includes(word))) return [...argv];
   const hint = ELSEWHERE[word];
-  if (hint !== undefined) throw new CliError(`there is no verb "${word}"`, { hint, exitCode: 2 });
+  if (hint !== undefined) throw new CliError(`unknown command "${word}"`, { hint, exitCode: 2 });
   const begun = program
     .createHelp()
     .visibleCommands(program)
@@ -63,7 +63,7 @@ export function withFullVerb(program: Command, argv: readonly string[]): string[
   const [verb, ...others] = released.length === 1 ? released : begun;
   if (verb === undefined) return [...argv];
   if (others.length === 0) return argv.with(at, verb);
-  throw new CliError(`"${word}" may be ${begun.join(", ")}`, { exitCode: 2 });
+  throw new CliError(`"${word}" is ambiguous: ${begun.join(", ")}`, { exitCode: 2 });
 }
 
 /** What help is wanted of; else all of it would be printed without a word on that. */
@@ -73,8 +73,8 @@ function helped(program: Command, argv: readonly string[]): string[] {
   if (program.commands.some((command) => command.name() === verb)) return [verb, ...rest];
   const alias = program.commands.find((command) => command.aliases().includes(verb));
   if (alias !== undefined) return [alias.name(), ...rest];
-  const hint = "flotilla help shows what there is";
-  throw new CliError(`there is no verb "${verb}"`, { hint, exitCode: 2 });
+  const hint = "flotilla help lists the commands";
+  throw new CliError(`unknown command "${verb}"`, { hint, exitCode: 2 });
 }
 
 /** Where the first word is that is neither an option nor its value. */

@@ -144,7 +144,7 @@ describe("the API", () => {
 
     writeFileSync(file, UNIT.replace("1000", "2000"));
     const replaced = await flotilla("plan", "start", "--replace", file);
-    expect(replaced.stdout).toContain("new file, is stopped and started");
+    expect(replaced.stdout).toContain("new file, restarted");
     expect(replaced.stdout).toMatch(/^-ExecStart=\/bin\/sleep 1000\n\+ExecStart=.* 2000$/m);
 
     const drain = await planned("drain", target);
@@ -160,7 +160,7 @@ describe("the API", () => {
     expect(stdout).toContain(`Unit ${moves[0]?.unit} moves`);
 
     const restarts = await flotilla("plan", "restart", "planned");
-    expect(restarts.stdout).toBe("planned.service: is stopped and started\n");
+    expect(restarts.stdout).toBe("planned.service: restarted\n");
   });
 
   it("restarts a unit without waiting for that, whichever machine has it", async () => {
@@ -204,7 +204,12 @@ describe("the API", () => {
   it("tells what happened to a unit, in its order", async () => {
     const { code, stdout } = await flotilla("events", "planned", "-n", "100");
     expect(code).toBe(0);
-    const steps = ["created", "is to be launched", "scheduled to", "is active (running"];
+    const steps = [
+      "created",
+      "has the desired state launched",
+      "scheduled to",
+      "is active (running",
+    ];
     const found = steps.map((step) => stdout.indexOf(`planned.service ${step}`));
     expect(found.every((at) => at >= 0)).toBe(true);
     expect(found).toEqual([...found].sort((a, b) => a - b));

@@ -54,7 +54,7 @@ describe("an API that asks who you are", () => {
   it("refuses strangers, with how to be let in", async () => {
     const refused = await flotilla("list-units");
     expect(refused.code).toBe(1);
-    expect(refused.stderr).toContain("this node asks who you are");
+    expect(refused.stderr).toContain("authentication required");
     expect(refused.stderr).toContain("--token");
     const forged = await flotilla(
       "--token",
@@ -90,7 +90,7 @@ describe("an API that asks who you are", () => {
     writeFileSync(file, "[Service]\nExecStart=/bin/sleep 1000\n");
     expect((await flotilla(...as("deploy"), "start", file)).code).toBe(0);
     expect((await flotilla(...as("deploy"), "token", "list")).stderr).toContain("role deploy");
-    expect((await flotilla(...as("guest"), "list-units")).stderr).toContain("names no role");
+    expect((await flotilla(...as("guest"), "list-units")).stderr).toContain("has no role");
   });
 
   it("lets nodes ask each other, and nobody else what only they may ask", async () => {
@@ -135,7 +135,7 @@ describe("an API that asks who you are", () => {
     const listed = await flotilla("--context", "here", "list-machines", "-o", "yaml");
     expect(listed.stdout).toMatch(/^---\n- id: /);
     expect((await flotilla("--context", "there", "list-machines")).stderr).toContain(
-      "there are here",
+      "known contexts: here",
     );
     expect((await flotilla("context", "remove", "here")).code).toBe(0);
     expect((await flotilla("list-machines")).code).toBe(1);

@@ -68,7 +68,9 @@ describe("flotillad refuses", () => {
     );
     expect(stranger.code).toBe(1);
     expect(stranger.stderr).toMatch(/cluster/);
-    expect(stranger.stderr).toMatch(/hint: members of one cluster have the same --cluster-id/);
+    expect(stranger.stderr).toMatch(
+      /hint: all members of a cluster must have the same --cluster-id/,
+    );
     for (const member of [first, second]) expect(member?.running).toBe(true);
     await first?.ready();
   });

@@ -67,11 +67,11 @@ describe("flotilla against a cluster", () => {
     writeFileSync(path, content("new"));
     const submitted = await flotilla("submit", "--replace", path);
     expect(submitted).toMatchObject({ code: 0, stdout: "" });
-    expect(submitted.stderr).toMatch(/differs from .*; start --replace takes the file\n$/);
+    expect(submitted.stderr).toMatch(/differs from .*; use start --replace to apply the file\n$/);
     expect(await flotilla("start", "--replace", path)).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(
-        /^unit web\.service runs: it is stopped and started with the new content\n/,
+        /^unit web\.service is running and will be restarted with the new content\n/,
       ),
     });
     expect((await flotilla("destroy", "web")).code).toBe(0);
@@ -174,7 +174,7 @@ describe("flotilla against a cluster", () => {
     expect((await flotilla("start", "base")).code).toBe(0);
     await until("beside.service", "inactive");
     expect((await flotilla("plan", "start", "beside")).stdout).toMatch(
-      /^beside\.service: is stopped and started$/m,
+      /^beside\.service: restarted$/m,
     );
     expect((await flotilla("start", "beside", "short")).code).toBe(0);
     await until("beside.service", "active");
@@ -363,7 +363,7 @@ describe("flotilla against a cluster", () => {
     const away = await cli(["http://127.0.0.1:1"])("list-units");
     expect(away.code).toBe(1);
     expect(away.stderr).toMatch(
-      /no node of the cluster answers\n {2}http:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/,
+      /cannot reach any node of the cluster\n {2}http:\/\/127\.0\.0\.1:1: .*ECONNREFUSED/,
     );
   });
 

@@ -24,7 +24,7 @@ it("a cluster goes on from a saved snapshot, and never loses the store it has to
   const refused = await restore(members[0]!, saved);
   expect(refused.code).toBe(1);
   expect(refused.output).toMatch(
-    /store is there already, and is not overwritten\n {2}hint: .*move/,
+    /store already exists and will not be overwritten\n {2}hint: .*move/,
   );
 
   for (const member of members) {

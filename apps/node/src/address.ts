@@ -31,7 +31,7 @@ export async function listen(server: Server, address: Address, option: string): 
     const { code, message } = cause as NodeJS.ErrnoException;
     const what = code === "EADDRINUSE" ? "is in use" : `cannot be used: ${message}`;
     throw new NodeError("address-in-use", `--${option}: ${formatAddress(address)} ${what}`, {
-      hint: "stop what listens there, or choose another address",
+      hint: "stop the process that listens there, or choose another address",
       cause,
     });
   }

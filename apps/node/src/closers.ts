@@ -21,7 +21,7 @@ export async function closeAll(
   for (let closer = closers.pop(); closer !== undefined; closer = closers.pop()) {
     const { what, close, farewell = false } = closer;
     const closed = close().catch((error: unknown) => {
-      log.warn({ what, reason: messageOf(error) }, "did not close cleanly");
+      log.warn({ what, reason: messageOf(error) }, "shutdown step failed");
     });
     if (!farewell || (await storeAnswers())) await closed;
   }

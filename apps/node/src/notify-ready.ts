@@ -39,7 +39,7 @@ export async function notifyReady(log: Logger): Promise<void> {
   try {
     await writeOwn(path, "READY=1");
   } catch (error) {
-    log.warn({ reason: messageOf(error) }, "systemd could not be told that this is ready");
+    log.warn({ reason: messageOf(error) }, "cannot notify systemd of readiness");
   }
 }
 
@@ -52,7 +52,7 @@ async function writeOwn(path: string, text: string): Promise<void> {
   try {
     const [told] = await Promise.race([once(opener, "message"), once(opener, "close")]);
     const inode = (told as { readonly inode?: number } | null)?.inode;
-    if (inode === undefined) throw new Error(complaint.trim() || "perl ended without a word");
+    if (inode === undefined) throw new Error(complaint.trim() || "perl exited without output");
     writeSync(descriptorOf(inode), text);
   } finally {
     // With the channel Node closes what was passed through it, and the other process ends.
@@ -71,6 +71,6 @@ function descriptorOf(inode: number): number {
       return false;
     }
   });
-  if (found === undefined) throw new Error("the socket did not arrive");
+  if (found === undefined) throw new Error("the notification socket was not received");
   return Number(found);
 }

@@ -48,7 +48,7 @@ export class PassLoop implements AsyncDisposable {
       try {
         await this.#options.pass();
       } catch (error) {
-        this.#options.log.warn({ reason: messageOf(error) }, "a pass failed");
+        this.#options.log.warn({ reason: messageOf(error) }, "reconciliation failed; retrying");
         return;
       }
     }

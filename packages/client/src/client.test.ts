@@ -169,8 +169,8 @@ it("reads a journal line by line, wherever the chunks break", async () => {
 });
 
 it.each([
-  ["https", (socket: Socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"), /is it http:/],
-  ["http", (socket: Socket) => socket.once("data", () => socket.end()), /is it https:/],
+  ["https", (socket: Socket) => socket.end("HTTP/1.1 400 Bad Request\r\n\r\n"), /try http:/],
+  ["http", (socket: Socket) => socket.once("data", () => socket.end()), /try https:/],
 ])("tells who speaks %s to a port that does not", async (scheme, answer, hint) => {
   server.close();
   onTestFinished(() => server.listen({ onUnhandledRequest: "error" }));
@@ -185,6 +185,6 @@ it.each([
 
 it("refuses what is no endpoint", () => {
   for (const text of ["localhost", "http://localhost", "ftp://a:1", "unix://a", ""]) {
-    expect(() => parseEndpoint(text)).toThrow(/is no endpoint/);
+    expect(() => parseEndpoint(text)).toThrow(/is not a valid endpoint/);
   }
 });

@@ -85,10 +85,11 @@ export class Connection {
         this.#askLast(endpoint);
         failures.push(`${endpoint.text}: ${reasonOf(error as Error)}`);
         if (request.method === "GET" || error instanceof NotSent) continue;
-        const what = "the node took the request and did not answer: it may have been done";
+        const what =
+          "the node received the request but did not answer; it may have been carried out";
         throw new ClientError("uncertain", what, {
           details: failures,
-          hint: "look at what is there before you repeat it",
+          hint: "check the current state before you repeat it",
         });
       }
       const status = response.statusCode ?? 0;
@@ -103,7 +104,7 @@ export class Connection {
       const { code, message, hint } = workerRefusal;
       throw new ClientError(code, message, { status: 403, hint, details: failures });
     }
-    throw new ClientError("unreachable", "no node of the cluster answers", {
+    throw new ClientError("unreachable", "cannot reach any node of the cluster", {
       details: failures,
       hint: unreachableHint(failures.at(-1) ?? ""),
     });

@@ -32,7 +32,7 @@ export function parseEndpoint(text: string): Endpoint {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   const tls = url?.protocol === "https:";
   if (url === undefined || (url.protocol !== "http:" && !tls) || !/:\d+\/?$/.test(text)) {
-    throw new ClientError("bad-endpoint", `"${text}" is no endpoint`, {
+    throw new ClientError("bad-endpoint", `"${text}" is not a valid endpoint`, {
       hint: "give http://HOST:PORT, https://HOST:PORT or unix:///PATH",
     });
   }

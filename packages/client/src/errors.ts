@@ -50,10 +50,10 @@ export class ClientError extends Error {
   static ofAnswer(status: number, text: string): ClientError {
     const body = parseBody(text);
     if (body?.error?.message === undefined) {
-      const message = `what answered with HTTP ${status} is not the API of a Flotilla node`;
+      const message = `the server answered with HTTP ${status}, but it is not a Flotilla API`;
       return new ClientError("not-flotilla", message, {
         status,
-        hint: "is the endpoint perhaps the store's client port? The API's is 49153 by default",
+        hint: "check that the endpoint is not the store's client port; the default API port is 49153",
       });
     }
     const { code, message, hint, diagnostics = [] } = body.error;

@@ -17,7 +17,7 @@ export async function* readLines(
 ): AsyncGenerator<string> {
   const startWaiting = (): NodeJS.Timeout | undefined => {
     if (silenceMs === undefined) return undefined;
-    const silent = new Error(`nothing came for ${silenceMs / 1_000} s`);
+    const silent = new Error(`no data received for ${silenceMs / 1_000} s`);
     return setTimeout(() => response.destroy(silent), silenceMs);
   };
   let patience = startWaiting();
@@ -32,7 +32,7 @@ export async function* readLines(
       patience = startWaiting();
     }
   } catch (error) {
-    const message = `the connection broke: ${reasonOf(error as Error)}`;
+    const message = `the connection was lost: ${reasonOf(error as Error)}`;
     throw new ClientError("unreachable", message, { cause: error });
   } finally {
     clearTimeout(patience);

@@ -2,17 +2,21 @@
 const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
   [
     /self-signed certificate|unable to (get|verify)/,
-    "give the certificate of who signed the nodes' (tls.ca, --ca-file)",
+    "give the CA certificate that signed the nodes' certificates (tls.ca, --ca-file)",
   ],
   [
     /altnames/,
-    "ask by a name or address that the node's certificate has, or give it this one (subjectAltName)",
+    "connect to a name or address in the node's certificate, or add this one to it " +
+      "(subjectAltName)",
   ],
-  [/key values mismatch/, "the key is not that of the certificate (tls.key, --key-file)"],
-  [/certificate has expired/, "renew the node's certificate; flotillad reads it anew at SIGHUP"],
-  [/wrong version number/, "there is no TLS on that port: is it http://?"],
-  [/socket hang up/, "the port ends plain connections: is it https://?"],
-  [/certificate required/, "is it perhaps the store's port? The API's is 49153 by default"],
+  [/key values mismatch/, "the private key does not match the certificate (tls.key, --key-file)"],
+  [/certificate has expired/, "renew the node's certificate; flotillad reloads it on SIGHUP"],
+  [/wrong version number/, "that port does not use TLS; try http://"],
+  [/socket hang up/, "the port closes unencrypted connections; try https://"],
+  [
+    /certificate required/,
+    "check that this is not the store's port; the default API port is 49153",
+  ],
   [
     /^unix:.*EACCES/,
     "only root and the daemon's user may use the socket: use sudo, or import a context that root creates with flotilla context create",
@@ -22,7 +26,9 @@ const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
 /** How to mend that no endpoint could be asked, by what the last of them said. */
 export function unreachableHint(reason: string): string {
   const known = HINTS.find(([what]) => what.test(reason))?.[1];
-  return known ?? "is flotillad running? The API of a node is at http://127.0.0.1:49153 by default";
+  return (
+    known ?? "check that flotillad is running; the default API endpoint is http://127.0.0.1:49153"
+  );
 }
 
 /** An error in one line, without the source files and numbers that OpenSSL tells with it. */

@@ -16,7 +16,7 @@ export function addCompletion(
   const shells = Object.keys(SCRIPTS);
   program
     .command("completion")
-    .description("print the completion of a shell: source <(flotilla completion bash)")
+    .description("print a shell completion script: source <(flotilla completion bash)")
     .addArgument(new Argument("<shell>", "which").choices(shells))
     .action((shell: keyof typeof SCRIPTS) => void process.stdout.write(SCRIPTS[shell]));
   program

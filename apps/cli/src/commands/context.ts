@@ -40,7 +40,9 @@ export function addContexts(
   environment: Environment,
   contextOf: ContextOf,
 ): void {
-  const context = program.command("context").description("clusters that you work with, by name");
+  const context = program
+    .command("context")
+    .description("manage contexts: named connections to clusters");
   const tell = async (command: Command, name: string, text: string): Promise<void> => {
     const info = infosOf(environment).find((each) => each.name === name);
     await outputOf(command).show(info ?? { name, result: "removed" }, () => text);
@@ -48,8 +50,8 @@ export function addContexts(
   context
     .command("list")
     .alias("ls")
-    .description("the contexts; * marks the one in use")
-    .option("--no-legend", "no heading")
+    .description("list contexts; * marks the current one")
+    .option("--no-legend", "omit the heading")
     .addOption(formatOption())
     .action(async (_: unknown, command: Command) => {
       const output = outputOf(command);
@@ -59,12 +61,12 @@ export function addContexts(
     });
   context
     .command("set <name>")
-    .description("remember --endpoint, --token, --ca-file, --cert-file, --key-file, --tunnel, …")
+    .description("create or update a context from --endpoint, --token, --ca-file, --tunnel, …")
     .addOption(formatOption())
     .action(async (name: string, _: unknown, command: Command) => {
       const given = givenOptions(program);
       if (Object.keys(given).length === 0) {
-        throw new CliError("nothing to remember", {
+        throw new CliError("no settings were given for the context", {
           hint: `flotilla context set ${name} --endpoint https://HOST:PORT --token TOKEN`,
           exitCode: 2,
         });
@@ -77,7 +79,7 @@ export function addContexts(
     });
   context
     .command("use <context>")
-    .description("take a context for all commands that name none")
+    .description("choose the default context")
     .addOption(formatOption())
     .action(async (name: string, _: unknown, command: Command) => {
       const { contexts } = readContexts(environment);
@@ -88,7 +90,7 @@ export function addContexts(
   context
     .command("remove <context>")
     .alias("rm")
-    .description("forget a context")
+    .description("remove a context")
     .addOption(formatOption())
     .action(async (name: string, _: unknown, command: Command) => {
       const { current, contexts } = readContexts(environment);
@@ -131,6 +133,6 @@ function givenOptions(program: Command): NamedContext {
 
 function unknown(name: string): CliError {
   return new CliError(`there is no context "${name}"`, {
-    hint: "flotilla context list shows them",
+    hint: "flotilla context list lists the contexts",
   });
 }

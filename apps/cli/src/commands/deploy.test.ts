@@ -26,7 +26,7 @@ it("counts instances that are added while a rollout goes on", async () => {
   const { port } = server.address() as AddressInfo;
   const env = { FLOTILLA_ENDPOINT: `http://127.0.0.1:${port}`, XDG_CONFIG_HOME: "/nowhere" };
   expect(await main(["promote", "--wait", "web@"], env)).toBe(0);
-  expect(output).toContain("web@.service: 2 of 2 have the new file\n");
+  expect(output).toContain("web@.service: 2 of 2 updated\n");
 });
 
 it("tells how a unit failed, by its own words alone", () => {

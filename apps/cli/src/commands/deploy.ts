@@ -26,18 +26,22 @@ interface RollbackOptions extends GivenWaitOptions {
 /** deploy, promote, rollback: a new unit file for all instances, a few at a time. */
 export function addRollouts(program: Command, context: (command: Command) => Context): void {
   blocking(program.command("deploy <file>"))
-    .description("give a unit, or all instances of a template, a new file, a few at a time")
-    .option("--at-once <n>", "units that may be on their way", "1")
-    .option("--healthy <span>", "a unit must be well for so long before the next one's turn", "5s")
-    .option("--deadline <span>", "a unit that is not well after so long has failed", "5min")
-    .option("--canary <n>", "stop after so many until it is promoted", "0")
-    .option("--no-revert", "when a unit fails, stop there instead of going back")
+    .description("roll out a new file to a unit or to all instances of a template")
+    .option("--at-once <n>", "maximum number of units to update concurrently", "1")
+    .option(
+      "--healthy <span>",
+      "time for which a unit must stay healthy before the next is updated",
+      "5s",
+    )
+    .option("--deadline <span>", "time limit for a unit to become healthy", "5min")
+    .option("--canary <n>", "pause after this many units until flotilla promote", "0")
+    .option("--no-revert", "if a unit fails, stop the rollout instead of rolling back")
     .addOption(formatOption())
     .action((file: string, options: DeployOptions, command: Command) =>
       deploy(context(command), file, options),
     );
   tells(waiting(program.command("rollout <unit>")))
-    .description("how far the newest rollout is; with --wait until it is over")
+    .description("show the latest rollout's progress; --wait waits until it finishes")
     .action(async (unit: string, options: GivenWaitOptions, command: Command) => {
       const own = context(command);
       const rollout = await own.api.rollout(unitArgument(unit).name.name);
@@ -47,7 +51,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
       else await own.output.show(rollout, () => progressText(own, rollout));
     });
   blocking(program.command("promote <unit>"))
-    .description("let a rollout go on after its canaries")
+    .description("resume a rollout that is paused after its canaries")
     .addOption(formatOption())
     .action((unit: string, options: GivenWaitOptions, command: Command) =>
       turn(context(command), unit, "promote", options),
@@ -121,7 +125,7 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
   if (content === undefined) {
     throw new CliError(`there is no file ${unit.path}`, {
       code: "unknown-unit",
-      hint: "give the path of the unit file that is new",
+      hint: "give the path of the new unit file",
     });
   }
   const rollout = await context.api.putRollout(unit.name.name, {
@@ -157,7 +161,7 @@ async function follow(
       // Instances may be added meanwhile.
       const total = now.units.length;
       const updated = now.units.filter((unit) => unit.updated).length;
-      if (updated !== told) await tell(`${name}: ${updated} of ${total} have the new file\n`);
+      if (updated !== told) await tell(`${name}: ${updated} of ${total} updated\n`);
       told = updated;
       const goesOn = now.phase === "running" || now.phase === "reverting";
       if (!goesOn) return { value: now };
@@ -176,7 +180,7 @@ async function follow(
     throw new CliError(`${name} was not deployed: ${last.reason}`, {
       code: "rollout-failed",
       details: await lastWords(context, last, began),
-      hint: `flotilla status and flotilla journal tell more of the unit`,
+      hint: "see flotilla status and flotilla journal for details",
     });
   }
 }
@@ -195,7 +199,7 @@ async function progressText(context: Context, rollout: RolloutInfo): Promise<str
 function endText({ name, phase, reason }: RolloutInfo): string {
   const end = `Rollout of ${name} is ${phase}${reason ? `: ${reason}` : ""}\n`;
   if (phase !== "paused") return end;
-  return `${end}Go on with flotilla promote ${name}, or back with flotilla rollback ${name}\n`;
+  return `${end}Continue with flotilla promote ${name}, or undo it with flotilla rollback ${name}\n`;
 }
 
 /** Lines of a failed unit's own that its error is told with, and how far back they are looked for. */

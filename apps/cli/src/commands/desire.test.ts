@@ -70,7 +70,7 @@ it("replaces no file of a unit that runs unless it is to run", async () => {
   await bringTo(context, [file], "inactive", { ...options, verb: "submit" });
   expect(put).toHaveBeenLastCalledWith("web.service", { desired: "launched" });
   expect(said).toEqual([
-    `WARNING: unit web.service in the cluster differs from ${file}; start --replace takes the file`,
+    `WARNING: unit web.service in the cluster differs from ${file}; use start --replace to apply the file`,
   ]);
   await bringTo(context, [file], "launched", { ...options, verb: "start" });
   expect(put.mock.lastCall?.[1].content).toContain("/bin/new");

@@ -98,7 +98,7 @@ async function take(
 /** What reads units takes `web@` for all instances; what changes them, for the template itself. */
 export function instancesHint(verb: string, name: string): string | undefined {
   const [, prefix] = /^(.*@)\.\w+$/.exec(name) ?? [];
-  return prefix && `it is a template: flotilla ${verb} '${prefix}*' takes its instances`;
+  return prefix && `it is a template: flotilla ${verb} '${prefix}*' selects its instances`;
 }
 
 /** Of a unit that is not in the cluster, and need not be for what is asked. */
@@ -120,7 +120,7 @@ async function put(
   }
   const replaces = body.content !== undefined && known?.content !== body.content;
   if (known?.current === "launched" && replaces && body.desired === "launched") {
-    context.warn(`unit ${name} runs: it is stopped and started with the new content`);
+    context.warn(`unit ${name} is running and will be restarted with the new content`);
   }
   return tellWarnings(context, await context.api.put(name, body));
 }
@@ -174,7 +174,9 @@ export async function wish(
   }
   if (file !== undefined) {
     const how = isBusy ? `${VERBS[known.desired]} --replace` : "--replace";
-    warn(`WARNING: unit ${name} in the cluster differs from ${unit.path}; ${how} takes the file`);
+    warn(
+      `WARNING: unit ${name} in the cluster differs from ${unit.path}; use ${how} to apply the file`,
+    );
   } else {
     // Shared drop-ins, such as a template's, say nothing about this unit in particular.
     const unused = dropInsOf(dropInOwner(unit, hasContainerSection(known.content))).find(

@@ -35,11 +35,11 @@ async function remove(context: UnitContext, name: string): Promise<string | unde
 }
 
 async function untilGone(context: UnitContext, name: string, wait: WaitOptions): Promise<void> {
-  await poll(context, `${name} to be gone`, wait, async () => {
+  await poll(context, `${name} to be removed`, wait, async () => {
     const left = (await context.api.states()).filter((state) => state.name === name);
     const [first] = left;
     return first === undefined
       ? { value: undefined }
-      : { waiting: `${left.length} machines still have it (${first.active})` };
+      : { waiting: `still loaded on ${left.length} machines (${first.active})` };
   });
 }

@@ -3,5 +3,5 @@ import { discoveryCommand } from "./discovery.js";
 
 it("gives machines no URL that leads each to itself", async () => {
   const run = discoveryCommand().parseAsync(["--listen", "0.0.0.0:0"], { from: "user" });
-  await expect(run).rejects.toThrow("would send each machine to itself");
+  await expect(run).rejects.toThrow("other machines cannot connect to");
 });

@@ -6,9 +6,13 @@ import { numberOption } from "../number-option.js";
 /** discovery: where the first machines of a cluster find each other. */
 export function discoveryCommand(): Command {
   return new Command("discovery")
-    .description("bring the first machines of a new cluster together; runs until it is stopped")
-    .option("--size <count>", "members that the store begins with", "3")
-    .option("--listen <address>", "where the machines reach this one, IP:PORT", "127.0.0.1:8087")
+    .description("run a discovery service that bootstraps a new cluster, until Ctrl-C")
+    .option("--size <count>", "initial number of store members", "3")
+    .option(
+      "--listen <address>",
+      "address at which the machines reach this service, IP:PORT",
+      "127.0.0.1:8087",
+    )
     .action(({ size, listen }: { size: string; listen: string }) =>
       serve(numberOption("--size", size), listen),
     );
@@ -22,24 +26,24 @@ async function serve(size: number, listen: string): Promise<void> {
     throw new CliError(`--listen: "${listen}" is not IP:PORT`, { exitCode: 2 });
   }
   if (host === "0.0.0.0" || host === "::") {
-    throw new CliError(`--listen: ${host} would send each machine to itself`, {
+    throw new CliError(`--listen: other machines cannot connect to ${host}`, {
       exitCode: 2,
-      hint: "give the address at which they reach this one",
+      hint: "give an address at which they can reach this machine",
     });
   }
   const { startDiscoveryService } = await import("@flotilla/discovery");
   const say = (text: string): void => void process.stdout.write(`${text}\n`);
   const onMember = (member: string, count: number): void => {
     say(`${count} of ${size}: ${member}`);
-    if (count === size) say("All are here: stop this (Ctrl-C) once they are up.");
+    if (count === size) say("All members have registered. Press Ctrl-C once they are up.");
   };
   const service = await startDiscoveryService({ host, port, onMember }).catch((error) => {
     throw new CliError(messageOf(error), { hint: "choose another address with --listen" });
   });
-  say(`Start ${size} machines, each with a --name of its own, and all with
-
-  --discovery ${service.createToken(size)}
-`);
+  say(
+    `Start ${size} machines, each with a unique --name and with\n\n  --discovery ` +
+      `${service.createToken(size)}\n`,
+  );
   await new Promise<void>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, resolve);
   });

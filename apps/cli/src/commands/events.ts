@@ -14,9 +14,9 @@ const BACK = 20_000;
 export function addEvents(program: Command, context: (command: Command) => Context): void {
   program
     .command("events [units...]")
-    .description("what changed in the cluster: units, their places and states, machines, leaders")
-    .option("-f, --follow", "go on with new events", false)
-    .option("-n, --lines <n>", "last events to show", "20")
+    .description("show cluster events: units, placements, states, machines and leaders")
+    .option("-f, --follow", "keep printing new events", false)
+    .option("-n, --lines <n>", "number of recent events to show", "20")
     .addOption(formatOption())
     .action((units: string[], options: EventsOptions, command: Command) =>
       events(context(command), units, options),
@@ -81,17 +81,17 @@ function what(event: ClusterEvent, on: SayMachine): string {
     case "unit-removed":
       return `${event.unit} ${event.type.slice(5)}`;
     case "unit-wanted":
-      return `${event.unit} is to be ${event.desired}`;
+      return `${event.unit} has the desired state ${event.desired}`;
     case "unit-scheduled":
       return `${event.unit} scheduled to ${on(event.machine)}: ${event.reason}`;
     case "unit-unscheduled":
-      return `${event.unit} taken off ${on(event.machine)}`;
+      return `${event.unit} unscheduled from ${on(event.machine)}`;
     case "unit-state": {
       const health = event.health === undefined ? "" : `, ${event.health}`;
       return `${event.unit} is ${event.active} (${event.sub}${health}) on ${on(event.machine)}`;
     }
     case "unit-gone":
-      return `${event.unit} is gone from ${on(event.machine)}`;
+      return `${event.unit} was unloaded from ${on(event.machine)}`;
     case "machine-joined":
     case "machine-changed":
     case "machine-left":
@@ -102,8 +102,8 @@ function what(event: ClusterEvent, on: SayMachine): string {
       return `rollout of ${event.unit} is ${event.phase}${event.reason ? `: ${event.reason}` : ""}`;
     case "engine":
       return event.machine === undefined
-        ? "no engine leads"
-        : `the engine of ${on(event.machine)} leads`;
+        ? "the engine has no leader"
+        : `${on(event.machine)} is the engine leader`;
     case "ready":
       return "ready";
   }

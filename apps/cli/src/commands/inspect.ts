@@ -22,31 +22,36 @@ import { JOURNAL_FORMATS, journalText } from "./journal/line-text.js";
 /** cat, status, journal, explain, cluster. */
 export function addInspection(program: Command, context: ContextOf): void {
   tells(program.command("cat <unit>"))
-    .description("print a unit file, byte for byte")
+    .description("print a unit file exactly as it was submitted")
     .action((unit: string, _: unknown, command: Command) => cat(context(command), unit));
   tells(program.command("status <units...>"))
-    .description("what a unit does, where, and its last lines; exit code 3 where one does not run")
+    .description(
+      "show a unit's state, machine and recent log lines; exits with 3 if it is not running",
+    )
     .addOption(ignored("--ssh-port <port>"))
     .action((units: string[], _: unknown, command: Command) => status(context(command), units));
   program
     .command("journal <units...>")
     .alias("logs")
-    .description("what units wrote; of a template, all its instances")
-    .option("-l, --lines <n>", 'last lines to show, or "all"; 10 when absent, all with --since')
-    .option("-n, --tail <n>", "the same, as other tools call it")
-    .option("--since <time>", 'from then on: 10min, today, "2026-12-23 10:00"')
-    .option("-f, --follow", "go on with new lines", false)
-    .option("--sudo", "taken for fleetctl's sake: the journal needs none", false)
+    .description("print the logs of units; a template selects all of its instances")
+    .option(
+      "-l, --lines <n>",
+      'number of recent lines, or "all" (default: 10, or all with --since)',
+    )
+    .option("-n, --tail <n>", "alias of --lines")
+    .option("--since <time>", 'show lines since this time: 10min, today, "2026-12-23 10:00"')
+    .option("-f, --follow", "keep printing new lines", false)
+    .option("--sudo", "accepted for fleetctl compatibility; has no effect", false)
     .addOption(ignored("--ssh-port <port>"))
     .addOption(formatOption(JOURNAL_FORMATS))
     .action((units: string[], options: JournalCommandOptions, command: Command) =>
       journal(context(command), units, options),
     );
   tells(program.command("explain <unit>"))
-    .description("why a unit is where it is, or nowhere")
+    .description("explain a unit's placement, or why it has no machine")
     .action((unit: string, _: unknown, command: Command) => explain(context(command), unit));
   tells(program.command("cluster"))
-    .description("who answers, and who leads")
+    .description("show the cluster ID, the responding machine and the current leaders")
     .action((_: unknown, command: Command) => cluster(context(command)));
 }
 
@@ -139,7 +144,7 @@ async function explain(context: Context, arg: string): Promise<void> {
     const lines = explanation.machines.map(({ fits, reasons, choice, load }, i) => {
       const order = choice === undefined ? "" : `, choice ${choice}`;
       const verdict = fits
-        ? `fits${order}, ${load} ${load === 1 ? "unit" : "units"} there`
+        ? `fits${order}, has ${load} ${load === 1 ? "unit" : "units"}`
         : reasons.join("; ");
       return `  ${names[i]?.padEnd(width)}  ${verdict}`;
     });

@@ -7,12 +7,12 @@ import { fromAnyMember, openStore } from "./open-store.js";
 
 /** `flotilla kv`: the store behind the cluster. */
 export function addKv(program: Command, context: ContextOf): void {
-  const kv = program.command("kv").description("the store behind the cluster");
+  const kv = program.command("kv").description("read and write the cluster's key-value store");
   const prefix = (command: Command): Command =>
-    command.option("--prefix", "all keys that begin with KEY", false);
+    command.option("--prefix", "select all keys that start with KEY", false);
   prefix(tells(kv.command("get <key>")))
     .description("print keys and values")
-    .option("--print-value-only", "values alone", false)
+    .option("--print-value-only", "print only values", false)
     .action(
       (key: string, options: { prefix: boolean; printValueOnly: boolean }, command: Command) =>
         kvGet(context(command), key, {
@@ -26,18 +26,18 @@ export function addKv(program: Command, context: ContextOf): void {
       kvPut(context(command), key, value),
     );
   prefix(tells(kv.command("del <key>")))
-    .description("delete keys, and tell how many")
+    .description("delete keys and print how many were deleted")
     .action((key: string, options: { prefix: boolean }, command: Command) =>
       kvDelete(context(command), key, options),
     );
   prefix(tells(kv.command("watch <key>")))
-    .description("print changes as they come, until stopped")
-    .option("--rev <revision>", "begin with this revision")
+    .description("print changes as they happen, until Ctrl-C")
+    .option("--rev <revision>", "start at this revision")
     .action((key: string, options: { prefix: boolean; rev?: string }, command: Command) =>
       kvWatch(context(command), key, { prefix: options.prefix, revision: options.rev }),
     );
   tells(kv.command("save <file>"))
-    .description("save all of it in a file, for flotillad --restore or etcd")
+    .description("save a backup of the store, for flotillad --restore or etcd")
     .action((file: string, _: unknown, command: Command) => kvSave(context(command), file));
 }
 
@@ -57,7 +57,7 @@ async function kvGet(
     kvs.map((kv) => pairText(kv, valueOnly)).join(""),
   );
   if (kvs.length === 0 && !prefix) {
-    throw new CliError(`key "${key}" is not there`, { code: "not-found" });
+    throw new CliError(`key "${key}" does not exist`, { code: "not-found" });
   }
 }
 
@@ -90,7 +90,7 @@ async function kvWatch(
   { prefix, revision }: KvOptions & { readonly revision: string | undefined },
 ): Promise<void> {
   if (revision !== undefined && !/^\d+$/.test(revision)) {
-    throw new CliError(`--rev: "${revision}" is no revision`, { exitCode: 2 });
+    throw new CliError(`--rev: "${revision}" is not a valid revision`, { exitCode: 2 });
   }
   await using store = await openStore(context);
   const start = revision === undefined ? {} : { startRevision: Number(revision) };

@@ -27,7 +27,7 @@ it("has a word on units that are named and not there", async () => {
   addLists(program, () => context);
   await program.parseAsync(["list-units", "web@", "db"], { from: "user" });
   expect(said).toEqual([
-    "WARNING: there is no db",
+    "WARNING: unit db does not exist",
     expect.stringMatching(/\nweb@1\.service\t[^\n]*$/),
   ]);
 });

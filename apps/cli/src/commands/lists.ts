@@ -20,9 +20,9 @@ export function addLists(program: Command, context: ContextOf): void {
       .command(verb)
       .description(what)
       .addOption(formatOption())
-      .option("--fields <names>", "columns, with commas", fields)
-      .option("-l, --full", "IDs and hashes in full", false)
-      .option("--no-legend", "no heading")
+      .option("--fields <names>", "comma-separated columns", fields)
+      .option("-l, --full", "do not shorten IDs and hashes", false)
+      .option("--no-legend", "omit the heading")
       .action((...given: unknown[]) => {
         // Only some take arguments, which commander gives before the options.
         const command = given.at(-1) as Command;
@@ -38,14 +38,14 @@ export function addLists(program: Command, context: ContextOf): void {
   };
   list(
     "list-units [units...]",
-    "the state of units on machines",
+    "list units with their machines and states",
     "unit,machine,active,sub",
     "unit,machine,load,active,sub,hash",
     listUnits,
   );
   list(
     "list-unit-files [units...]",
-    "the unit files of the cluster",
+    "list the cluster's unit files",
     "unit,hash,dstate,state,target",
     "unit,hash,dstate,state,target,global,desc",
     listUnitFiles,
@@ -58,7 +58,13 @@ export function addLists(program: Command, context: ContextOf): void {
     listMachines,
   );
   const columns = "service,address,instance";
-  list("services", "endpoints registered in discovery", columns, columns, listServices);
+  list(
+    "services",
+    "list the endpoints registered in service discovery",
+    columns,
+    columns,
+    listServices,
+  );
 }
 
 interface ListOptions {
@@ -79,7 +85,7 @@ function ofUnits<Row extends { readonly name: string }>(
   const selections = units.map((unit) => new Selection([unit]));
   for (const [i, selection] of selections.entries()) {
     if (!rows.some(({ name }) => selection.concerns(name)))
-      warn(`WARNING: there is no ${units[i]}`);
+      warn(`WARNING: unit ${units[i]} does not exist`);
   }
   return rows.filter(({ name }) => selections.some((each) => each.concerns(name)));
 }

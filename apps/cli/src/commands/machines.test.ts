@@ -112,6 +112,6 @@ it("tells which machines stay cordoned where one cannot be drained", async () =>
   });
   await expect(drained).rejects.toThrow("gave up waiting for n-a to be empty");
   expect(said).toEqual([
-    "not drained, but cordoned: n-b. Go on with flotilla drain n-b, or undo it with flotilla uncordon n-b",
+    "cordoned but not drained: n-b. Continue with flotilla drain n-b, or undo it with flotilla uncordon n-b",
   ]);
 });

@@ -14,15 +14,17 @@ export function addMachines(program: Command, context: ContextOf): void {
   for (const verb of ["cordon", "uncordon"] as const) {
     tells(program.command(`${verb} <machine...>`))
       .description(
-        verb === "cordon" ? "let a machine take no more units" : "let it take units again",
+        verb === "cordon"
+          ? "stop scheduling new units on a machine"
+          : "resume scheduling units on a machine",
       )
       .action((names: string[], _: unknown, command: Command) =>
         setCordon(context(command), names, verb === "cordon"),
       );
   }
   tells(blocking(program.command("drain <machine...>")))
-    .description("move a machine's units to others; uncordon lets it take units again")
-    .option("--at-once <n>", "units that may be on their way", "1")
+    .description("cordon a machine and move its units to others; undo with uncordon")
+    .option("--at-once <n>", "maximum number of units to move concurrently", "1")
     .action((names: string[], options: GivenWaitOptions & { atOnce: string }, command: Command) =>
       drain(context(command), names, {
         ...waitOptions(options),
@@ -30,8 +32,8 @@ export function addMachines(program: Command, context: ContextOf): void {
       }),
     );
   tells(blocking(program.command("rebalance")))
-    .description("move units that run well, to even the machines out")
-    .option("--at-most <n>", "units that may move, 1 to 1000", "10")
+    .description("move healthy units to even out the load on the machines")
+    .option("--at-most <n>", "maximum number of units to move, 1 to 1000", "10")
     .action((options: GivenWaitOptions & { atMost: string }, command: Command) =>
       rebalance(context(command), {
         ...waitOptions(options),
@@ -55,7 +57,7 @@ async function setCordon(
   cordoned: boolean,
 ): Promise<void> {
   const availability = cordoned ? "cordoned" : "active";
-  const what = cordoned ? "takes no more units" : "takes units";
+  const what = cordoned ? "is cordoned" : "is uncordoned";
   await oneByOne(context, await machinesOf(context, names), async (machine) => {
     await context.api.setAvailability(machine.id, { availability });
     return { availability, text: `Machine ${legend(context, machine)} ${what}\n` };
@@ -93,7 +95,10 @@ async function drain(
 
 /** As kubectl leaves them: who mends what kept one machine goes on with the others. */
 function cordonedStill(names: string): string {
-  return `not drained, but cordoned: ${names}. Go on with flotilla drain ${names}, or undo it with flotilla uncordon ${names}`;
+  return (
+    `cordoned but not drained: ${names}. Continue with flotilla drain ${names}, or undo it ` +
+    `with flotilla uncordon ${names}`
+  );
 }
 
 /** A few units at a time; waits until the machine has none but global ones. */
@@ -121,7 +126,7 @@ async function drainOne(
     for (const unit of gone) await tell(await whereTo(context, unit, machine));
     const [first] = left;
     if (first === undefined) return { value: undefined };
-    const number = left.length === 1 ? "" : `${left.length} units are there still: `;
+    const number = left.length === 1 ? "" : `${left.length} units remain: `;
     most = Math.max(most, left.length);
     return {
       waiting: `${number}${await whyHere(context, first, machine.id)}`,
@@ -200,9 +205,9 @@ async function whereTo(context: Context, unit: string, { name }: MachineInfo): P
 /** A unit that no other machine takes keeps a drain from its end for good. */
 async function whyHere({ api }: Context, unit: string, machine: string): Promise<string> {
   const others = (await api.explain(unit)).machines.filter((each) => each.machine !== machine);
-  if (others.some(({ fits }) => fits)) return `${unit} moves`;
+  if (others.some(({ fits }) => fits)) return `${unit} is moving`;
   const reasons = [...new Set(others.flatMap((each) => each.reasons))];
-  return `${unit} has nowhere to go: ${reasons.join("; ") || "there is no other machine"}`;
+  return `${unit} fits no other machine: ${reasons.join("; ") || "there is no other machine"}`;
 }
 
 /**
@@ -245,7 +250,8 @@ async function untilMoved(
     });
     const [first] = left;
     if (first === undefined) return { value: undefined };
-    const reason = units.find(({ name }) => name === first.unit)?.unplaced ?? "it is on its way";
+    const reason =
+      units.find(({ name }) => name === first.unit)?.unplaced ?? "the move is in progress";
     return { waiting: `${first.unit}: ${reason}`, share: 1 - left.length / moves.length };
   });
 }

@@ -8,18 +8,16 @@ import { openStore } from "./open-store.js";
 
 /** member: the machines that keep the store; to grow the cluster by one, and to replace one that is lost. */
 export function addMember(program: Command, context: (command: Command) => Context): void {
-  const member = program
-    .command("member")
-    .description("the store's members: add one before its machine starts, remove one that is lost");
+  const member = program.command("member").description("list, add and remove the store's members");
   member
     .command("list")
     .alias("ls")
-    .description("who keeps the store")
+    .description("list the store's members")
     .addOption(formatOption())
     .action((_: unknown, command: Command) => list(context(command)));
   member
     .command("add <name> <peer-url>")
-    .description("let a new machine in, and print how it is started: add n4 http://10.0.0.4:2380")
+    .description("add a member and print its flotillad command: add n4 http://10.0.0.4:2380")
     .addOption(formatOption())
     .action((name: string, peerUrl: string, _: unknown, command: Command) =>
       add(context(command), name, peerUrl),
@@ -27,7 +25,7 @@ export function addMember(program: Command, context: (command: Command) => Conte
   member
     .command("remove <member>")
     .alias("rm")
-    .description("take a member out for good, by name or ID; its units move")
+    .description("remove a member permanently, by name or ID; its units are rescheduled")
     .addOption(formatOption())
     .action((which: string, _: unknown, command: Command) => remove(context(command), which));
 }
@@ -50,8 +48,8 @@ async function list(context: Context): Promise<void> {
 
 async function add(context: Context, name: string, peerUrl: string): Promise<void> {
   if (!/^https?:\/\/[^\s/]+:\d+$/.test(peerUrl)) {
-    throw new CliError(`"${peerUrl}" is no address of a member`, {
-      hint: "give the new machine's --listen-peer as http://HOST:PORT, with TLS https",
+    throw new CliError(`"${peerUrl}" is not a valid peer URL`, {
+      hint: "give the new machine's --listen-peer as http://HOST:PORT, or https://HOST:PORT with TLS",
       exitCode: 2,
     });
   }
@@ -78,10 +76,9 @@ async function add(context: Context, name: string, peerUrl: string): Promise<voi
   const command = lines.join(" \\\n    ");
   await context.output.show(
     { id: added.id.toString(16), name, peerUrl, command },
-    ({ id }) => `Member ${id} is let in. On its machine, with an empty data directory:
-
-  ${command}
-`,
+    ({ id }) =>
+      `Member ${id} was added. Run this on its machine, with an empty data directory:\n\n  ` +
+      `${command}\n`,
   );
 }
 
@@ -92,7 +89,8 @@ async function remove(context: Context, which: string): Promise<void> {
     name === which || id.toString(16) === which;
   const [found, ...more] = members.filter(isMeant);
   if (found === undefined || more.length > 0) {
-    const what = found === undefined ? "is no member" : `is the name of ${more.length + 1} members`;
+    const what =
+      found === undefined ? "is not a member" : `is the name of ${more.length + 1} members`;
     throw new CliError(`"${which}" ${what} of the store`, {
       hint: "flotilla member list shows their names and IDs",
     });
@@ -102,6 +100,6 @@ async function remove(context: Context, which: string): Promise<void> {
   await others.cluster.remove(found.id);
   await context.output.show(
     { id: found.id.toString(16), name: found.name, result: "removed" },
-    ({ id, name }) => `Member ${id} ${name} is removed\n`,
+    ({ id, name }) => `Member ${id} ${name} was removed\n`,
   );
 }

@@ -38,11 +38,11 @@ interface PlanOptions {
 export function addPlan(program: Command, context: (command: Command) => Context): void {
   program
     .command("plan")
-    .description("what a command would change, and why, before it does")
-    .addArgument(new Argument("<verb>", "the command to try").choices(VERBS))
-    .argument("[names...]", "its units, files or machines")
-    .option("--replace", "as of submit, load and start", false)
-    .option("--at-most <n>", "as of rebalance", "10")
+    .description("show what a command would change and why, without running it")
+    .addArgument(new Argument("<verb>", "the command to simulate").choices(VERBS))
+    .argument("[names...]", "the command's units, files or machines")
+    .option("--replace", "simulate --replace of submit, load or start", false)
+    .option("--at-most <n>", "simulate --at-most of rebalance", "10")
     .addOption(formatOption())
     .action(
       (verb: (typeof VERBS)[number], names: string[], options: PlanOptions, command: Command) =>
@@ -57,7 +57,7 @@ async function plan(
   options: PlanOptions,
 ): Promise<void> {
   if (verb !== "rebalance" && names.length === 0) {
-    throw new CliError(`plan ${verb} wants to know of what`, { exitCode: 2 });
+    throw new CliError(`plan ${verb} requires at least one name`, { exitCode: 2 });
   }
   const request = await requestOf(context, verb, names, options);
   await context.output.show(await context.api.plan(request), (result) =>
@@ -87,7 +87,8 @@ async function requestOf(
     }
     case "scale": {
       const [template = "", count = "", ...more] = names;
-      if (more.length > 0) throw new CliError("write plan scale web@ 5", { exitCode: 2 });
+      if (more.length > 0)
+        throw new CliError("for example: flotilla plan scale web@ 5", { exitCode: 2 });
       const { missing, surplus } = await instancesToScale(context, template, count);
       const { units = [] } = await requestOf(context, "start", missing, options);
       return { units, destroy: surplus };
@@ -161,7 +162,7 @@ async function planText(
     lines.push("", "Machines:", ...moves.map((move) => moveText(move, nameOf)));
   }
   if (waiting.length > 0) {
-    lines.push("", "Without a machine:");
+    lines.push("", "Cannot be placed:");
     lines.push(...waiting.map(({ unit, reason }) => `  ${unit}: ${reason}`));
   }
   const isQuiet = ({ change, restarts }: PlannedUnit): boolean => change === "none" && !restarts;
@@ -177,7 +178,7 @@ function changeText({ change, before, after, restarts }: PlannedUnit): string {
   const parts = [
     ...(before?.hash === after?.hash ? [] : ["new file"]),
     ...(before?.desired === after?.desired ? [] : [`${before?.desired} → ${after?.desired}`]),
-    ...(restarts ? ["is stopped and started"] : []),
+    ...(restarts ? ["restarted"] : []),
   ];
   return parts.join(", ");
 }
@@ -185,7 +186,7 @@ function changeText({ change, before, after, restarts }: PlannedUnit): string {
 function moveText({ unit, from, to, reason }: PlannedMove, nameOf: SayMachine): string {
   const way =
     from === undefined
-      ? `gets ${nameOf(to ?? "")}`
+      ? `is placed on ${nameOf(to ?? "")}`
       : to === undefined
         ? `leaves ${nameOf(from)}`
         : `moves from ${nameOf(from)} to ${nameOf(to)}`;

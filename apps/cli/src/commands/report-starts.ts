@@ -45,7 +45,7 @@ export async function reportStarts(
       const how = report === undefined ? "" : `: ${howItFailed(report)}`;
       const lines = report === undefined ? [] : lastLines(report);
       const often = `restarted ${state.restarts} times so far${how}`;
-      const what = `WARNING: unit ${name} ends and is started again, ${often}`;
+      const what = `WARNING: unit ${name} keeps exiting; ${often}`;
       context.warn([what, ...lines.map((line) => `  ${line}`)].join("\n"));
     }
   }
@@ -77,6 +77,6 @@ async function failure(
     hint:
       notStarted === "missing"
         ? "start the required unit, in the cluster or with systemctl on that machine; this unit then starts by itself"
-        : `flotilla status ${unit} tells more; flotilla restart ${unit} tries again`,
+        : `see flotilla status ${unit} for details; flotilla restart ${unit} tries again`,
   });
 }

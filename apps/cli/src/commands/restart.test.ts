@@ -25,7 +25,7 @@ async function restarted(
 it("goes on past a unit that is inactive", async () => {
   const { said, done } = await restarted({ "a.service": "inactive", "b.service": "launched" });
   expect(said).toEqual([
-    "WARNING: unit a.service is inactive, and not restarted; flotilla start runs it",
+    "WARNING: unit a.service is inactive and was not restarted; start it with flotilla start",
     "Unit b.service launched on 113f16a7...",
   ]);
   expect(done).toEqual(["b.service"]);

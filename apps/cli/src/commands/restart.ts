@@ -40,8 +40,8 @@ async function restartOne(
   const { api, warn, outcomes } = context;
   const { desired } = await api.unit(name);
   if (desired === "inactive") {
-    const hint = instancesHint("restart", name) ?? "flotilla start runs it";
-    warn(`WARNING: unit ${name} is inactive, and not restarted; ${hint}`);
+    const hint = instancesHint("restart", name) ?? "start it with flotilla start";
+    warn(`WARNING: unit ${name} is inactive and was not restarted; ${hint}`);
     await outcomes.add({ unit: name, result: "unchanged" });
     return undefined;
   }
@@ -56,8 +56,8 @@ async function restartOne(
   }
   const { machine, result } = await restarted(api, name, options);
   if (result !== "done") {
-    throw new CliError(`restart of ${name} on ${machine.slice(0, 8)}... ended: ${result}`, {
-      hint: `flotilla status ${name} tells more`,
+    throw new CliError(`restart of ${name} on ${machine.slice(0, 8)}... failed: ${result}`, {
+      hint: `see flotilla status ${name} for details`,
     });
   }
   const unit = await api.unit(name);
@@ -79,12 +79,9 @@ async function restarted(
 ): Promise<RestartResult> {
   const left = Math.ceil(deadline - performance.now());
   if (left <= 0) {
-    throw new CliError(
-      `${name} was not restarted: the time of --timeout was over before its turn`,
-      {
-        hint: "restart it again, with a longer --timeout for all together",
-      },
-    );
+    throw new CliError(`${name} was not restarted: --timeout expired before its turn`, {
+      hint: "restart it again with a longer --timeout, which covers all units together",
+    });
   }
   using progress = new Progress(process.stderr);
   progress.show(`waiting for ${name} to restart`, share);

@@ -34,7 +34,10 @@ export async function instancesToScale(
 ): Promise<{ readonly missing: string[]; readonly surplus: string[] }> {
   const { name: template, path } = unitArgument(arg);
   if (!template.isTemplate) {
-    throw new CliError(`${template.name} is no template`, { hint: "write web@", exitCode: 2 });
+    throw new CliError(`${template.name} is not a template`, {
+      hint: "give a template name such as web@",
+      exitCode: 2,
+    });
   }
   if (!/^\d+$/.test(count)) {
     throw new CliError(`"${count}" is not a number of instances`, { exitCode: 2 });

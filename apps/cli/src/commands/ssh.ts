@@ -16,12 +16,12 @@ interface SshCommandOptions {
 /** `flotilla ssh`: a shell, or one command, on a machine or where a unit runs. */
 export function sshCommand(context: (command: Command) => Context): Command {
   return new Command("ssh")
-    .description("a shell or a command on a machine, or where a unit runs")
-    .argument("[words...]", "machine ID, machine name or unit; then the command")
-    .option("-m, --machine <id>", "the machine")
-    .option("-u, --unit <name>", "the unit whose machine it is")
-    .option("-A, --forward-agent", "let the machine use this one's ssh agent", false)
-    .option("--ssh-port <port>", "port of the machines' ssh", "22")
+    .description("open a shell or run a command on a machine, or on a unit's machine")
+    .argument("[words...]", "machine ID, machine name or unit, followed by the command")
+    .option("-m, --machine <id>", "connect to this machine")
+    .option("-u, --unit <name>", "connect to the machine that runs this unit")
+    .option("-A, --forward-agent", "forward the local SSH agent to the machine", false)
+    .option("--ssh-port <port>", "SSH port of the machine", "22")
     .action(async (words: string[], options: SshCommandOptions, command: Command) => {
       await ssh(context(command), words, options);
     });
@@ -30,7 +30,7 @@ export function sshCommand(context: (command: Command) => Context): Command {
 async function ssh(context: Context, words: string[], options: SshCommandOptions): Promise<void> {
   const { machine, unit, forwardAgent, sshPort } = options;
   if (machine !== undefined && unit !== undefined) {
-    throw new CliError("--machine and --unit name one machine twice", { exitCode: 2 });
+    throw new CliError("--machine and --unit cannot be used together", { exitCode: 2 });
   }
   const named = machine !== undefined || unit !== undefined;
   const target = await findTarget(context, options, named ? undefined : words[0]);
@@ -50,9 +50,7 @@ async function ssh(context: Context, words: string[], options: SshCommandOptions
   );
   const code = await new Promise<number>((resolve, reject) => {
     child.once("error", (error) => {
-      reject(
-        new CliError(`ssh cannot be run: ${error.message}`, { hint: "install openssh-client" }),
-      );
+      reject(new CliError(`cannot run ssh: ${error.message}`, { hint: "install openssh-client" }));
     });
     child.once("exit", (status, signal) => resolve(signal === null ? (status ?? 1) : 1));
   });
@@ -68,19 +66,19 @@ async function findTarget(
   if (unit !== undefined) return machineOfUnit(api, unit);
   const text = machine ?? word;
   if (text === undefined) {
-    throw new CliError("ssh: name a machine or a unit", { exitCode: 2 });
+    throw new CliError("ssh: a machine or a unit is required", { exitCode: 2 });
   }
   const byMachine = await findMachine(api, text);
   const isUnit =
     machine === undefined && (await api.findUnit(text.includes(".") ? text : `${text}.service`));
   if (byMachine !== undefined && isUnit) {
     throw new CliError(`"${text}" is both a machine and a unit`, {
-      hint: "say which with --machine or --unit",
+      hint: "choose one with --machine or --unit",
     });
   }
   if (byMachine !== undefined) return byMachine;
   if (isUnit) return machineOfUnit(api, text);
   throw new CliError(`"${text}" is neither a machine nor a unit`, {
-    hint: "flotilla list-machines and flotilla list-unit-files show what there is",
+    hint: "flotilla list-machines and flotilla list-unit-files list them",
   });
 }

@@ -8,16 +8,16 @@ import { spanOption } from "../span-option.js";
 
 /** `flotilla token`: who may do what over the network. */
 export function addTokens(program: Command, context: (command: Command) => Context): void {
-  const token = program.command("token").description("tokens for nodes that ask who you are");
+  const token = program.command("token").description("manage API tokens");
   token
     .command("create <name>")
-    .description("make a token and print it, this once")
+    .description("create a token and print it; it cannot be shown again")
     .addOption(
-      new Option("--role <role>", "look, change units as well, or do everything")
+      new Option("--role <role>", "read: view only; deploy: also change units; admin: full access")
         .choices(["read", "deploy", "admin"])
         .default("read"),
     )
-    .option("--expires <span>", "how long it holds, as 30d; until it is revoked when absent")
+    .option("--expires <span>", "lifetime of the token, such as 30d (default: until it is revoked)")
     .addOption(formatOption())
     .action((name: string, options: { role: Role; expires?: string }, command: Command) =>
       create(context(command), name, options),
@@ -25,14 +25,14 @@ export function addTokens(program: Command, context: (command: Command) => Conte
   token
     .command("list")
     .alias("ls")
-    .description("tokens that hold, without their secrets")
-    .option("--fields <names>", "columns, with commas", "id,name,role,created,expires")
-    .option("--no-legend", "no heading")
+    .description("list the valid tokens, without their secrets")
+    .option("--fields <names>", "comma-separated columns", "id,name,role,created,expires")
+    .option("--no-legend", "omit the heading")
     .addOption(formatOption())
     .action((options: { fields: string }, command: Command) => list(context(command), options));
   token
     .command("revoke <tokens...>")
-    .description("end tokens at once, given by their IDs, or by names that no other has")
+    .description("revoke tokens immediately, by ID or unique name")
     .addOption(formatOption())
     .action((tokens: string[], _: unknown, command: Command) => revoke(context(command), tokens));
 }

@@ -27,16 +27,16 @@ const COLUMNS: Columns<Row> = {
 export function addTop(program: Command, context: (command: Command) => Context): void {
   program
     .command("top")
-    .description("CPU, memory and tasks of units on all machines, the busiest first")
-    .option("--interval <seconds>", "between two looks", "2")
-    .option("--once", "look once, as where the output is no terminal", false)
+    .description("show CPU, memory and tasks of units on all machines, busiest first")
+    .option("--interval <seconds>", "refresh interval in seconds", "2")
+    .option("--once", "print once and exit (the default if the output is not a terminal)", false)
     .addOption(formatOption())
     .action(
       async (options: { interval: string; once: boolean; output: string }, command: Command) => {
         const { api, output } = context(command);
         const pause = Number(options.interval) * 1_000;
         if (!(pause >= 100)) {
-          throw new CliError(`--interval: "${options.interval}" is no number of seconds from 0.1`, {
+          throw new CliError(`--interval: "${options.interval}" must be at least 0.1 seconds`, {
             exitCode: 2,
           });
         }

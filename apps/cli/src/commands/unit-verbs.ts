@@ -17,7 +17,7 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
   type Options = GivenWaitOptions & { readonly replace: boolean };
   const bring = (verb: string, what: string, state: DesiredState): void => {
     blocking(ofUnits(program, verb).description(what))
-      .option("--replace", "take the local file although the cluster has another content", false)
+      .option("--replace", "replace the cluster's unit file if the local file differs", false)
       .addOption(ignored("--sign"))
       .action((units: string[], options: Options, command: Command) => {
         const { replace } = options;
@@ -43,24 +43,26 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
       (own, units, options) => takeTo(own, units, state, { ...waitOptions(options), verb }),
       ({ desired }) => desired !== "inactive",
     );
-  bring("submit", "bring unit files into the cluster", "inactive");
-  bring("load", "give units a machine, without starting them", "loaded");
-  bring("start", "run units somewhere in the cluster", "launched");
-  take("stop", "stop units; they stay loaded where they are", "loaded");
-  take("unload", "stop units and take them off their machines", "inactive");
+  bring("submit", "upload unit files to the cluster", "inactive");
+  bring("load", "schedule units to machines without starting them", "loaded");
+  bring("start", "schedule and start units", "launched");
+  take("stop", "stop units; they stay loaded on their machines", "loaded");
+  take("unload", "stop units and unschedule them", "inactive");
   change(
     blocking(ofUnits(program, "destroy").description("remove units from the cluster")),
     (own, units, options) => destroy(own, units, waitOptions(options)),
   );
   change(
     blocking(ofUnits(program, "restart")).description(
-      "stop and start units where they are; start those that are only loaded",
+      "restart units on their machines; start those that are only loaded",
     ),
     (own, units, options) => restart(own, units, waitOptions(options)),
     ({ desired }) => desired !== "inactive",
   );
   program.command("verify [units...]", { hidden: true }).action(() => {
-    throw new CliError("units are not signed, so there is nothing to verify", { exitCode: 2 });
+    throw new CliError("accepted for fleetctl compatibility; units are not signed", {
+      exitCode: 2,
+    });
   });
 }
 
@@ -73,7 +75,7 @@ function ofUnits(program: Command, verb: string): Command {
 
 export function addScale(program: Command, context: ContextOf): void {
   tells(blocking(program.command("scale <template> <count>")))
-    .description("run so many instances of a template: scale web@ 5")
+    .description("set the number of instances of a template: scale web@ 5")
     .action((template: string, count: string, options: GivenWaitOptions, command: Command) =>
       withOutcomes(context(command), (own) => scale(own, template, count, waitOptions(options))),
     );

@@ -14,19 +14,20 @@ export interface GivenWaitOptions {
 /** Gives a verb the options by which it waits longer, or not at all. */
 export function blocking(command: Command): Command {
   return waiting(command)
-    .option("--no-wait", "do not wait until it is so")
-    .option("--no-block", "the same, as fleetctl calls it");
+    .option("--no-wait", "return without waiting for the result")
+    .option("--no-block", "alias of --no-wait, as in fleetctl");
 }
 
 /** Those of a verb that cannot but wait. */
 export function waiting(command: Command): Command {
   return command
-    .option("--wait", "wait until it is so, as without this option; for global units, too")
+    .option("--wait", "wait for the result (the default), and also for global units")
     .option(
       "--timeout <span>",
-      "give up after so long, as 90s or 5min, with exit code 124; 0: never; when absent, after two minutes without any progress",
+      "time limit such as 90s or 5min, then exit with 124; 0 for none (default: two " +
+        "minutes without progress)",
     )
-    .option("--block-attempts <n>", "looks, half a second apart, before giving up; 0: no limit");
+    .option("--block-attempts <n>", "maximum number of polls, half a second apart; 0 for no limit");
 }
 
 export function waitOptions(given: GivenWaitOptions): WaitOptions & {

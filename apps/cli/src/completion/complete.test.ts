@@ -46,8 +46,8 @@ it("knows verbs, options, choices, and the names of units and machines", async (
 
 it("tells what verbs and options do", async () => {
   const [cordon] = await found("cord");
-  expect(cordon).toEqual({ name: "cordon", description: "let a machine take no more units" });
-  expect((await found("drain", "--at-o"))[0]?.description).toContain("on their way");
+  expect(cordon).toEqual({ name: "cordon", description: "stop scheduling new units on a machine" });
+  expect((await found("drain", "--at-o"))[0]?.description).toContain("concurrently");
 });
 
 /** What the shell makes of `flotilla`'s answer to a line that ends in web@, and what it asked. */

@@ -49,7 +49,7 @@ export function readContexts(environment: Environment): Contexts {
     return { ...(current === undefined ? {} : { current }), contexts: { ...contexts } };
   } catch (error) {
     throw new CliError(`${path}: ${messageOf(error)}`, {
-      hint: "mend the file, or remove it and set the contexts anew",
+      hint: "fix the file, or remove it and set the contexts again",
       cause: error,
     });
   }
@@ -72,7 +72,9 @@ export function chooseContext(environment: Environment, name: string | undefined
   const context = contexts[chosen];
   if (context !== undefined) return context;
   throw new CliError(`there is no context "${chosen}"`, {
-    hint: `there are ${Object.keys(contexts).join(", ") || "none"}: flotilla context set makes one`,
+    hint:
+      `known contexts: ${Object.keys(contexts).join(", ") || "none"}; create one with ` +
+      "flotilla context set",
     exitCode: 2,
   });
 }

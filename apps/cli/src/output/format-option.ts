@@ -6,7 +6,7 @@ export type Format = (typeof FORMATS)[number];
 
 /** `-o, --output`, the same for every command that tells something of the cluster; the first is the default. */
 export function formatOption(formats: readonly string[] = FORMATS): Option {
-  const option = new Option("-o, --output <format>", "how to print");
+  const option = new Option("-o, --output <format>", "output format");
   const choose = option.choices(formats).default(formats[0]).parseArg!;
   // `units` calls it text, as other tools do.
   const known = (format: string): string =>

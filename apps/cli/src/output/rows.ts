@@ -16,7 +16,7 @@ export function rowsText<Row>(
     const column = columns[field];
     if (column === undefined) {
       throw new CliError(`--fields: there is no field "${field}"`, {
-        hint: `there are ${Object.keys(columns).join(", ")}`,
+        hint: `valid fields: ${Object.keys(columns).join(", ")}`,
         exitCode: 2,
       });
     }

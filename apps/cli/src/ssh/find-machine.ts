@@ -15,7 +15,7 @@ export async function findMachine(api: Client, text: string): Promise<MachineInf
   );
   const found = named.length > 0 ? named : begun;
   if (found.length > 1) {
-    throw new CliError(`"${text}" names ${found.length} machines`, {
+    throw new CliError(`"${text}" matches ${found.length} machines`, {
       details: found.map(({ id, name }) => `${id} ${name}`),
       hint: "give more of the ID",
     });
@@ -28,7 +28,7 @@ export async function getMachine(api: Client, text: string): Promise<MachineInfo
   const machine = await findMachine(api, text);
   if (machine !== undefined) return machine;
   throw new CliError(`there is no machine "${text}"`, {
-    hint: "flotilla list-machines shows them; the beginning of an ID will do",
+    hint: "flotilla list-machines lists them; a prefix of an ID is enough",
   });
 }
 
@@ -39,7 +39,7 @@ export async function machineOfUnit(api: Client, text: string): Promise<MachineI
   const machine = target ?? (states.length === 1 ? states[0]?.machine : undefined);
   const found = (await api.machines()).find(({ id }) => id === machine);
   if (found !== undefined) return found;
-  throw new CliError(`unit ${name} is on ${global ? "many machines" : "no machine"}`, {
-    hint: global ? "name the machine" : `flotilla explain ${name} tells why`,
+  throw new CliError(`unit ${name} is on ${global ? "several machines" : "no machine"}`, {
+    hint: global ? "give a machine instead of the unit" : `flotilla explain ${name} shows why`,
   });
 }

@@ -80,7 +80,7 @@ async function openTunnel(
 function noTunnel({ tunnel = "", username }: SshOptions, said: string): CliError {
   const { host, port } = sshHost(tunnel);
   const user = username === undefined ? "" : `${username}@`;
-  return new CliError(`--tunnel: no way through ${tunnel}`, {
+  return new CliError(`--tunnel: cannot connect through ${tunnel}`, {
     code: "unreachable",
     details: said.trim().split("\n").filter(Boolean),
     hint: `try: ${["ssh", ...port, `${user}${host}`].join(" ")}`,

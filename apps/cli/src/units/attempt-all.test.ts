@@ -77,7 +77,7 @@ it("begins no more where no node answers, and tells what became of those under w
   });
   await settled();
   const begun = [...order];
-  const error = new ClientError("unreachable", "no node of the cluster answers");
+  const error = new ClientError("unreachable", "cannot reach any node of the cluster");
   ends.get("u0.service")?.({ error });
   for (const end of ends.values()) end();
   await expect(all).rejects.toBe(error);

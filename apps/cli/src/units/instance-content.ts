@@ -27,7 +27,7 @@ export async function instanceContent(api: Client, unit: UnitArgument): Promise<
     const local = readTemplateFile(unit);
     if (local !== undefined) return withSiblingPins(api, template, local);
   }
-  const also = template === undefined ? "" : `, nor its template ${template}`;
+  const also = template === undefined ? "" : `, nor is its template ${template}`;
   throw new CliError(`unit ${name} is neither in the cluster nor a file at ${unit.path}${also}`, {
     code: "unknown-unit",
     hint: "give the path of its unit file",

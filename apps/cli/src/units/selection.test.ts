@@ -26,7 +26,7 @@ it("tells whether a unit that comes later is meant, and what is told of a templa
     ["web@3.service", "db.service", "web@.service"].map((name) => selection.has(name)),
   ).toEqual([true, true, false]);
   expect(selection.concerns("web@.service")).toBe(true);
-  expect(() => new Selection(["web@["])).toThrow('"web@[" is no pattern');
+  expect(() => new Selection(["web@["])).toThrow('"web@[" is not a valid pattern');
 });
 
 it("gives verbs the units that a pattern stands for, and templates as they are", async () => {

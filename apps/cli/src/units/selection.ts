@@ -55,7 +55,7 @@ export class Selection {
   /** The error where no unit is meant. */
   nothing(): CliError {
     return new CliError(`no unit matches ${this.#args.join(" ")}`, {
-      hint: "flotilla list-unit-files shows units",
+      hint: "flotilla list-unit-files lists the units",
     });
   }
 }
@@ -90,7 +90,7 @@ function patternOf(glob: string): (name: string) => boolean {
     const matches = compilePattern(glob.replaceAll("[!", "[^"));
     return (name) => matches(name) || matches(name.replace(/\.service$/, ""));
   } catch (error) {
-    throw new CliError(`"${glob}" is no pattern`, { exitCode: 2, cause: error });
+    throw new CliError(`"${glob}" is not a valid pattern`, { exitCode: 2, cause: error });
   }
 }
 

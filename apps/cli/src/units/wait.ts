@@ -108,7 +108,7 @@ class Interrupt implements Disposable {
 function brokenOff(what: string, reason: string): CliError {
   return new CliError(`no longer waiting for ${what}${reason && `: ${reason}`}`, {
     code: INTERRUPTED,
-    hint: "it stays wanted; see flotilla explain and flotilla status",
+    hint: "the cluster keeps trying; see flotilla explain and flotilla status",
     exitCode: BROKEN_OFF,
   });
 }
@@ -117,7 +117,9 @@ function brokenOff(what: string, reason: string): CliError {
 export function timedOut(what: string, reason: string, exitCode: number = TIMED_OUT): CliError {
   return new CliError(`gave up waiting for ${what}: ${reason}`, {
     code: "timeout",
-    hint: "it stays wanted; see flotilla explain and flotilla status, or wait longer with --timeout",
+    hint:
+      "the cluster keeps trying; see flotilla explain and flotilla status, or wait longer " +
+      "with --timeout",
     exitCode,
   });
 }
@@ -170,7 +172,7 @@ export function untilEverywhere(
     const [unit, { machines }] = await Promise.all([api.unit(name), api.explain(name)]);
     if (desired === "inactive") {
       const left = unit.states.length;
-      return left === 0 ? { value: [unit] } : { waiting: `${left} machines still have it` };
+      return left === 0 ? { value: [unit] } : { waiting: `still loaded on ${left} machines` };
     }
     const all = machines.filter(({ fits }) => fits).map(({ machine }) => machine);
     if (all.length === 0) return { waiting: "no machine fits" };
@@ -180,7 +182,7 @@ export function untilEverywhere(
     );
     const done = all.filter((id) => there.some(({ machine }) => machine === id)).length;
     if (done === all.length) return { value: all.map((target) => ({ ...unit, target })) };
-    return { waiting: `it is on ${done} of ${all.length}`, share: done / all.length };
+    return { waiting: `ready on ${done} of ${all.length} machines`, share: done / all.length };
   });
 }
 

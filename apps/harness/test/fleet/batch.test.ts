@@ -41,9 +41,7 @@ describe("work that is done once in the cluster", () => {
   const reason = async (name: string): Promise<string> =>
     (await cluster.other().api.explain(name)).reason;
   const finished = (name: string): Promise<unknown> =>
-    waitFor(`${name} to be finished`, async () =>
-      (await reason(name)).startsWith("it did its work"),
-    );
+    waitFor(`${name} to be finished`, async () => (await reason(name)).startsWith("it completed"));
   const machineOf = async (name: string): Promise<Member> => {
     const target = await waitFor(`${name} to have a machine`, async () => {
       return (await cluster.other().api.unit(name)).target;
@@ -155,7 +153,7 @@ describe("work that is done once in the cluster", () => {
     await api.put("db.service", { content: sleeper(there), desired: "loaded" });
     // Not waited for once it is done, though it is never active.
     await start("setup.service", `${script("true")}[X-Fleet]\nMachineOf=db.service\n`);
-    const waits = "it needs db.service, active on no other machine";
+    const waits = "it requires db.service, which must be active on another machine";
     await waitFor("its reason", async () => (await reason("web.service")) === waits);
     expect(await api.status("web.service")).toMatchObject([{ statusText: waits }]);
     await api.put("db.service", { desired: "launched" });
@@ -212,7 +210,7 @@ ExecStart=/bin/sh -c 'test -e ${first} || echo %m > ${first}; grep -q %m ${first
     });
     const [failed] = lines("first");
     const explained = await cluster.other().api.explain("picky.service");
-    expect(explained.reason).toBe("a machine gave it up once");
+    expect(explained.reason).toBe("it failed on a machine once");
     const verdict = explained.machines.find(({ machine }) => machine === failed);
     expect(verdict?.reasons).toEqual(["failed too often"]);
   });

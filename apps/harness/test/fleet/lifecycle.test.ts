@@ -106,7 +106,7 @@ Failures=2
     web(2);
     const good = await flotilla("deploy", "--at-once=2", "--healthy=200ms", template);
     expect(good).toMatchObject({ code: 0, stderr: PATIENT });
-    expect(good.stdout).toContain("web@.service: 6 of 6 have the new file");
+    expect(good.stdout).toContain("web@.service: 6 of 6 updated");
     const versions = await Promise.all(
       ports.map(async (port) => (await fetch(`http://127.0.0.1:${port}/`)).text()),
     );
@@ -191,7 +191,7 @@ Failures=2
     write("/bin/sleep 2000");
     const good = await flotilla("deploy", "--healthy=100ms", path);
     expect(good).toMatchObject({ code: 0, stderr: PATIENT });
-    expect(good.stdout).toContain("everywhere.service: 3 of 3 have the new file");
+    expect(good.stdout).toContain("everywhere.service: 3 of 3 updated");
     const before = await pids();
     write("/bin/false");
     // A busy machine may take long until it sees even this one end: it is not to count as well till then.

@@ -52,7 +52,7 @@ it("renews certificates under load without dropping a lease", async () => {
   expect(await leases()).toEqual(before);
   expect(await n3.pidsOf("all.service", 3)).toEqual(pids);
   for (const [i, { daemon }] of all.entries()) {
-    expect(daemon!.output().slice(logged[i])).not.toMatch(/lease is gone|"registered"/);
+    expect(daemon!.output().slice(logged[i])).not.toMatch(/lease expired|"registered"/);
   }
   // A new connection between machines uses the renewed certificates on both sides.
   await waitFor("the status from all machines", async () => {

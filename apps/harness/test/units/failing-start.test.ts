@@ -43,7 +43,7 @@ describe("a unit that fails at once", () => {
       code: 0,
       stdout: expect.stringMatching(/^Unit loop\.service launched/),
     });
-    expect(start.stderr).toMatch(/^WARNING: unit loop\.service ends and is started again/);
+    expect(start.stderr).toMatch(/^WARNING: unit loop\.service keeps exiting/);
     expect((await one.flotilla("list-units")).stdout).toMatch(
       /^loop\.service\t+\S+\t+activating\t+auto-restart$/m,
     );

@@ -414,7 +414,7 @@ export class Agent implements AsyncDisposable {
         } catch (error) {
           this.#options.log.warn(
             { unit: name, reason: messageOf(error) },
-            "unit not as wanted yet",
+            "unit has not reached its desired state yet",
           );
         }
       }),

@@ -147,7 +147,7 @@ export class MachinePresence {
       },
       { signal },
     );
-    if (!result.succeeded) throw new NodeError("failed", "the cluster took the machine for dead");
+    if (!result.succeeded) throw new NodeError("failed", "the cluster marked this machine as down");
     return seconds * 1_000 - (performance.now() - sent);
   }
 
@@ -191,7 +191,9 @@ export class MachinePresence {
         this.#contact(sent);
         // Not waited for: the next heartbeat must be in time.
         this.#telling ??= this.#tell(attempt)
-          .catch((error: unknown) => log.debug({ reason: messageOf(error) }, "record not told yet"))
+          .catch((error: unknown) =>
+            log.debug({ reason: messageOf(error) }, "cannot update the machine record; retrying"),
+          )
           .finally(() => {
             this.#telling = undefined;
           });
@@ -203,7 +205,7 @@ export class MachinePresence {
           return;
         }
         if (codeOf(error) === "lease-not-found") {
-          log.warn("the machine's lease is gone: registering anew");
+          log.warn("machine lease expired; registering again");
           this.#lease = undefined;
         } else {
           log.warn({ reason: messageOf(error) }, "the store did not answer a heartbeat");
@@ -223,7 +225,10 @@ export class MachinePresence {
         const duplicate = NodeError.is(error) && error.code === "duplicate-machine";
         this.#problem = messageOf(error);
         if (duplicate && performance.now() > giveUpOnDuplicate) throw error;
-        this.#options.log.warn({ reason: messageOf(error) }, "not registered yet");
+        this.#options.log.warn(
+          { reason: messageOf(error) },
+          "cannot register the machine; retrying",
+        );
         await sleep(RETRY_MS, signal);
       }
     }
@@ -250,7 +255,9 @@ export class MachinePresence {
         "duplicate-machine",
         `machine ID ${machine} is in use by ${other.name} (${other.api})`,
         {
-          hint: "two machines share an ID, as copies of a data directory do: remove machine-id and directory-id from one",
+          hint:
+            "two machines share an ID, usually because a data directory was copied: remove " +
+            "machine-id and directory-id from one of them",
         },
       );
     }
@@ -266,7 +273,7 @@ export class MachinePresence {
     );
     if (!result.succeeded) {
       await store.leaseRevoke(id, { signal: attempt });
-      throw new NodeError("failed", `the record of machine ${machine} changed meanwhile`);
+      throw new NodeError("failed", `the record of machine ${machine} was changed concurrently`);
     }
     if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
     // This process knows itself what it has; the first of a machine has yet to find out.

@@ -239,11 +239,17 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
           await publisher.moveTo(lease);
           await registrar.moveTo(lease);
         });
-        log.info({ seconds: HANDOVER_SECONDS }, "units are left to the next flotillad");
+        log.info(
+          { seconds: HANDOVER_SECONDS },
+          "leaving units running for the next flotillad to adopt",
+        );
       } catch (error) {
         // As after a SIGKILL: the lease that there is bounds them.
         keptMs = presence.validMs;
-        log.warn({ reason: messageOf(error) }, "units are left for less than the machine's TTL");
+        log.warn(
+          { reason: messageOf(error) },
+          "cannot extend the lease for the handover; units keep running only until it expires",
+        );
       }
       await host.detach(keptMs);
     },

@@ -38,7 +38,10 @@ export class Sidekicks implements Disposable {
     const { supervisor, wantedBy, log } = this.#options;
     for (const other of supervisor.list()) {
       if (isUp(other.active) || !wantedBy(other.name).includes(name)) continue;
-      log.info({ unit: other.name, with: name }, "starting, as its [Install] says");
+      log.info(
+        { unit: other.name, with: name },
+        "starting a unit as its [Install] section requires",
+      );
       supervisor.start(other.name).catch((error: unknown) => {
         log.warn({ unit: other.name, reason: messageOf(error) }, "start failed");
       });

@@ -169,7 +169,10 @@ export class StatePublisher implements AsyncDisposable {
       } catch (error) {
         if (signal.aborted) return;
         for (const name of names) this.#dirty.add(name);
-        this.#options.log.debug({ units: names, reason: messageOf(error) }, "states not told yet");
+        this.#options.log.debug(
+          { units: names, reason: messageOf(error) },
+          "cannot publish unit states; retrying",
+        );
       }
       await sleep(RETRY_MS, signal);
     }

@@ -62,7 +62,7 @@ export async function startUnitHost(options: {
     cgroupParent: `flotilla/${directory.machineId}`,
     adoptMs: bound(),
     onWarning: ({ sandbox, pid, step, message }) =>
-      log.warn({ unit: sandbox, pid, step, reason: message }, "a unit's setting was left out"),
+      log.warn({ unit: sandbox, pid, step, reason: message }, "a unit setting was not applied"),
   });
   runtime.hold(bound());
   const stopHolding = presence.onBeat(() => runtime.hold(bound()));

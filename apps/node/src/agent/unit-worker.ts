@@ -239,7 +239,7 @@ export class UnitWorker {
   #follow(what: string, job: Promise<JobResult>, then: (result: JobResult) => void): void {
     job.then(
       (result) => {
-        this.#log.info({ result }, `${what} ended`);
+        this.#log.info({ result }, `${what} finished`);
         then(result);
       },
       (error: unknown) => {

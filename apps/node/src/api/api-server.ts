@@ -60,7 +60,10 @@ export class ApiServer implements AsyncDisposable {
     ): Promise<void> => {
       // Nobody else listens, and what goes wrong with one answer must not end the process.
       response.on("error", (error) => {
-        options.log.error({ url: request.url, reason: messageOf(error) }, "answer failed");
+        options.log.error(
+          { url: request.url, reason: messageOf(error) },
+          "cannot send the response",
+        );
       });
       try {
         await options.router.handle(request, response, allow);
@@ -95,9 +98,13 @@ export class ApiServer implements AsyncDisposable {
 
   static async start(options: ApiServerOptions): Promise<ApiServer> {
     if (Buffer.byteLength(options.socket) >= SOCKET_PATH_LIMIT) {
-      throw new NodeError("bad-option", `${options.socket}: too long for a unix socket`, {
-        hint: `give a --data-dir that keeps it under ${SOCKET_PATH_LIMIT} bytes`,
-      });
+      throw new NodeError(
+        "bad-option",
+        `${options.socket}: the path is too long for a unix socket`,
+        {
+          hint: `give a --data-dir that keeps it under ${SOCKET_PATH_LIMIT} bytes`,
+        },
+      );
     }
     const server = new ApiServer(options);
     await server.#listen();

@@ -85,7 +85,7 @@ export function clusterRoutes(router: Router, options: ClusterRoutesOptions): vo
       const info = await endpoints(service);
       if (info.endpoints.length === 0) {
         throw new NodeError("not-found", `no endpoint of service "${service}" is registered`, {
-          hint: "a unit registers with Service= and Port= in [X-Flotilla] while it runs",
+          hint: "a running unit is registered if it has Service= and Port= in [X-Flotilla]",
         });
       }
       sendJson(response, 200, info);

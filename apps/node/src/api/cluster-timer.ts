@@ -43,10 +43,16 @@ export function refuseClusterTimer(
   const model = unit && models.get(name, unit).model;
   if (model?.timer === undefined || !isClusterTimer(model)) return;
   const hints = {
-    journal: `flotilla journal ${model.timer.unit} shows what it starts, flotilla status ${name} when`,
+    journal:
+      `flotilla journal ${model.timer.unit} shows the logs of the unit that it starts; ` +
+      `flotilla status ${name} shows its schedule`,
     restart: `flotilla stop ${name}, then flotilla start ${name}`,
   };
-  throw new NodeError("not-found", `${name} is a timer of the whole cluster: no machine runs it`, {
-    hint: hints[lacks],
-  });
+  throw new NodeError(
+    "not-found",
+    `${name} is a cluster-wide timer and does not run on a machine`,
+    {
+      hint: hints[lacks],
+    },
+  );
 }

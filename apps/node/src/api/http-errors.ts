@@ -29,7 +29,9 @@ const REFUSALS: Partial<Record<KvErrorCode, { readonly status: number; readonly 
     "request-too-large": { status: 413 },
     "no-space": {
       status: 507,
-      hint: "flotilla doctor tells whose disk is full; where none is, the store has reached its quota: delete what others keep there",
+      hint:
+        "run flotilla doctor to find a full disk; if there is none, the store has reached " +
+        "its quota: delete keys that are no longer needed",
     },
   };
 
@@ -67,12 +69,12 @@ export function describeError(error: unknown): [status: number, body: ErrorBody]
   const refusal = KvError.is(error) ? REFUSALS[error.code] : undefined;
   if (refusal !== undefined) {
     const { status, hint } = refusal;
-    const message = `the store refuses it: ${messageOf(error)}`;
+    const message = `the store rejected the request: ${messageOf(error)}`;
     return [status, { error: { code: "bad-request", message, ...(hint && { hint }) } }];
   }
   if (KvError.is(error) || isTimeout(error)) {
-    const message = `the store did not take it: ${messageOf(error)}`;
-    const hint = "is a majority of the store's members up? The cluster's units go on meanwhile";
+    const message = `the store request failed: ${messageOf(error)}`;
+    const hint = "check that a majority of the store's members is up";
     return [503, { error: { code: "store-unavailable", message, hint } }];
   }
   return [500, { error: { code: "failed", message: messageOf(error) } }];

@@ -335,7 +335,7 @@ function openPeer(
 
 function notHereYet(name: string): NodeError {
   return new NodeError("not-found", `unit ${name} is not loaded on its machine yet`, {
-    hint: "it was just scheduled there; try again in a moment",
+    hint: "it was just scheduled; try again in a moment",
   });
 }
 

@@ -17,7 +17,7 @@ export function machinesOf({ parameters }: Call, { view, reader }: MachinesOfUni
   if (!view.units.has(name)) throw unknownUnit(name);
   const machines = reader.machinesOf(name);
   if (machines.length > 0) return machines;
-  throw new NodeError("not-found", `unit ${name} is on no machine`, {
-    hint: `start it, or ask why: flotilla explain ${name}`,
+  throw new NodeError("not-found", `unit ${name} is not scheduled to a machine`, {
+    hint: `start it, or see flotilla explain ${name}`,
   });
 }

@@ -75,8 +75,8 @@ export class NodeRoutes {
     this.#reader = new UnitReader(view, models, this.#unplaced);
     this.router = new Router().guard((path) => {
       if (!path.startsWith(API_PREFIX) || this.#isUp) return;
-      throw new NodeError("store-unavailable", "this node has not seen the cluster yet", {
-        hint: "it starts, or waits for a majority of the store's members",
+      throw new NodeError("store-unavailable", "this node has not loaded the cluster state yet", {
+        hint: "it is starting, or waiting for a majority of the store's members",
       });
     });
     const fleet = fleetApi({

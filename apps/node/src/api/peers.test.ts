@@ -57,5 +57,5 @@ it("a machine that does not answer is named, with how to mend it", async () => {
   const [status, { error }] = await answerOf(`http://127.0.0.1:${port}`);
   expect(status).toBe(502);
   expect(error.message).toMatch(/^n2: http:.*ECONNREFUSED/);
-  expect(error.hint).toContain("is flotillad running");
+  expect(error.hint).toContain("check that flotillad is running");
 });

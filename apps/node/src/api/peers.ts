@@ -46,8 +46,8 @@ export class Peers {
     const { view, authenticator } = this.#options;
     const record = view.machines.get(machine)?.value;
     if (record === undefined) {
-      throw new NodeError("machine-unreachable", `machine ${machine} is gone`, {
-        hint: "its units move to others: try again in a moment",
+      throw new NodeError("machine-unreachable", `machine ${machine} is down`, {
+        hint: "its units are being rescheduled; try again in a moment",
       });
     }
     const [method = "", path = ""] = route.split(" ");
@@ -85,7 +85,7 @@ export class Peers {
       const why = code === "unreachable" ? details : [message, ...details];
       throw new NodeError("machine-unreachable", `${record.name}: ${why.join("; ")}`, {
         cause: error,
-        hint: hint ?? "flotilla doctor looks at all machines",
+        hint: hint ?? "flotilla doctor checks all machines",
       });
     }
   }

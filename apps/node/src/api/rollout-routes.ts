@@ -62,7 +62,9 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   turn("promote", ({ phase, strategy }) => {
     if (phase !== "paused") {
       throw new NodeError("unit-differs", `the rollout is ${phase}, not paused`, {
-        hint: "only one that waits after its canaries is promoted: flotilla deploy --canary=1",
+        hint:
+          "only a rollout that is paused after its canaries can be promoted; see flotilla " +
+          "deploy --canary",
       });
     }
     return { phase: "running", strategy: { ...strategy, canaries: 0 }, reason: "promoted" };
@@ -73,8 +75,8 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
 function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {
   const found = view.rollouts.get(name)?.value;
   if (found !== undefined) return found;
-  throw new NodeError("not-found", `there was no rollout of ${name}`, {
-    hint: `flotilla deploy ${name} begins one`,
+  throw new NodeError("not-found", `${name} has no rollout`, {
+    hint: `flotilla deploy ${name} starts one`,
   });
 }
 

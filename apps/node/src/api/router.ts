@@ -148,11 +148,15 @@ export class Router {
     }
     if (allowed.length > 0) {
       response.setHeader("allow", allowed.join(", "));
-      throw new NodeError("bad-request", `${request.method} is not for ${url.pathname}`, {
-        hint: `it takes ${allowed.join(", ")}`,
-      });
+      throw new NodeError(
+        "bad-request",
+        `method ${request.method} is not allowed for ${url.pathname}`,
+        {
+          hint: `allowed methods: ${allowed.join(", ")}`,
+        },
+      );
     }
-    throw new NodeError("not-found", `nothing at ${url.pathname}`);
+    throw new NodeError("not-found", `no such route: ${url.pathname}`);
   }
 }
 

@@ -24,14 +24,14 @@ export function situationOf(
   if (launch === undefined || model === undefined) return undefined;
   const finished = view.finished.get(name)?.value;
   if (finished !== undefined && isBatch(model) && isFinished(view, name)) {
-    return `it did its work on ${finished.machine} at ${time(finished.at)}`;
+    return `it completed on ${finished.machine} at ${time(finished.at)}`;
   }
   const failure = view.failures.get(name)?.value;
   if (failure?.launch === launch) {
     const times = failure.count === 1 ? "once" : `${failure.count} times in a row`;
     const next =
-      failure.waitsOn === undefined ? "" : `; it is tried again at ${time(retryAt(failure))}`;
-    return `a machine gave it up ${times}${next}`;
+      failure.waitsOn === undefined ? "" : `; the next retry is at ${time(retryAt(failure))}`;
+    return `it failed on a machine ${times}${next}`;
   }
   const awaited = awaitedBy(name, view, models);
   if (awaited !== undefined) return awaited;
@@ -44,13 +44,14 @@ export function situationOf(
   const next = nextOf(name, model.timer, past, Date.now());
   if (next !== undefined) return `it elapses next at ${time(next)}`;
   const awaitsEnd = model.timer.triggers.some(({ base }) => base === "unit-inactive");
-  return awaitsEnd ? `it waits for the end of ${starts}` : "it does not elapse any more";
+  return awaitsEnd ? `it waits for ${starts} to finish` : "it will not elapse again";
 }
 
 /** Which units keep one from starting that is loaded where it is to run. */
 export function awaitedBy(name: string, view: ClusterView, models: UnitModels): string | undefined {
   const { needed = [], earlier = [] } = heldBackBy(name, view, models) ?? {};
-  if (needed.length > 0) return `it needs ${needed.join(", ")}, active on no other machine`;
+  if (needed.length > 0)
+    return `it requires ${needed.join(", ")}, which must be active on another machine`;
   if (earlier.length > 0) return `it waits until ${earlier.join(", ")} is active`;
   for (const [machine, { value }] of view.states.get(name) ?? []) {
     const file = fileOn(view, name, machine);

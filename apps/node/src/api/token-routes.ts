@@ -50,7 +50,7 @@ export function tokenRoutes(
       const id = parameters["id"] ?? "";
       if (!view.tokens.has(id)) {
         throw new NodeError("not-found", `there is no token ${id}`, {
-          hint: "flotilla token list shows them",
+          hint: "flotilla token list lists the tokens",
         });
       }
       await registry.revokeToken(id);

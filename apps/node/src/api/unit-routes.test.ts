@@ -25,6 +25,6 @@ it("names the .container file in a container's errors and warnings", () => {
   expect(checkContainer("[Service]\nTypo=1")).toEqual([
     expect.stringMatching(/^web@\.container:4:1: warning/),
   ]);
-  expect(() => checkContainer("Pod=web.pod")).toThrow("web@.container cannot be used");
+  expect(() => checkContainer("Pod=web.pod")).toThrow("web@.container is not a valid unit");
   expect(check("a.service", "Typo=1")).toEqual([expect.stringMatching(/^a\.service:3:1/)]);
 });

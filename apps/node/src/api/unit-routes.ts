@@ -125,7 +125,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
   const parsed = parseUnitFile(content, { file: name.name });
   const misplaced = checkContainerIntent(name, parsed);
   if (misplaced.length > 0) {
-    throw new NodeError("bad-unit", `${name.name} cannot be used as it is`, {
+    throw new NodeError("bad-unit", `${name.name} is not a valid unit`, {
       diagnostics: misplaced.map((one) => formatDiagnostic(one)),
     });
   }
@@ -135,7 +135,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
   const file = (isContainer && containerNameOf(name.name)) || name.name;
   const lines = diagnostics.map((diagnostic) => formatDiagnostic({ ...diagnostic, file }));
   if (model === undefined || diagnostics.some(({ severity }) => severity === "error")) {
-    throw new NodeError("bad-unit", `${file} cannot be used as it is`, { diagnostics: lines });
+    throw new NodeError("bad-unit", `${file} is not a valid unit`, { diagnostics: lines });
   }
   const unsupported = whyUnsupported(name, content);
   if (unsupported !== undefined) throw new NodeError("bad-unit", unsupported);
@@ -143,7 +143,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
   if (ofMachine && isClusterTimer(model)) {
     throw new NodeError(
       "bad-unit",
-      `${name.name} counts from the boot of a machine, and has none`,
+      `${name.name} is relative to a machine's boot, but a cluster-wide timer has no machine`,
       {
         hint: "use OnActiveSec=, or Global=yes in [X-Fleet] for a timer on each machine",
       },
@@ -158,7 +158,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
 export function refuseRunningTemplate(name: UnitName, desired: string): void {
   if (!name.isTemplate || desired === "inactive") return;
   throw new NodeError("bad-unit", `${name.name} is a template and cannot be ${desired}`, {
-    hint: `start an instance of it, like ${name.prefix}@1.${name.type}`,
+    hint: `start an instance of it, such as ${name.prefix}@1.${name.type}`,
   });
 }
 

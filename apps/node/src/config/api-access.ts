@@ -20,8 +20,8 @@ export function readApiTls(config: Config): ApiTls | undefined {
     return checked({ cert, key, ...(ca === undefined ? {} : { ca }) });
   }
   if (cert === undefined && key === undefined && ca === undefined) return undefined;
-  throw new NodeError("bad-option", "--api-cert-file and --api-key-file go together", {
-    hint: "give both for HTTPS, or none; --api-ca-file needs them",
+  throw new NodeError("bad-option", "--api-cert-file and --api-key-file must be given together", {
+    hint: "give both for HTTPS, or neither; --api-ca-file requires them",
   });
 }
 
@@ -32,7 +32,7 @@ function checked(tls: ApiTls): ApiTls {
     return tls;
   } catch (error) {
     throw new NodeError("bad-option", `--api-cert-file, --api-key-file: ${messageOf(error)}`, {
-      hint: "give a certificate and the key that belongs to it, both as PEM",
+      hint: "give a certificate and its private key, both in PEM format",
       cause: error,
     });
   }
@@ -67,7 +67,7 @@ export function openDoors(config: Config): OpenDoor[] {
 
 function apiDoors(config: Config): OpenDoor[] {
   if (config["api-cert-file"] !== "") return [];
-  const what = "tokens for the API cross the network unencrypted";
+  const what = "API tokens cross the network unencrypted";
   return [{ port: "listen-api", isOpen: false, what, mend: "--api-cert-file and --api-key-file" }];
 }
 

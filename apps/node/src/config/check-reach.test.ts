@@ -11,6 +11,6 @@ it("sends nobody to a discovery service with an address that is of use to itself
   };
   const check = (more: Record<string, string>): void =>
     checkReach(loadConfig({ flags: { ...flags, ...more }, environment: {} }));
-  expect(() => check({})).toThrow("--listen-peer: others cannot reach 127.0.0.1");
+  expect(() => check({})).toThrow("--listen-peer: other machines cannot reach 127.0.0.1");
   check({ "listen-peer": "0.0.0.0:2380" });
 });

@@ -14,7 +14,7 @@ export function checkReach(config: Config): void {
   const peers = [...Object.values(config["initial-cluster"]).flat(), ...service];
   const abroad = peers.find((url) => !isLoopback(new URL(url).hostname));
   if (abroad !== undefined && isLoopback(publicIp)) {
-    throw new NodeError("bad-option", `--public-ip: ${publicIp} is no use to ${abroad}`, {
+    throw new NodeError("bad-option", `--public-ip: ${publicIp} is not reachable from ${abroad}`, {
       hint: "give the address at which other machines reach this one",
     });
   }
@@ -35,7 +35,7 @@ function requireReachable(what: "api" | "client" | "peer", config: Config, port:
   );
   if (!isLoopback(told.host)) return;
   const orOther = other === undefined ? "" : `, or --${other}`;
-  throw new NodeError("bad-option", `--listen-${what}: others cannot reach ${told.host}`, {
+  throw new NodeError("bad-option", `--listen-${what}: other machines cannot reach ${told.host}`, {
     hint: `give --listen-${what} ${config["public-ip"]}:${port}${orOther}`,
   });
 }

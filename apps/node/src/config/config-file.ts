@@ -7,7 +7,7 @@ import { OPTIONS, type OptionName } from "./options.js";
 type Settings = Partial<Record<OptionName, string>>;
 
 const FORMATS =
-  "the configuration file is one JSON object of option names and values, or a fleet.conf";
+  "the configuration file must be a JSON object of option names and values, or a fleet.conf";
 /** A JSON string, which is kept, or a comment. An unclosed one extends to the end of its line or the file. */
 const STRING_OR_COMMENT = /"(?:[^"\\\n]|\\.)*"?|(?:\/\/|#).*|\/\*[\s\S]*?(?:\*\/|$)/g;
 const STRING_OR_TRAILING_COMMA = /"(?:[^"\\\n]|\\.)*"?|,(?=\s*[}\]])/g;
@@ -51,7 +51,7 @@ function readJson(text: string, path: string): Settings {
   for (const [key, value] of Object.entries(parseJson(text, path))) {
     if (!Object.hasOwn(OPTIONS, key)) {
       throw new NodeError("bad-option", `${path}: unknown option ${JSON.stringify(key)}`, {
-        hint: `known are ${Object.keys(OPTIONS).join(", ")}`,
+        hint: `valid options: ${Object.keys(OPTIONS).join(", ")}`,
       });
     }
     if (value === null) continue;

@@ -51,7 +51,7 @@ it("takes over the lock of a process that is gone, never that of one that lives"
   writeFileSync(lock, `1 ${started}1`);
   openDataDirectory(path, "one")[Symbol.dispose]();
   writeFileSync(lock, `1 ${started}`);
-  expect(() => openDataDirectory(path, "one")).toThrow(`${lock}: held by process 1`);
+  expect(() => openDataDirectory(path, "one")).toThrow(`${lock}: locked by process 1`);
 });
 
 it("names the folder that is on a full disk, and leaves nothing there", (context) => {

@@ -50,8 +50,8 @@ export function openDataDirectory(path: string, clusterId: string): DataDirector
     const isFull = (error as NodeJS.ErrnoException).code === "ENOSPC";
     throw new NodeError("failed", `cannot write the data directory ${path}: ${messageOf(error)}`, {
       hint: isFull
-        ? "make room on its disk"
-        : "give a folder that this user can write with --data-dir",
+        ? "free some space on its disk"
+        : "give a --data-dir that this user can write to",
       cause: error,
     });
   }
@@ -68,7 +68,9 @@ function open(path: string, clusterId: string): DataDirectory {
         "wrong-cluster",
         `${clusterFile}: this data directory belongs to cluster "${known}", not "${clusterId}"`,
         {
-          hint: `start with --cluster-id ${known}, or give another --data-dir; or, if it never was in a cluster, empty it`,
+          hint:
+            `start with --cluster-id ${known} or another --data-dir; if the directory was ` +
+            "never part of a cluster, you can empty it",
         },
       );
     }
@@ -154,13 +156,13 @@ function takeLock(path: string, own: string, me: string): () => void {
     if (holder === me) return () => undefined;
     const [pid, started] = holder.split(" ");
     if (pid !== undefined && startTime(Number(pid)) === started) {
-      throw new NodeError("data-directory-in-use", `${path}: held by process ${pid}`, {
+      throw new NodeError("data-directory-in-use", `${path}: locked by process ${pid}`, {
         hint: "stop that flotillad first, or give another --data-dir",
       });
     }
     takeAway(path, holder);
   }
-  throw new NodeError("data-directory-in-use", `${path}: another process took it just now`);
+  throw new NodeError("data-directory-in-use", `${path}: another process has just locked it`);
 }
 
 function readLock(path: string): string {

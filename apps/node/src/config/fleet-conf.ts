@@ -61,9 +61,9 @@ export function readFleetConf(
     const place = `${path}:${number}`;
     const [, key = "", value = ""] = /^([\w-]+)\s*=(.*)$/s.exec(line) ?? [];
     if (!Object.hasOwn(KEYS, key)) {
-      const what = key === "" ? "expected key=value" : `no setting of fleet: ${key}`;
+      const what = key === "" ? "expected key=value" : `unknown fleet setting: ${key}`;
       throw new NodeError("bad-option", `${place}: ${what}`, {
-        hint: `known are ${Object.keys(KEYS).join(", ")}`,
+        hint: `valid settings: ${Object.keys(KEYS).join(", ")}`,
       });
     }
     if (!add(settings, key, plainValue(key, value, place))) onIgnored?.(key);

@@ -7,7 +7,7 @@ import { NETWORK_OPTIONS } from "./network-options.js";
 /** `host:port`, IPv6 in brackets; port 0 picks a free one. */
 const address = v.pipe(
   v.string(),
-  v.regex(/^(\[[0-9a-fA-F:]+\]|[^\s:/]+):\d{1,5}$/, "must be HOST:PORT, like 127.0.0.1:2379"),
+  v.regex(/^(\[[0-9a-fA-F:]+\]|[^\s:/]+):\d{1,5}$/, "must be HOST:PORT, such as 127.0.0.1:2379"),
 );
 
 const clusterId = v.pipe(
@@ -20,7 +20,7 @@ const clusterId = v.pipe(
 
 const memberName = v.pipe(
   v.string(),
-  v.regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, "must be a name like n1"),
+  v.regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, "must be a name such as n1"),
 );
 
 /** `n1=http://10.0.0.1:2380,n2=…` → name → URLs. */
@@ -135,37 +135,39 @@ const flag = v.pipe(
 export const OPTIONS = {
   name: { schema: memberName, default: "default", help: "this machine's name" },
   "data-dir": {
-    schema: v.pipe(v.string(), v.nonEmpty("must be a folder")),
+    schema: v.pipe(v.string(), v.nonEmpty("must be a directory")),
     default: "/var/lib/flotilla",
-    help: "folder of this machine alone: store, journals, identity",
+    help: "directory for this machine's store, journals and identity; must not be shared",
   },
   "cluster-id": {
     schema: clusterId,
     default: "flotilla",
-    help: "the cluster's ID: machines and data of another are refused",
+    help: "cluster ID; machines and data with another ID are refused",
   },
   "initial-cluster": {
     schema: initialCluster,
     default: "",
-    help: "first store members, NAME=http://HOST:PORT,…, with TLS https; alone when empty",
+    help: "initial store members, NAME=http(s)://HOST:PORT,…; empty for a single machine",
   },
   discovery: {
     schema: v.union(
       [v.literal(""), v.pipe(v.string(), v.regex(/^https?:\/\/[^\s/]+\/[^\s/]+$/))],
-      "must be http://HOST:PORT/TOKEN, as flotilla discovery prints it",
+      "must be http://HOST:PORT/TOKEN, as printed by flotilla discovery",
     ),
     default: "",
-    help: "URL where the first members find each other, instead of --initial-cluster (flotilla discovery); first start only",
+    help: "bootstrap URL from flotilla discovery, instead of --initial-cluster; first start only",
   },
   join: {
     schema: urls,
     default: "",
-    help: "client URLs of the running cluster that this member was added to (flotilla member add); first start only",
+    help: "client URLs of the cluster to join after flotilla member add; first start only",
   },
   "force-new-cluster": {
     schema: flag,
     default: "false",
-    help: "the store's other members are lost for good: this one goes on as a new cluster with all data; done once",
+    help:
+      "recover from a permanent loss of quorum: keep the data and make this the store's only " +
+      "member; applied once",
   },
   "enable-v2": {
     schema: flag,
@@ -175,25 +177,29 @@ export const OPTIONS = {
   store: {
     schema: store,
     default: "embedded",
-    help: "embedded, or an existing etcd: etcd://HOST:PORT,…, with TLS etcds://…",
+    help: "embedded, or an external etcd: etcd://HOST:PORT,… (etcds:// for TLS)",
   },
-  "store-username": { schema: v.string(), default: "", help: "user of an existing etcd with auth" },
-  "store-password": { schema: v.string(), default: "", help: "its password" },
+  "store-username": { schema: v.string(), default: "", help: "user name for an external etcd" },
+  "store-password": { schema: v.string(), default: "", help: "password for --store-username" },
   "store-ca-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file of who signed an existing etcd's certificate; the system's when empty",
+    help: "CA certificate (PEM) that verifies an external etcd; empty for the system's CAs",
   },
   "store-cert-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file to show to an existing etcd that wants a client's certificate",
+    help: "client certificate (PEM) for an external etcd",
   },
-  "store-key-file": { schema: v.string(), default: "", help: "its key" },
+  "store-key-file": {
+    schema: v.string(),
+    default: "",
+    help: "private key (PEM) for --store-cert-file",
+  },
   "store-request-timeout": {
     schema: number(0.1, 3_600),
     default: "5",
-    help: "seconds that an existing etcd may take for a request, other members that are tried included",
+    help: "time limit in seconds for a request to an external etcd, including retries on other members",
   },
   "store-keep-revisions": {
     schema: v.pipe(
@@ -207,70 +213,95 @@ export const OPTIONS = {
   "key-prefix": {
     schema: v.pipe(v.string(), v.regex(/^\/[^\s]*$/, "must start with /")),
     default: "/flotilla/",
-    help: "where the cluster's records lie in the store",
+    help: "key prefix of the cluster's records in the store",
   },
-  "listen-peer": { schema: address, default: "127.0.0.1:2380", help: "store peers connect here" },
+  "listen-peer": {
+    schema: address,
+    default: "127.0.0.1:2380",
+    help: "address to listen on for store peers, HOST:PORT",
+  },
   "listen-client": {
     schema: address,
     default: "127.0.0.1:2379",
-    help: "store clients (etcd v3) connect here",
+    help: "address to listen on for store clients (etcd v3), HOST:PORT",
   },
   "cert-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file of listen-client's certificate: it speaks TLS then; read anew when it changes, as all here",
+    help:
+      "TLS certificate (PEM) for --listen-client; the store's TLS files are reloaded when " +
+      "they change",
   },
-  "key-file": { schema: v.string(), default: "", help: "its key" },
+  "key-file": { schema: v.string(), default: "", help: "private key (PEM) for --cert-file" },
   "trusted-ca-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file of who signed the certificates of the store's clients, which must all show one then",
+    help: "CA certificate (PEM) that verifies store clients; if set, every client needs a certificate",
   },
   "client-cert-auth": {
     schema: flag,
     default: "false",
-    help: "the store's clients show a certificate, and its common name is their user where the store has users",
+    help:
+      "require certificates from store clients; with store authentication on, the common " +
+      "name is the user",
   },
   "peer-cert-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file that store members show each other: listen-peer speaks TLS then",
+    help: "TLS certificate (PEM) for connections between store members",
   },
-  "peer-key-file": { schema: v.string(), default: "", help: "its key" },
+  "peer-key-file": {
+    schema: v.string(),
+    default: "",
+    help: "private key (PEM) for --peer-cert-file",
+  },
   "peer-trusted-ca-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file of who signed the members' certificates: no other can be a member",
+    help: "CA certificate (PEM) that verifies store members; other peers are refused",
   },
   "advertise-client": {
     schema: v.union([v.literal(""), address], "must be HOST:PORT"),
     default: "",
-    help: "where other members and clients reach listen-client, when not there",
+    help: "address at which others reach --listen-client, if different, HOST:PORT",
   },
   "advertise-api": {
     schema: v.union([v.literal(""), address], "must be HOST:PORT"),
     default: "",
-    help: "where other machines reach listen-api, when not there",
+    help: "address at which other machines reach --listen-api, if different, HOST:PORT",
   },
-  "listen-api": { schema: address, default: "127.0.0.1:49153", help: "the HTTP API" },
+  "listen-api": {
+    schema: address,
+    default: "127.0.0.1:49153",
+    help: "address to listen on for the HTTP API, HOST:PORT",
+  },
   "api-auth": {
     schema: v.literal(
       "true",
-      "is refused on TCP: call the unix socket, DATA-DIR/api.sock, which asks nobody, or show a token (flotilla token create)",
+      "is refused on TCP: use a token (flotilla token create), or the unix socket " +
+        "DATA-DIR/api.sock, which needs none",
     ),
     default: "true",
-    help: "callers of listen-api show a token (flotilla token) or a certificate, always; the unix socket asks nobody",
+    help:
+      "require a token or certificate on --listen-api; cannot be turned off; the unix socket " +
+      "needs neither",
   },
   "api-cert-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file of listen-api's certificate: it speaks HTTPS then; read anew at SIGHUP",
+    help: "TLS certificate (PEM) for --listen-api; enables HTTPS; reloaded on SIGHUP",
   },
-  "api-key-file": { schema: v.string(), default: "", help: "its key" },
+  "api-key-file": {
+    schema: v.string(),
+    default: "",
+    help: "private key (PEM) for --api-cert-file",
+  },
   "api-ca-file": {
     schema: v.string(),
     default: "",
-    help: "PEM file of who signed the certificates of the other nodes, and of callers: OU=read, deploy or admin",
+    help:
+      "CA certificate (PEM) that verifies other nodes and API clients; a client's OU is its " +
+      "role: read, deploy or admin",
   },
   "certificate-lifetime": {
     schema: lifetime,
@@ -280,7 +311,7 @@ export const OPTIONS = {
   "listen-dns": {
     schema: v.union([v.literal("off"), address], 'must be HOST:PORT or "off"'),
     default: "off",
-    help: "DNS server for services, or off",
+    help: "address to listen on for service discovery DNS, HOST:PORT, or off",
   },
   "dns-forward": {
     schema: v.pipe(
@@ -288,7 +319,9 @@ export const OPTIONS = {
       v.transform((text) => text.split(",").filter(Boolean)),
     ),
     default: "",
-    help: "resolvers that listen-dns asks for other names, IP[:PORT],…; refused when empty",
+    help:
+      "upstream DNS resolvers for other names, IP[:PORT],…; if empty, --listen-dns refuses " +
+      "those queries",
   },
   domain: {
     schema: v.string(),
@@ -298,18 +331,24 @@ export const OPTIONS = {
   "public-ip": {
     schema: v.pipe(v.string(), v.ip("must be an IP address")),
     default: "127.0.0.1",
-    help: "where others reach this machine and its services",
+    help: "IP address at which other machines and clients reach this machine and its services",
   },
-  metadata: { schema: metadata, default: "", help: "KEY=VALUE,… for MachineMetadata=" },
+  metadata: {
+    schema: metadata,
+    default: "",
+    help: "labels that MachineMetadata= matches, KEY=VALUE,…",
+  },
   capacity: {
     schema: capacity,
     default: "",
-    help: "what units may ask for here, cpu=4,memory=8G,tasks=5000; what the machine has when empty",
+    help: "resources available to units, such as cpu=4,memory=8G,tasks=5000; empty to detect them",
   },
   "machine-ttl": {
     schema: v.pipe(number(2, 3_600), v.integer("must be a whole number")),
     default: "3",
-    help: "seconds until a silent machine counts as dead; with an external --store, the default is 10",
+    help:
+      "seconds without a heartbeat until a machine counts as down; with an external --store, " +
+      "the default is 10",
   },
   "restart-grace": {
     schema: number(0, 86_400),
@@ -319,19 +358,21 @@ export const OPTIONS = {
   "engine-interval": {
     schema: number(0.1, 3_600),
     default: "2",
-    help: "seconds between the engine's passes when nothing changes",
+    help: "seconds between the engine's reconciliation passes while nothing changes",
   },
   strategy: {
     schema: v.picklist(["least-units", "spread", "pack"], "must be least-units, spread or pack"),
     default: "least-units",
-    help: "which machine gets a unit: with the fewest units, the emptiest or the fullest; alike on all machines",
+    help:
+      "placement strategy: least-units, spread (emptiest machine) or pack (fullest); use the " +
+      "same on all machines",
   },
   "token-limit": {
     schema: v.pipe(number(1, 10_000), v.integer("must be a whole number")),
     default: "100",
-    help: "entries a page of fleet's API has",
+    help: "maximum number of entries per page in the fleet API",
   },
-  engine: { schema: flag, default: "true", help: "false: this machine never leads the engine" },
+  engine: { schema: flag, default: "true", help: "allow this machine to become the engine leader" },
   "heartbeat-interval": {
     schema: number(10, 10_000),
     default: "100",
@@ -351,7 +392,7 @@ export const OPTIONS = {
       "must be trace, debug, info, warn, error, fatal or silent",
     ),
     default: "info",
-    help: "least level that is logged",
+    help: "minimum log level: trace, debug, info, warn, error, fatal or silent",
   },
 } as const;
 

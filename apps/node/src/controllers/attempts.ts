@@ -63,6 +63,9 @@ export class Attempts {
     const count = (this.#failures.get(name)?.count ?? 0) + 1;
     const retryMs = Math.min(MOST_MS, FIRST_MS * 2 ** (count - 1));
     this.#failures.set(name, { count, until: this.#now() + retryMs, reason: messageOf(error) });
-    this.#log.warn({ name, reason: messageOf(error), count, retryMs }, "failed, is tried again");
+    this.#log.warn(
+      { name, reason: messageOf(error), count, retryMs },
+      "controller step failed; retrying",
+    );
   }
 }

@@ -179,7 +179,7 @@ export class Engine implements AsyncDisposable {
       success: [putOp(keys.engine, machineId, lease)],
     });
     if (!result.succeeded) return;
-    log.info("this engine leads");
+    log.info("elected engine leader");
     await view.reaches(result.revision);
   }
 
@@ -215,11 +215,11 @@ export class Engine implements AsyncDisposable {
       success: [...nested(decided), touchOp(keys.engine)],
     });
     if (!result.succeeded) {
-      log.info({ decisions: decided.length }, "plan overtaken by another");
+      log.info({ decisions: decided.length }, "plan discarded: another plan was written first");
       return undefined;
     }
     for (const [i, isWritten] of outcomes(decided.length, result).entries()) {
-      const message = isWritten ? "decided" : "decision overtaken by a change";
+      const message = isWritten ? "decided" : "decision discarded: concurrent change";
       for (const action of decided[i]!.actions) log.info({ ...action }, message);
       if (isWritten) this.#decisions++;
     }

@@ -39,19 +39,20 @@ export function parseArguments(argv: readonly string[]): Invocation {
   const [verb, ...rest] = argv;
   if (verb === "init" || verb === "join") return parseSetup(verb, rest);
   const command = new Command("flotillad")
-    .description("one machine of a Flotilla cluster: store member, engine, agent, API")
+    .description("run one machine of a Flotilla cluster: store member, engine, agent and API")
     .usage("[init | join TOKEN] [options]")
     .version(VERSION)
     .option(
       "--config <file>",
-      "JSON file of options, or a fleet.conf (default /etc/fleet/fleet.conf where there is no /etc/flotilla)",
+      "JSON file of options, or a fleet.conf (default /etc/fleet/fleet.conf, unless " +
+        "/etc/flotilla exists)",
     )
-    .option("--dev", "a cluster of one in a temporary folder, on free ports", false)
-    .option("--print-config", "print the settings in force and exit", false)
+    .option("--dev", "run a single-machine cluster in a temporary directory, on free ports", false)
+    .option("--print-config", "print the effective configuration and exit", false)
     .addOption(
       new Option(
         "--restore <file>",
-        "make this member's store out of a snapshot and exit; then start it as ever",
+        "restore this member's store from a snapshot and exit; then start flotillad as usual",
       ).conflicts("dev"),
     )
     .addHelpText(

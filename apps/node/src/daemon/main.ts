@@ -75,7 +75,7 @@ async function start(
 
 /** `--dev`: what is not given is temporary and free. */
 const DEV_DEFAULTS = {
-  "data-dir": "(a temporary folder)",
+  "data-dir": "(a temporary directory)",
   "listen-peer": "127.0.0.1:0",
   "listen-client": "127.0.0.1:0",
   "listen-api": "127.0.0.1:0",
@@ -115,9 +115,9 @@ async function run(
   // Loaded only now: a bad option, --help and --version answer without the whole machine.
   const [{ pino }, { createNode }] = await Promise.all([import("pino"), import("./node.js")]);
   const log = pino({ level: config["log-level"], base: { name: config.name } });
-  if (file !== undefined) log.info({ file }, "settings come from this file, too");
+  if (file !== undefined) log.info({ file }, "also reading settings from this file");
   if (ignored.size > 0)
-    log.warn({ settings: [...ignored] }, "fleet's settings without effect here");
+    log.warn({ settings: [...ignored] }, "ignoring fleet settings that have no effect");
   if (unknown.length > 0) log.warn({ variables: unknown }, "unrecognized environment variables");
   const stopping = new AbortController();
   let keepUnits = false;
@@ -156,7 +156,7 @@ async function run(
     return failure(error, 1);
   }
   if (keepUnits && (await isHostShuttingDown())) keepUnits = false;
-  log.info(keepUnits ? "handing over" : "draining");
+  log.info(keepUnits ? "handing units over to the next flotillad" : "draining");
   const limit = setTimeout(() => process.exit(1), DRAIN_LIMIT_MS);
   await (keepUnits ? node.handOver() : node.drain());
   clearTimeout(limit);
@@ -179,15 +179,12 @@ async function reloadNode(
 
 function tellDev({ apiUrl, dns, socket }: FlotillaNode): void {
   process.stdout.write(
-    `flotillad --dev is up: a cluster of one, gone when you stop it (Ctrl-C).
-
-  export FLOTILLA_ENDPOINT=unix://${socket}
-  printf '[Service]\\nExecStart=/bin/sh -c "while sleep 1; do date; done"\\n' > /tmp/clock.service
-  flotilla start /tmp/clock.service
-  flotilla journal -f clock
-
-API ${apiUrl}, for who has a token (flotilla token create)${dns === undefined ? "" : `, DNS ${dns}`}
-`,
+    "flotillad --dev is up: a temporary single-machine cluster. Ctrl-C stops and deletes " +
+      `it.\n\n  export FLOTILLA_ENDPOINT=unix://${socket}\n  printf ` +
+      "'[Service]\\nExecStart=/bin/sh -c \"while sleep 1; do date; done\"\\n' > " +
+      "/tmp/clock.service\n  flotilla start /tmp/clock.service\n  flotilla journal -f " +
+      `clock\n\nAPI ${apiUrl}, requires a token (flotilla token ` +
+      `create)${dns === undefined ? "" : `, DNS ${dns}`}\n`,
   );
 }
 

@@ -96,7 +96,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     store: keyValue,
     keys,
     resume: !adapted.isForeign,
-    onError: (error) => log.warn({ reason: messageOf(error) }, "the view of the cluster broke off"),
+    onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
   policy.view = view;
   const grace = new RestartGrace(view, {
@@ -167,7 +167,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     const reachable = presence.validMs > 0;
     if (reachable && up) return { status: "ok", machine: machineId, store: true };
     const silent = "the store has not answered for longer than the machine's TTL";
-    const reason = presence.problem ?? (up ? silent : "it starts");
+    const reason = presence.problem ?? (up ? silent : "the node is starting");
     return { status: "degraded", machine: machineId, store: reachable, reason };
   }
 
@@ -207,7 +207,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     domain: config.domain,
     ttlSeconds: config["machine-ttl"],
   });
-  closers.push({ what: "name in DNS", close: () => named.deregister(), farewell: true });
+  closers.push({ what: "DNS record", close: () => named.deregister(), farewell: true });
   const node = new RunningNode({
     ...known,
     socket: directory.socket,

@@ -114,7 +114,8 @@ export class RunningNode implements FlotillaNode {
     log.level = next["log-level"];
     log.info("reloading configuration");
     const fixed = fixedChanges(config, next);
-    if (fixed.length > 0) log.warn({ options: fixed }, "these take effect with the next start");
+    if (fixed.length > 0)
+      log.warn({ options: fixed }, "these settings take effect after a restart");
     access.tls = readApiTls(next) ?? access.tls;
     api.renew(access.tls);
     const { metadata, capacity } = next;

@@ -23,7 +23,7 @@ export function newRollout(
   const phase = last?.phase;
   if (phase === "running" || phase === "reverting" || phase === "paused") {
     throw new NodeError("unit-differs", `a rollout of ${name.name} is ${phase}`, {
-      hint: "wait for it, or turn it round with flotilla rollback",
+      hint: "wait for it to finish, or undo it with flotilla rollback",
     });
   }
   const own = view.units.get(name.name);

@@ -105,8 +105,9 @@ export class Registry {
       if (known !== undefined && known.value.hash !== hash && !options.replace) {
         throw new NodeError(
           "unit-differs",
-          `unit ${name} is there already with another content (hash ${known.value.hash.slice(0, 7)})`,
-          { hint: "use --replace to take the new content, or destroy the unit first" },
+          `unit ${name} already exists with different content (hash ` +
+            `${known.value.hash.slice(0, 7)})`,
+          { hint: "use --replace to apply the new content, or destroy the unit first" },
         );
       }
       created = known === undefined;
@@ -148,8 +149,8 @@ export class Registry {
       await this.#view.reaches(result.revision);
       if (result.succeeded) return;
     }
-    throw new NodeError("unit-differs", `unit ${name} is being changed by somebody else`, {
-      hint: "look at it and try again",
+    throw new NodeError("unit-differs", `unit ${name} is being changed by another client`, {
+      hint: "check its state and try again",
     });
   }
 
@@ -200,7 +201,7 @@ export class Registry {
       await this.#view.reaches(result.revision);
       if (result.succeeded) return;
       if (attempt === ATTEMPTS_MAX) {
-        throw new NodeError("failed", "others change the same machines all the time", {
+        throw new NodeError("failed", "cannot update machines: too many concurrent changes", {
           hint: "try again",
         });
       }
@@ -218,8 +219,8 @@ export class Registry {
     });
     await this.#view.reaches(result.revision);
     if (!result.succeeded) {
-      throw new NodeError("unit-differs", `the rollout of ${name} was changed just now`, {
-        hint: "look at it and try again",
+      throw new NodeError("unit-differs", `the rollout of ${name} was changed concurrently`, {
+        hint: "check its state and try again",
       });
     }
   }
@@ -265,13 +266,17 @@ export class Registry {
 
 /** Of a unit that is to be restarted. */
 export function notLaunched(name: string): NodeError {
-  return new NodeError("not-launched", `unit ${name} is not wanted to run`, {
-    hint: `flotilla start ${name}`,
-  });
+  return new NodeError(
+    "not-launched",
+    `cannot restart ${name}: its desired state is not launched`,
+    {
+      hint: `flotilla start ${name}`,
+    },
+  );
 }
 
 export function unknownUnit(name: string): NodeError {
   return new NodeError("unknown-unit", `unit ${name} is not in the cluster`, {
-    hint: "flotilla list-unit-files shows what is there",
+    hint: "flotilla list-unit-files lists the units",
   });
 }

@@ -13,11 +13,16 @@ export function newRollback(name: string, record: RolloutRecord, view: ClusterVi
   const { hash, phase, abandoned = [] } = record;
   const units = [...new Set([...record.units, ...instancesOf(name, view)])];
   if (phase === "reverted" && !units.some((unit) => view.units.get(unit)?.value.hash === hash)) {
-    throw new NodeError("unit-differs", "the rollout is reverted already", {
-      hint: "all units have the file that they had before it; flotilla deploy gives them another",
+    throw new NodeError("unit-differs", "the rollout is already reverted", {
+      hint: "all units have their previous file; use flotilla deploy to roll out another",
     });
   }
-  const turned = { ...record, phase: "reverting" as const, reason: "asked for", restored: [] };
+  const turned = {
+    ...record,
+    phase: "reverting" as const,
+    reason: "rollback requested",
+    restored: [],
+  };
   const others = Object.values(record.before).filter((one) => one !== hash);
   const own = record.before[name];
   const previous = record.previous ?? (own === undefined || own === hash ? commonest(others) : own);

@@ -16,9 +16,13 @@ export async function withDiscoveredCluster(options: OpenStoreOptions): Promise<
   const { config, directory } = options;
   if (config.discovery === "") return config;
   if (Object.keys(config["initial-cluster"]).length > 0 || config.join.length > 0) {
-    throw new NodeError("bad-option", "--discovery: the cluster is named already", {
-      hint: "give one of --discovery, --initial-cluster and --join",
-    });
+    throw new NodeError(
+      "bad-option",
+      "--discovery: cannot be combined with --initial-cluster or --join",
+      {
+        hint: "give only one of --discovery, --initial-cluster and --join",
+      },
+    );
   }
   const found = readFound(directory.store)?.["initial-cluster"] ?? (await discover(options));
   return { ...config, "initial-cluster": v.parse(OPTIONS["initial-cluster"].schema, found) };
@@ -34,7 +38,7 @@ async function discover({ config, directory, log, signal }: OpenStoreOptions): P
       peerUrls: [`${scheme}://${formatAddress(peer)}`],
       token: discovery,
       signal,
-      onWait: (what) => log.info({ discovery: what }, "waits for the cluster's members"),
+      onWait: (what) => log.info({ discovery: what }, "waiting for the cluster's members"),
     });
     log.info({ cluster }, "discovered the cluster");
     await keepFound(directory.store, { "initial-cluster": cluster });
@@ -42,7 +46,9 @@ async function discover({ config, directory, log, signal }: OpenStoreOptions): P
   } catch (error) {
     if (!(error instanceof BootstrapError)) throw error;
     throw new NodeError("bad-option", `--discovery: ${messageOf(error)}`, {
-      hint: "flotilla discovery gives a URL for a cluster that begins; into one that runs, flotilla member add lets machines in",
+      hint:
+        "flotilla discovery prints the URL for a new cluster; to join a running cluster, use " +
+        "flotilla member add",
       cause: error,
     });
   }

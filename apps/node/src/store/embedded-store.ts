@@ -86,7 +86,7 @@ function advertiseClientUrls(
 /** Nobody tells it of changes any more, while its heartbeats may still pass for those of a machine that is well. */
 function refuseRemoved(): never {
   throw new NodeError("wrong-cluster", "this machine's member was removed from the store", {
-    hint: "to have it back, empty its data directory, and let it in anew: flotilla member add",
+    hint: "to add it again, empty its data directory and run flotilla member add",
   });
 }
 
@@ -100,7 +100,9 @@ async function start(options: MemberOptions): Promise<StoreMember> {
   } catch (error) {
     if (!isCorrupt(error)) throw error;
     throw new NodeError("corrupt-store", `the store's data is corrupt: ${messageOf(error)}`, {
-      hint: "nothing was changed. Bring back a copy of the folder, or remove this member from the cluster and add it anew with an empty one",
+      hint:
+        "nothing was changed. Restore a copy of the directory, or remove this member from " +
+        "the cluster and add it again with an empty one",
       cause: error,
     });
   }

@@ -15,9 +15,13 @@ export function firstMembers(
   if (names.length === 0) return { name, clusterToken };
   const advertisePeerUrls = initialCluster[name];
   if (advertisePeerUrls === undefined) {
-    throw new NodeError("bad-option", `--initial-cluster: does not name this member, "${name}"`, {
-      hint: `give --name one of ${names.join(", ")}`,
-    });
+    throw new NodeError(
+      "bad-option",
+      `--initial-cluster: does not include this member, "${name}"`,
+      {
+        hint: `set --name to one of ${names.join(", ")}`,
+      },
+    );
   }
   return { name, clusterToken, advertisePeerUrls, initialCluster };
 }

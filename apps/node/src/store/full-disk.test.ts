@@ -16,13 +16,13 @@ it("bears a full disk as long as the member hears of all, and says when it is fu
   const follows = (): Promise<void> => disk.follows(AbortSignal.timeout(1_000));
   await follows();
   diskFull = true;
-  await expect(follows()).rejects.toThrow("no room for the store's log in /store");
+  await expect(follows()).rejects.toThrow("no space left for the store's log in /store");
   isStuck = false;
   for (let beat = 0; beat < 2; beat++) await follows();
   diskFull = false;
   await follows();
   expect(told).toEqual([
     expect.stringContaining("the disk is full"),
-    expect.stringContaining("there is room"),
+    expect.stringContaining("has free space"),
   ]);
 });

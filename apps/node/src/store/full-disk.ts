@@ -28,15 +28,18 @@ export class FullDisk {
     if (isFull !== this.#isFull) {
       this.#isFull = isFull;
       if (isFull)
-        log.error({ directory }, "the disk is full: make room, or this machine is soon cut off");
-      else log.info({ directory }, "there is room on the disk again");
+        log.error(
+          { directory },
+          "the disk is full: free some space, or this machine will drop out of the cluster",
+        );
+      else log.info({ directory }, "the disk has free space again");
     }
     if (!isFull) return;
     try {
       // Answered once all is here that the others have by now.
       await member.local.get("a", { signal });
     } catch (cause) {
-      throw new NodeError("failed", `no room for the store's log in ${directory}`, { cause });
+      throw new NodeError("failed", `no space left for the store's log in ${directory}`, { cause });
     }
   }
 }

@@ -28,7 +28,7 @@ export async function openStore(
     if (!alone || performance.now() - started < STRANGER_MS) return;
     ending.abort(
       new NodeError("wrong-cluster", messageOf(error), {
-        hint: "members of one cluster have the same --cluster-id and --initial-cluster",
+        hint: "all members of a cluster must have the same --cluster-id and --initial-cluster",
         cause: error,
       }),
     );
@@ -54,8 +54,8 @@ async function open(
       onForced: ({ done, removed, uncommitted }) => {
         const lost = removed.map(({ name, id }) => name || id.toString(16));
         const what = done
-          ? "the store goes on as a new cluster: leave --force-new-cluster out from now on"
-          : "the store was made a new cluster before: --force-new-cluster did nothing";
+          ? "the store continues as a new cluster; remove --force-new-cluster before the next start"
+          : "--force-new-cluster was already applied to this store and is ignored";
         log.warn({ removed: lost, uncommitted }, what);
       },
     },

@@ -10,10 +10,10 @@ const KNOWN_MAX = 100;
 
 /** What stands in the message of a refused certificate, and how to mend that. */
 const MENDS: readonly (readonly [what: RegExp, mend: string])[] = [
-  [/expired/, "renew that member's certificate, or set a clock that is wrong"],
-  [/not yet valid/, "set the clock that is wrong"],
-  [/altnames/, "its certificate must name the address by which it is known (subjectAltName)"],
-  [/certificate/, "it must be signed by who is in --peer-trusted-ca-file, on both sides"],
+  [/expired/, "renew that member's certificate, or correct the machines' clocks"],
+  [/not yet valid/, "correct the machines' clocks"],
+  [/altnames/, "its certificate must include its advertised address (subjectAltName)"],
+  [/certificate/, "both members' certificates must be signed by the CA in --peer-trusted-ca-file"],
 ];
 
 /** Writes to the log why members do not take each other, and how to mend it. */
@@ -32,10 +32,7 @@ export class RefusedPeers {
     if (this.#told.size === KNOWN_MAX) this.#told.clear();
     this.#told.set(reason, now);
     const mend = MENDS.find(([what]) => what.test(reason))?.[1];
-    this.#log.error(
-      { reason, ...(mend && { hint: mend, mend }) },
-      "a peer was refused, or refused this member",
-    );
+    this.#log.error({ reason, ...(mend && { hint: mend, mend }) }, "a peer connection was refused");
   }
 }
 

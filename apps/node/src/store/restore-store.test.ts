@@ -19,7 +19,9 @@ it("restores no cluster of one where others belong to it", async () => {
     return restoreStore(loadConfig({ flags: all, environment: {} }), saved);
   };
   const others = "n1=http://10.0.0.1:2380,n2=http://10.0.0.2:2380";
-  await expect(restore({ "initial-cluster": others })).rejects.toThrow("does not name this member");
+  await expect(restore({ "initial-cluster": others })).rejects.toThrow(
+    "does not include this member",
+  );
   const found = restore({ discovery: "http://10.0.0.9:8087/token" });
   await expect(found).rejects.toMatchObject({ hint: expect.stringContaining("--initial-cluster") });
   expect(existsSync(join(directory, "data/store"))).toBe(false);

@@ -21,15 +21,15 @@ export async function restoreStore(config: Config, from: string): Promise<string
   if (config.store !== "embedded" || config.join.length > 0) {
     throw new NodeError(
       "bad-option",
-      "--restore: makes a store of flotillad's own, for a new cluster",
+      "--restore: only restores an embedded store, as a new cluster",
       {
-        hint: "leave out --join; what --store names is restored with its own tools",
+        hint: "leave out --join; restore an external --store with etcd's own tools",
       },
     );
   }
   if (config.discovery !== "") {
-    throw new NodeError("bad-option", "--restore: the members are known, and need no --discovery", {
-      hint: "name them all in --initial-cluster in its place, here and from now on",
+    throw new NodeError("bad-option", "--restore: cannot be combined with --discovery", {
+      hint: "list all members in --initial-cluster instead, now and for later starts",
     });
   }
   const members = firstMembers(config);
@@ -37,9 +37,11 @@ export async function restoreStore(config: Config, from: string): Promise<string
   if (existsSync(data.store)) {
     throw new NodeError(
       "failed",
-      `--restore: ${data.store} is there already, and is not overwritten`,
+      `--restore: ${data.store} already exists and will not be overwritten`,
       {
-        hint: "stop flotillad on every member and move that folder away, then restore on each of them",
+        hint:
+          "stop flotillad on every member and move that directory away, then restore on each " +
+          "of them",
       },
     );
   }
@@ -52,7 +54,7 @@ export async function restoreStore(config: Config, from: string): Promise<string
     });
   } catch (error) {
     throw new NodeError("failed", `--restore: ${messageOf(error)}`, {
-      hint: "nothing was restored. Give a file of `flotilla kv save` or `etcdctl snapshot save`",
+      hint: "nothing was restored. Give a file from `flotilla kv save` or `etcdctl snapshot save`",
       cause: error,
     });
   }

@@ -19,17 +19,17 @@ describe("storeTls", () => {
   });
 
   it.each([
-    [{ "cert-file": "n1.crt" }, "--cert-file and --key-file go together"],
-    [PEERS, "--peer-cert-file needs --peer-trusted-ca-file"],
+    [{ "cert-file": "n1.crt" }, "--cert-file and --key-file must be given together"],
+    [PEERS, "--peer-cert-file requires --peer-trusted-ca-file"],
     [{ "client-cert-auth": "true" }, "--client-cert-auth needs --cert-file"],
     [{ "peer-trusted-ca-file": "ca.crt" }, "--peer-trusted-ca-file needs --peer-cert-file"],
     [
       { "initial-cluster": "default=https://10.0.0.1:2380" },
-      "must begin with http, as --peer-cert-file is not given",
+      "must begin with http, because --peer-cert-file is not set",
     ],
     [
       { ...PEERS, "peer-trusted-ca-file": "c", "initial-cluster": "default=http://10.0.0.1:2380" },
-      "must begin with https, as --peer-cert-file is",
+      "must begin with https, because --peer-cert-file is set",
     ],
   ])("refuses %j", (flags, message) => {
     expect(() => tlsOf(flags)).toThrow(message);

@@ -30,8 +30,9 @@ export function storeTls(config: Config): Pick<MemberOptions, "clientTls" | "pee
   if (other === undefined) return tls;
   throw new NodeError(
     "bad-option",
-    `--initial-cluster: ${other} must begin with ${scheme}, as --peer-cert-file ${scheme === "http" ? "is not given" : "is"}`,
-    { hint: "give all members of a cluster --peer-cert-file and https URLs, or none" },
+    `--initial-cluster: ${other} must begin with ${scheme}, because --peer-cert-file ` +
+      `${scheme === "http" ? "is not" : "is"} set`,
+    { hint: "use --peer-cert-file and https URLs on all members, or on none" },
   );
 }
 

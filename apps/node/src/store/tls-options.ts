@@ -36,7 +36,9 @@ function peerTls(flags: Flags): Tls {
   if (pair === null) return isTrue(flags["peer-auto-tls"]) ? { peerTls: "auto" } : {};
   const trustedCaFile = flags["peer-trusted-ca-file"];
   if (trustedCaFile === undefined) {
-    throw new UsageError("-peer-cert-file needs -peer-trusted-ca-file: members check each other");
+    throw new UsageError(
+      "-peer-cert-file requires -peer-trusted-ca-file, because members verify each other",
+    );
   }
   return {
     peerTls: {
@@ -72,7 +74,9 @@ export function auto(flags: ProtocolFlags): "auto" {
   if (minVersion !== "TLSv1.3" && maxVersion !== "TLSv1.2" && cipherSuites === undefined) {
     return "auto";
   }
-  throw new UsageError("-auto-tls takes all TLS versions and suites: to choose give -cert-file");
+  throw new UsageError(
+    "-auto-tls allows all TLS versions and cipher suites; use -cert-file to restrict them",
+  );
 }
 
 /** What holds of TLS with whoever connects. Throws {@link UsageError}. */
@@ -87,7 +91,9 @@ export function protocol(flags: ProtocolFlags): {
     throw new UsageError("-tls-min-version is above -tls-max-version");
   }
   if (minVersion === "TLSv1.3" && flags["cipher-suites"]) {
-    throw new UsageError("cipher suites are of TLS1.2, which -tls-min-version=TLS1.3 leaves out");
+    throw new UsageError(
+      "cipher suites apply only to TLS1.2, which -tls-min-version=TLS1.3 excludes",
+    );
   }
   return {
     ...listOf("cipherSuites", flags["cipher-suites"]),
@@ -104,7 +110,7 @@ function versionOf(
   if (value === undefined || value === "") return null;
   const version = VERSIONS[value];
   if (version === undefined) {
-    throw new UsageError(`-${name} is "TLS1.2" or "TLS1.3", not "${value}"`);
+    throw new UsageError(`-${name} must be "TLS1.2" or "TLS1.3", not "${value}"`);
   }
   return version;
 }
@@ -118,7 +124,7 @@ function pairOf(
   const keyFile = flags[key];
   if (certFile === undefined && keyFile === undefined) return null;
   if (certFile === undefined || keyFile === undefined) {
-    throw new UsageError(`-${cert} and -${key} go together`);
+    throw new UsageError(`-${cert} and -${key} must be given together`);
   }
   return { certFile, keyFile };
 }

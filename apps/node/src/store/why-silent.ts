@@ -6,10 +6,14 @@ export function whySilent(
   peerUrls: readonly string[],
 ): string {
   const { leader, members } = member.status();
-  if (leader !== 0n) return "this member has yet to catch up with its leader";
+  if (leader !== 0n) return "this member has not caught up with the leader yet";
   const known = members.find(({ id }) => id === member.memberId)?.peerUrls ?? [];
   if (known.length === 0 || known.some((url) => peerUrls.includes(url))) {
-    return "it has no leader: too few of its members are up, or reach each other";
+    return "it has no leader: too few members are up or can reach each other";
   }
-  return `its other members look for this one at ${known.join()}, not at ${peerUrls.join()}: has it moved (etcdctl member update), or is its data directory a copy?`;
+  return (
+    `the other members expect this one at ${known.join()}, not at ${peerUrls.join()}: if it ` +
+    "has moved, run etcdctl member update; otherwise check whether its data directory is a " +
+    "copy"
+  );
 }

@@ -108,7 +108,7 @@ it("tells of a dead member once, and of units that fail or wait", () => {
 });
 
 it("knows why a machine refuses to report", () => {
-  const reasons = ["its clock and the asking machine's differ by 60 min", "no answer in 5 s"];
+  const reasons = ["its clock differs from the calling machine's by 60 min", "no answer in 5 s"];
   const silent = reasons.map((reason) => ({ machine: "m", name: "n3", reason }));
   const hints = diagnose(cluster, { reports: [], silent }).map(({ hint }) => hint);
   expect(hints).toEqual([expect.stringContaining("set-ntp"), expect.stringContaining("running")]);

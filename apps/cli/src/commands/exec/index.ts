@@ -18,12 +18,12 @@ export interface ExecOptions {
 /** `flotilla exec`: a command beside a service, wherever that runs; its output and exit code are the command's. */
 export function execCommand(context: (command: Command) => Context): Command {
   return new Command("exec")
-    .description("run a command beside a service: as its user, in its environment and container")
+    .description("run a command in a service's context: its user, environment and container")
     .argument("<unit>")
     .argument("<command...>", "program and arguments")
-    .option("-i, --interactive", "standard input and signals go to the command, too")
-    .option("-t, --tty", "the command has a terminal, as a shell wants it: -it")
-    .option("-m, --machine <id>", "which machine's, for a unit that is on several")
+    .option("-i, --interactive", "forward standard input and signals to the command")
+    .option("-t, --tty", "allocate a terminal; use -it for a shell")
+    .option("-m, --machine <id>", "the machine, for a unit that runs on several")
     .action(async (unit: string, argv: string[], options: ExecOptions, command: Command) => {
       await exec(context(command), unitArgument(unit).name.name, argv, options);
     });
@@ -37,7 +37,7 @@ export async function exec(
   { machine, interactive = false, tty = false }: ExecOptions,
 ): Promise<void> {
   if (tty && interactive && !process.stdin.isTTY) {
-    throw new CliError("standard input is no terminal", { hint: "leave out -t" });
+    throw new CliError("standard input is not a terminal", { hint: "leave out -t" });
   }
   const kind = process.env["TERM"];
   const body: PostExec = {
@@ -57,7 +57,7 @@ export async function exec(
     if (piece.code !== 0) throw new Exit(piece.code ?? 1);
     return;
   }
-  throw new CliError("the connection ended before the command did");
+  throw new CliError("the connection closed before the command exited");
 }
 
 /** The exit code by which shells tell of a signal. */

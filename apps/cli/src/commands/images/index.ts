@@ -105,7 +105,7 @@ function addManagement(image: Command, act: Act): void {
     .option("-q, --quiet", "print only digests")
     .option("-l, --full", "do not shorten digests and lists")
     .option("--fields <names>", "columns", "image,digest,platform,size,created,copies,units")
-    .option("--no-legend", "no heading")
+    .option("--no-legend", "omit the heading")
     .action(act(listImages));
   tells(image.command("inspect <images...>"))
     .description("print the configuration and layers of images")
@@ -113,7 +113,7 @@ function addManagement(image: Command, act: Act): void {
   tells(image.command("history <image>"))
     .description("list the build steps of an image")
     .option("-l, --full", "do not shorten commands")
-    .option("--no-legend", "no heading")
+    .option("--no-legend", "omit the heading")
     .action(act(showHistory));
   tells(image.command("tag <source> <target>"))
     .description("give an image another name")

@@ -71,7 +71,7 @@ export async function followUnits(
       // It comes again with each new connection: what is read then goes on by itself.
       const isFirst = named === undefined;
       named = selection.among(await api.units());
-      if (isFirst && named.length === 0) warn("no unit matches so far; waiting for one");
+      if (isFirst && named.length === 0) warn("no unit matches yet; waiting for one");
       for (const unit of named) {
         if (isFirst) start(read(unit, query));
         else readOn(unit, began);

@@ -58,7 +58,7 @@ export function addCertificates(
     });
   tells(parent.command("issued"))
     .description("list the valid certificates that the cluster has issued for contexts")
-    .option("--no-legend", "no heading")
+    .option("--no-legend", "omit the heading")
     .action(async (_: unknown, command: Command) => {
       const { api, output } = contextOf(command);
       const all = await api.membership.certificates();

@@ -36,7 +36,7 @@ export function addJoinTokens(machine: Command, context: ContextOf): void {
     });
   tells(token.command("ls").alias("list"))
     .description("list the valid join tokens")
-    .option("--no-legend", "no heading")
+    .option("--no-legend", "omit the heading")
     .action(async (_: unknown, command: Command) => {
       const { api, output } = context(command);
       const tokens = await api.membership.joinTokens();

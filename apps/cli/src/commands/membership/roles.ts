@@ -33,7 +33,7 @@ export function addRoles(machine: Command, context: ContextOf): void {
   tells(machine.command("ls").alias("list"))
     .description("list the machines with their roles, including those that are down")
     .option("--all", "include removed machines", false)
-    .option("--no-legend", "no heading")
+    .option("--no-legend", "omit the heading")
     .action(async ({ all }: { all: boolean }, command: Command) => {
       const { api, output } = context(command);
       const members = await api.membership.members();

@@ -51,7 +51,7 @@ describe("a health check", () => {
     expect(await execute("/bin/look", { type: "exited", code: 0 })).toBeUndefined();
     expect(await execute("-/bin/look", { type: "exited", code: 1 })).toBeUndefined();
     expect(await execute("/bin/look", { type: "exited", code: 1 })).toBe("/bin/look exited with 1");
-    expect(await execute("/bin/look", undefined)).toBe("it does not run");
+    expect(await execute("/bin/look", undefined)).toBe("the unit is not running");
   });
 
   it("by TCP: who takes the connection is well", async () => {

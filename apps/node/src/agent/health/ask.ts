@@ -25,7 +25,7 @@ export async function ask(
     }
     const url = `http://${at}${check.path}`;
     const status = await statusOf(url, signal);
-    return status < 400 ? undefined : `${url} answers ${status}`;
+    return status < 400 ? undefined : `${url} returned status ${status}`;
   } catch (error) {
     const cause = error instanceof Error && error.cause !== undefined ? error.cause : error;
     return `${at}: ${messageOf(cause)}`;
@@ -39,8 +39,8 @@ async function askByCommand(
 ): Promise<string | undefined> {
   try {
     const exit = await run(command, signal);
-    if (signal.aborted) return `${command.path} took too long`;
-    if (exit === undefined) return "it does not run";
+    if (signal.aborted) return `${command.path} timed out`;
+    if (exit === undefined) return "the unit is not running";
     if (exit.type === "signaled") return `${command.path} was killed by ${exit.signal}`;
     const well = exit.code === 0 || command.ignoreFailure;
     return well ? undefined : `${command.path} exited with ${exit.code}`;

@@ -190,7 +190,11 @@ export class HealthMonitor implements Disposable {
       const isReady = reason === undefined || (watched.isReady && failures < settings.failures);
       if (isReady !== watched.isReady) {
         const { log } = this.#options;
-        if (!isReady) log.info({ unit: watched.unit, reason }, "not ready: nobody is sent to it");
+        if (!isReady)
+          log.info(
+            { unit: watched.unit, reason },
+            "readiness check failed; removing the unit from service",
+          );
         watched.isReady = isReady;
         this.#tell(watched);
       }
@@ -231,13 +235,13 @@ export class HealthMonitor implements Disposable {
     const { unit } = watched;
     const restarts = (this.#restarts.get(unit) ?? 0) + 1;
     this.#restarts.set(unit, restarts);
-    log.warn({ unit, reason, restarts }, "unhealthy: started anew");
+    log.warn({ unit, reason, restarts }, "unit is unhealthy; restarting it");
     supervisor.reportUnhealthy?.(unit, { reason, restarts: true });
     watched.isLive = false;
     this.#set(unit, "unhealthy");
     if (restarts === RESTARTS_MAX + 1) this.#options.onChange(unit);
     supervisor.restart(unit).catch((error: unknown) => {
-      log.warn({ unit, reason: messageOf(error) }, "not started anew");
+      log.warn({ unit, reason: messageOf(error) }, "cannot restart the unhealthy unit");
     });
   }
 

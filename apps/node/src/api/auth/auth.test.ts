@@ -39,7 +39,9 @@ describe("nodes that ask each other", () => {
   it("may have clocks that differ by five minutes, and are told of more", () => {
     for (const minutes of [5, 15]) expect(() => ask(minutes * 60_000)).not.toThrow();
     for (const minutes of [4, 16]) {
-      expect(() => ask(minutes * 60_000)).toThrow("its clock and the asking machine's differ by 6");
+      expect(() => ask(minutes * 60_000)).toThrow(
+        "its clock differs from the calling machine's by 6",
+      );
     }
   });
 });

@@ -58,7 +58,9 @@ export class Authenticator {
     const caller = this.#userOf(request);
     if (USER_ROLES.indexOf(caller.role) >= USER_ROLES.indexOf(needed)) return caller;
     throw new NodeError("not-allowed", `${caller.name} has the role ${caller.role}`, {
-      hint: `this needs ${needed}: flotilla token create --role ${needed} makes such a token`,
+      hint:
+        `this request requires the role ${needed}; create a token with flotilla token create ` +
+        `--role ${needed}`,
     });
   }
 
@@ -80,8 +82,10 @@ export class Authenticator {
     const minutes = Math.round(Math.abs(age) / 60_000);
     throw new NodeError(
       "not-allowed",
-      `its clock and the asking machine's differ by ${minutes} min`,
-      { hint: "timedatectl set-ntp true, on all machines; five minutes are borne" },
+      `its clock differs from the calling machine's by ${minutes} min`,
+      {
+        hint: "run timedatectl set-ntp true on all machines; clocks may differ by at most five minutes",
+      },
     );
   }
 
@@ -93,13 +97,13 @@ export class Authenticator {
         return { kind: "user", name: `token "${known.name}"`, role: known.role };
       }
       throw new NodeError("unauthenticated", "the token is unknown, revoked or expired", {
-        hint: "flotilla token create, on a node's unix socket or with an admin's token, makes one",
+        hint: "create one with flotilla token create, on a node's unix socket or with an admin token",
       });
     }
     const identity = this.#identityOf(socket) ?? refuseUnverified(socket);
     const name = `certificate "${identity.name}"`;
     if (identity.kind === "user") return { kind: "user", name, role: identity.role };
-    throw new NodeError("not-allowed", `${name} names no role`, {
+    throw new NodeError("not-allowed", `${name} has no role`, {
       hint: "its subject must have OU=read, OU=deploy or OU=admin",
     });
   }
@@ -116,8 +120,8 @@ export class Authenticator {
     }
     const { records, listed } = this.#view;
     if (!listed) {
-      throw new NodeError("store-unavailable", "this node has not seen the cluster yet", {
-        hint: "it starts, or waits for a majority of the store's members",
+      throw new NodeError("store-unavailable", "this node has not loaded the cluster state yet", {
+        hint: "it is starting, or waiting for a majority of the store's members",
       });
     }
     const identity = identityOf(claim, {
@@ -132,7 +136,7 @@ export class Authenticator {
 }
 
 function refuseOutsider(): never {
-  throw new NodeError("not-allowed", "only the cluster's own nodes may ask this");
+  throw new NodeError("not-allowed", "only the cluster's nodes may make this request");
 }
 
 function refuseUnverified(socket: Socket): never {
@@ -140,10 +144,10 @@ function refuseUnverified(socket: Socket): never {
   if (subject !== undefined) {
     const why = (socket as TLSSocket).authorizationError;
     throw new NodeError("unauthenticated", `certificate "${subject.CN}" is not valid: ${why}`, {
-      hint: "it must be signed by the authority of --api-ca-file, and not be expired",
+      hint: "it must be signed by the CA in --api-ca-file and must not be expired",
     });
   }
-  throw new NodeError("unauthenticated", "this node asks who you are", {
+  throw new NodeError("unauthenticated", "authentication required", {
     hint: "give --token or --cert-file and --key-file, or use the unix socket on the machine itself",
   });
 }

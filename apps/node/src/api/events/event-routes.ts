@@ -149,8 +149,8 @@ class EventStream {
       await store.range(keys.cluster, { revision: after + 1, serializable: true, signal });
     } catch (error) {
       if (!KvError.is(error) || error.code !== "compacted") throw error;
-      throw new NodeError("compacted", `what happened after revision ${after} is forgotten`, {
-        hint: "list what there is, and follow from now on",
+      throw new NodeError("compacted", `the events after revision ${after} have been compacted`, {
+        hint: "list the current state, then follow new events",
         cause: error,
       });
     }

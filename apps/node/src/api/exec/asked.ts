@@ -21,7 +21,7 @@ const Extent = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(0xffff)
 const SIZE = { rows: Extent, columns: Extent };
 
 const CommandSchema = v.strictObject({
-  argv: v.pipe(v.array(v.string()), v.minLength(1, "argv: name a program")),
+  argv: v.pipe(v.array(v.string()), v.minLength(1, "argv: a program is required")),
   machine: v.exactOptional(v.string()),
   terminal: v.exactOptional(v.strictObject({ ...SIZE, kind: v.exactOptional(v.string()) })),
 });
@@ -61,7 +61,7 @@ export class CommandInput implements AsyncIterable<ExecInput> {
     try {
       for await (const line of this.#lines) yield checked(InputSchema, line);
     } catch (error) {
-      const message = `the command's input: ${messageOf(error)}`;
+      const message = `cannot read the command's input: ${messageOf(error)}`;
       this.#failure = new NodeError("bad-request", message, { cause: error });
       throw this.#failure;
     }

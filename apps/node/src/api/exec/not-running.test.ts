@@ -11,6 +11,6 @@ it("tells how to have a service that a command can run beside", () => {
   const hintOf = (unit: string): string | undefined =>
     notRunning(parseUnitName(unit), { desired } as unknown as ClusterView).hint;
   expect(hintOf("loaded.service")).toBe("flotilla start loaded.service");
-  expect(hintOf("failed.service")).toContain("flotilla status failed.service tells why");
+  expect(hintOf("failed.service")).toContain("flotilla status failed.service shows why");
   expect(hintOf("web.socket")).toContain("give the service");
 });

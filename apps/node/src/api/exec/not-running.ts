@@ -8,14 +8,14 @@ export function notRunning(
   { desired }: Pick<ClusterView, "desired">,
 ): NodeError {
   if (type !== "service") {
-    return new NodeError("not-found", `${name} is no service, and commands run beside one`, {
-      hint: "give the service that belongs to it",
+    return new NodeError("not-found", `cannot run a command in ${name}: it is not a service`, {
+      hint: "give the service that it activates",
     });
   }
   const isWanted = desired.get(name)?.value.state === "launched";
-  return new NodeError("not-found", `unit ${name} does not run`, {
+  return new NodeError("not-found", `unit ${name} is not running`, {
     hint: isWanted
-      ? `flotilla status ${name} tells why, flotilla start ${name} tries again`
+      ? `flotilla status ${name} shows why; flotilla start ${name} tries again`
       : `flotilla start ${name}`,
   });
 }

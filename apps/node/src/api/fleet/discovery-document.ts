@@ -48,7 +48,7 @@ const METHODS: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
   Machines: {
     List: {
       id: "fleet.Machine.List",
-      description: "Machines of the cluster, a page at a time.",
+      description: "Lists the cluster's machines, paginated.",
       httpMethod: "GET",
       path: "machines",
       query: ["nextPageToken"],
@@ -58,7 +58,7 @@ const METHODS: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
   Units: {
     List: {
       id: "fleet.Unit.List",
-      description: "Units of the cluster, a page at a time.",
+      description: "Lists the cluster's units, paginated.",
       httpMethod: "GET",
       path: "units",
       query: ["nextPageToken"],
@@ -66,7 +66,7 @@ const METHODS: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
     },
     Get: {
       id: "fleet.Unit.Get",
-      description: "One unit.",
+      description: "Returns one unit.",
       httpMethod: "GET",
       path: "units/{unitName}",
       response: "Unit",
@@ -79,7 +79,7 @@ const METHODS: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
     },
     Set: {
       id: "fleet.Unit.Set",
-      description: "Makes a unit, or changes what is wanted of it.",
+      description: "Creates a unit or changes its desired state.",
       httpMethod: "PUT",
       path: "units/{unitName}",
       request: "Unit",
@@ -88,14 +88,14 @@ const METHODS: Readonly<Record<string, Readonly<Record<string, Method>>>> = {
   UnitState: {
     Get: {
       id: "fleet.UnitState.Get",
-      description: "The state of one unit.",
+      description: "Returns the state of one unit.",
       httpMethod: "GET",
       path: "state/{unitName}",
       response: "UnitState",
     },
     List: {
       id: "fleet.UnitState.List",
-      description: "States of units on machines, a page at a time.",
+      description: "Lists the states of units on machines, paginated.",
       httpMethod: "GET",
       path: "state",
       query: ["nextPageToken", "unitName", "machineID"],

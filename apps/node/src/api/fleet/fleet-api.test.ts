@@ -250,7 +250,7 @@ describe("pages", () => {
     ["nextPageToken=AgABAA==&nextPageToken=AgABAA==", "too many values for page token"],
     ["nextPageToken=AwABAA==", "token limit must be 2"],
     ["nextPageToken=AgAAAA==", "token page must be greater than zero"],
-    ["nextPageToken=x", "the page token is not one of this API"],
+    ["nextPageToken=x", "invalid page token"],
   ])("are refused for %s", async (query, message) => {
     for (const resource of ["units", "state", "machines"]) {
       expect(await ask("GET", `${resource}?${query}`)).toEqual(failure(400, message));

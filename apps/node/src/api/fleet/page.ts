@@ -25,7 +25,7 @@ function pageNumber(tokens: readonly string[], limit: number): number {
   if (token === undefined) return 1;
   if (tokens.length > 1) throw new FleetError(400, "too many values for page token");
   const bytes = Buffer.from(token, "base64url");
-  if (bytes.length < 4) throw new FleetError(400, "the page token is not one of this API");
+  if (bytes.length < 4) throw new FleetError(400, "invalid page token");
   if (bytes.readUInt16LE(0) !== limit) throw new FleetError(400, `token limit must be ${limit}`);
   const page = bytes.readUInt16LE(2);
   if (page === 0) throw new FleetError(400, "token page must be greater than zero");

@@ -25,13 +25,25 @@ export function nodeMetrics(gauges: NodeGauges): Registry {
       },
     });
   };
-  gauge("machines", "Machines that are alive.", gauges.machines);
-  gauge("units", "Unit files in the cluster.", gauges.units);
-  gauge("units_loaded", "Units loaded on this machine.", gauges.loadedUnits);
-  gauge("units_unplaced", "Units that should have a machine and have none.", gauges.unplacedUnits);
-  gauge("engine_leading", "1 on the machine whose engine leads.", gauges.engineLeading);
-  gauge("engine_decisions", "Decisions written since the start.", gauges.engineDecisions);
-  gauge("store_connected", "1 while the store answers.", gauges.storeConnected);
-  gauge("store_revision", "Revision of the newest change seen.", gauges.storeRevision);
+  gauge("machines", "Number of live machines.", gauges.machines);
+  gauge("units", "Number of unit files in the cluster.", gauges.units);
+  gauge("units_loaded", "Number of units loaded on this machine.", gauges.loadedUnits);
+  gauge("units_unplaced", "Number of units waiting for a machine.", gauges.unplacedUnits);
+  gauge(
+    "engine_leading",
+    "1 if this machine is the engine leader, otherwise 0.",
+    gauges.engineLeading,
+  );
+  gauge(
+    "engine_decisions",
+    "Placement decisions written since the daemon started.",
+    gauges.engineDecisions,
+  );
+  gauge("store_connected", "1 if the store is reachable, otherwise 0.", gauges.storeConnected);
+  gauge(
+    "store_revision",
+    "Latest store revision that this machine has seen.",
+    gauges.storeRevision,
+  );
   return registry;
 }

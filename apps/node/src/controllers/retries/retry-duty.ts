@@ -73,7 +73,10 @@ export class RetryDuty implements LeaderDuty {
     const result = await store.txn({ compare, success });
     if (result.succeeded && retry.type === "write") {
       const { count, on, waitsOn } = retry.record;
-      const message = waitsOn === undefined ? "failed unit is tried again" : "its machine gave up";
+      const message =
+        waitsOn === undefined
+          ? "retrying a failed unit"
+          : "unit failed on its machine; waiting to retry";
       log.info({ unit: name, count, on, ...(waitsOn === undefined ? {} : { waitsOn }) }, message);
     }
     await view.reaches(result.revision);

@@ -86,7 +86,7 @@ function forward(rollout: RolloutRecord, progress: Progress): RolloutStep {
     return end("done", [rollout.reason, untested, stillBad(bad)]);
   }
   if (canaries > 0 && coming === 0 && (good >= canaries || isSettled)) {
-    const reason = `${good} of ${rollout.units.length} units are updated and well`;
+    const reason = `${good} of ${rollout.units.length} units are updated and healthy`;
     return { type: "turn", phase: "paused", reason };
   }
   // Stopped units go last, so that one that is started meanwhile runs a proven version.

@@ -126,7 +126,7 @@ export class Observer {
       if (serving) this.#dueMs = Math.min(this.#dueMs ?? leftMs, leftMs);
       return { hash, condition: "coming", serving };
     }
-    const reason = `was not well after ${Math.round(strategy.deadlineMs / 1_000)} s`;
+    const reason = `did not become healthy within ${Math.round(strategy.deadlineMs / 1_000)} s`;
     return { hash, condition: "bad", serving, reason };
   }
 

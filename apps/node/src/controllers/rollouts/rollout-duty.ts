@@ -74,7 +74,7 @@ export class RolloutDuty implements LeaderDuty {
       ],
       success: [...write.success],
     });
-    const message = result.succeeded ? "rollout" : "rollout overtaken by a change";
+    const message = result.succeeded ? "rollout" : "rollout step discarded: concurrent change";
     log.info({ rollout: name, ...write.step }, message);
     if (!result.succeeded) return;
     // Nobody watches a paused rollout either, so its deadlines start again.

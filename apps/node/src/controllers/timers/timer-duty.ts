@@ -80,7 +80,7 @@ export class TimerDuty implements LeaderDuty {
     }
     const corrected = setBack(known, now);
     if (corrected !== undefined) {
-      log.warn({ timer: name }, "the engine before this one had a clock that was ahead");
+      log.warn({ timer: name }, "the previous engine leader's clock was ahead");
       await this.#write(name, corrected, leadership);
       return now;
     }
@@ -117,7 +117,8 @@ export class TimerDuty implements LeaderDuty {
     }
     const result = await store.txn({ compare, success });
     if (result.succeeded && starts !== undefined) {
-      const message = triggered === undefined ? "elapsed, but its unit is not there" : "elapsed";
+      const message =
+        triggered === undefined ? "timer elapsed, but its unit does not exist" : "elapsed";
       log.info({ timer: name, unit: starts }, message);
     }
     await view.reaches(result.revision);

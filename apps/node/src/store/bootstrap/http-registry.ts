@@ -64,7 +64,7 @@ async function request(url: string, init: RequestInit = {}): Promise<Answer> {
   const why = answer?.message ?? `HTTP ${response.status}`;
   // A server in trouble gets over it; anything else is no discovery service.
   if (response.status >= 500) throw new Error(`${url}: ${why}`);
-  throw new BootstrapError(`${url} is no discovery URL: ${why}`);
+  throw new BootstrapError(`${url} is not a discovery URL: ${why}`);
 }
 
 function parse(text: string): Answer | null {

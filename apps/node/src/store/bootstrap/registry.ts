@@ -74,11 +74,11 @@ function registryId(peerUrls: readonly string[], token: string): string {
 
 function sizeOf(text: string | null): number {
   if (text === null) {
-    throw new BootstrapError("the discovery service knows no such token: its size key is missing");
+    throw new BootstrapError("unknown discovery token: its size key is missing");
   }
   const size = Number(text);
   if (/^\d+$/.test(text) && size >= 1 && size <= SIZE_MAX) return size;
-  throw new BootstrapError(`the discovery token's size is 1 to ${SIZE_MAX}, not "${text}"`);
+  throw new BootstrapError(`the discovery token's size must be 1 to ${SIZE_MAX}, not "${text}"`);
 }
 
 /** The members that came first. Throws when they are enough without this one. */
