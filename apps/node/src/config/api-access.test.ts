@@ -11,7 +11,7 @@ it("callers over TCP are asked who they are, on loopback too", () => {
       flags: { "listen-api": "127.0.0.1:49153", "api-auth": auth },
       environment: {},
     });
-  expect(() => load("false")).toThrow(/--api-auth: "false" is refused.*api\.sock.*token create/);
+  expect(() => load("false")).toThrow(/--api-auth: "false" is refused.*token create.*api\.sock/);
   load("true");
 });
 

@@ -28,7 +28,7 @@ describe("a health check", () => {
     const get = (path: string, ms = 10_000) =>
       ask({ type: "http", port, path }, AT, AbortSignal.timeout(ms));
     expect(await get("/well")).toBeUndefined();
-    expect(await get("/ill")).toContain("answers 503");
+    expect(await get("/ill")).toContain("returned status 503");
     expect(await get("/silent", 50)).toContain("timeout");
   });
 

@@ -91,7 +91,7 @@ test("a restart names the check that failed, and its error", async () => {
     { type: "tcp", port },
     { type: "http", port, path: "/bad" },
   ];
-  const failure = `HTTP=${port}/bad failed: http://127.0.0.1:${port}/bad answers 503`;
+  const failure = `HTTP=${port}/bad failed: http://127.0.0.1:${port}/bad returned status 503`;
   const [live, starting] = [watch({ liveness: checks }), watch({ startup: checks })];
   await expect.poll(() => live.reasons[0]).toBe(`liveness check ${failure}`);
   await expect.poll(() => starting.reasons[0]).toBe(`startup check ${failure}`);

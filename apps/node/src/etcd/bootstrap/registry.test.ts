@@ -109,7 +109,7 @@ describe.each([
   });
 
   test("refuses tokens that it does not know, and sizes that are none", async () => {
-    await expect(join("a")).rejects.toThrow("knows no such token");
+    await expect(join("a")).rejects.toThrow("unknown discovery token");
     await service.setSize("many");
     await expect(join("a")).rejects.toThrow('not "many"');
   });
