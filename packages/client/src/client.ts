@@ -48,14 +48,15 @@ const RESTART_MS = 200_000;
 const DOCTOR_MS = 20_000;
 
 /**
- * A cluster's API. Every method rejects with {@link ClientError}; a change whose answer got lost with
- * `uncertain`, and is never repeated by itself.
+ * A client for a cluster's API. Every method rejects with {@link ClientError}. If the response to a
+ * change is lost, the call rejects with `uncertain` and is not retried.
  *
  * @example
  * ```ts
  * const cluster = createClient({ endpoints: ["unix:///var/lib/flotilla/api.sock"] });
- * await cluster.put("web.service", { content: "[Service]\nExecStart=/usr/bin/web", desired: "launched" });
- * for (const { name, machine, active } of await cluster.states()) console.log(name, machine, active);
+ * const content = "[Service]\nExecStart=/usr/bin/web";
+ * await cluster.put("web.service", { content, desired: "launched" });
+ * for (const { name, active } of await cluster.states()) console.log(name, active);
  * ```
  */
 export class Client {
@@ -80,17 +81,17 @@ export class Client {
     this.secrets = new SecretClient(this.#connection);
   }
 
-  /** How the first node that answers is. */
+  /** Returns the health of the first node that responds. */
   health(options?: CallOptions): Promise<Health> {
     return this.#call("GET /health", { ...options, accept: 503 });
   }
 
-  /** Who answers, and who leads. */
+  /** Returns the cluster's identity, the responding machine and the current leaders. */
   cluster(options?: CallOptions): Promise<ClusterInfo> {
     return this.#call("GET /flotilla/v1/cluster", options);
   }
 
-  /** The machines that are alive, by ID. */
+  /** Lists the live machines, sorted by ID. */
   machines(options?: CallOptions): Promise<MachineInfo[]> {
     return this.#call("GET /flotilla/v1/machines", options);
   }
@@ -110,7 +111,7 @@ export class Client {
     await this.#call("DELETE /flotilla/v1/machines/down/:id", { ...options, parameters: { id } });
   }
 
-  /** Cordons or drains a machine, or lets it take units again. */
+  /** Cordons, drains or uncordons a machine. */
   async setAvailability(id: string, body: PutAvailability, options?: CallOptions): Promise<void> {
     await this.#call("PUT /flotilla/v1/machines/:id/availability", {
       ...options,
@@ -119,27 +120,27 @@ export class Client {
     });
   }
 
-  /** Moves units that run well, at most so many, to even the machines out. */
+  /** Moves up to `atMost` healthy units to even out the machines. */
   rebalance(body: PostRebalance, options?: CallOptions): Promise<Rebalancing> {
     return this.#call("POST /flotilla/v1/rebalance", { ...options, body });
   }
 
-  /** All units, by name. */
+  /** Lists all units, sorted by name. */
   units(options?: CallOptions): Promise<UnitInfo[]> {
     return this.#call("GET /flotilla/v1/units", options);
   }
 
-  /** What units do on machines. */
+  /** Lists the states of units on machines. */
   states(options?: CallOptions): Promise<UnitStateInfo[]> {
     return this.#call("GET /flotilla/v1/states", options);
   }
 
-  /** One unit, with its file; rejects with `unknown-unit`. */
+  /** Returns a unit with its file. Rejects with `unknown-unit` if it does not exist. */
   unit(name: string, options?: CallOptions): Promise<UnitDetail> {
     return this.#call("GET /flotilla/v1/units/:name", { ...options, parameters: { name } });
   }
 
-  /** The unit, or undefined where the cluster does not have it. */
+  /** Returns a unit, or undefined if it does not exist. */
   async findUnit(name: string, options?: CallOptions): Promise<UnitDetail | undefined> {
     try {
       return await this.unit(name, options);
@@ -149,12 +150,12 @@ export class Client {
     }
   }
 
-  /** Creates a unit, replaces it, or changes what is wanted of it. */
+  /** Creates a unit, replaces its file, or changes its desired state. */
   put(name: string, body: PutUnit, options?: CallOptions): Promise<PutUnitResult> {
     return this.#call("PUT /flotilla/v1/units/:name", { ...options, parameters: { name }, body });
   }
 
-  /** What changes would lead to; makes none. */
+  /** Computes the effects of changes without applying them. */
   plan(body: PlanRequest, options?: CallOptions): Promise<PlanResult> {
     return this.#call("POST /flotilla/v1/plan", { ...options, body });
   }
@@ -164,7 +165,7 @@ export class Client {
     await this.#call("DELETE /flotilla/v1/units/:name", { ...options, parameters: { name } });
   }
 
-  /** Stops and starts a unit where it is. */
+  /** Restarts a unit in place. */
   restart(
     name: string,
     { wait, ...options }: CallOptions & RestartQuery = {},
@@ -178,8 +179,9 @@ export class Client {
   }
 
   /**
-   * Runs a command beside an active service, and gives what it writes as it comes; stopping to read ends it. What
-   * `input` gives goes to the command, and with its end that of the command's standard input.
+   * Runs a command in an active service's environment and yields its output. The command is killed
+   * if the caller stops iterating. `input` is forwarded to the command; its end closes standard
+   * input.
    */
   async *exec(
     name: string,
@@ -198,19 +200,19 @@ export class Client {
     }
   }
 
-  /** What each machine that has the unit knows of it. */
+  /** Returns the unit's status from each machine that has it. */
   status(name: string, options?: CallOptions): Promise<UnitStatusReport[]> {
     return this.#call("GET /flotilla/v1/units/:name/status", { ...options, parameters: { name } });
   }
 
-  /** Why a unit is where it is, or nowhere. */
+  /** Explains a unit's placement, or why it has no machine. */
   explain(name: string, options?: CallOptions): Promise<Explanation> {
     return this.#call("GET /flotilla/v1/units/:name/explain", { ...options, parameters: { name } });
   }
 
   /**
-   * Lines that a unit wrote as they come; with `follow` until the reader stops or the unit is destroyed,
-   * whichever machines have it meanwhile.
+   * Streams a unit's journal. With `follow`, it continues across machines until the caller stops
+   * iterating or the unit is destroyed.
    */
   journal(
     name: string,
@@ -221,31 +223,31 @@ export class Client {
   }
 
   /**
-   * What changes in the cluster, until the reader stops. Goes on at another node, without gaps or
-   * doubles, where a connection breaks.
+   * Streams cluster changes until the caller stops iterating. After a lost connection, it resumes
+   * on another node without gaps or duplicates.
    */
   events(query: EventsQuery = {}, { signal }: CallOptions = {}): AsyncGenerator<ClusterEvent> {
     return readEvents(this.#connection, query, signal);
   }
 
-  /** The newest rolling update of a template or unit. */
+  /** Returns the latest rolling update of a template or unit. */
   rollout(name: string, options?: CallOptions): Promise<RolloutInfo> {
     return this.#call("GET /flotilla/v1/rollouts/:name", { ...options, parameters: { name } });
   }
 
-  /** The latest version of a template or unit and up to ten earlier ones, oldest first. */
+  /** Lists the latest version of a template or unit and up to ten earlier ones, oldest first. */
   rolloutHistory(name: string, options?: CallOptions): Promise<RolloutRevision[]> {
     const route = "GET /flotilla/v1/rollouts/:name/history";
     return this.#call(route, { ...options, parameters: { name } });
   }
 
-  /** Begins a rolling update. */
+  /** Starts a rolling update. */
   putRollout(name: string, body: PutRollout, options?: CallOptions): Promise<RolloutInfo> {
     const route = "PUT /flotilla/v1/rollouts/:name";
     return this.#call(route, { ...options, parameters: { name }, body });
   }
 
-  /** Lets a rolling update go on after its canaries, or gives all units their former file back. */
+  /** Promotes a rolling update that is paused after its canaries, or rolls it back. */
   turnRollout(
     name: string,
     how: "promote" | "revert",
@@ -255,17 +257,17 @@ export class Client {
     return this.#call(route, { ...options, parameters: { name } });
   }
 
-  /** The services that units declare. */
+  /** Lists the services that units declare. */
   services(options?: CallOptions): Promise<ServiceInfo[]> {
     return this.#call("GET /flotilla/v1/services", options);
   }
 
-  /** One service; rejects with `not-found` where it has no endpoint. */
+  /** Returns a service. Rejects with `not-found` if it has no endpoint. */
   service(name: string, options?: CallOptions): Promise<ServiceInfo> {
     return this.#call("GET /flotilla/v1/services/:name", { ...options, parameters: { name } });
   }
 
-  /** How each machine is, and what its units take of it. */
+  /** Returns each machine's status and the resource usage of its units. */
   reports(options?: CallOptions): Promise<Reports> {
     return this.#call("GET /flotilla/v1/reports", options);
   }
@@ -293,17 +295,17 @@ export class Client {
     return this.#call("GET /flotilla/v1/network", options);
   }
 
-  /** The tokens that hold, without their secrets. */
+  /** Lists the valid API tokens, without their secrets. */
   tokens(options?: CallOptions): Promise<TokenInfo[]> {
     return this.#call("GET /flotilla/v1/tokens", options);
   }
 
-  /** Makes a token; its secret is told this once. */
+  /** Creates an API token. Its secret is returned only once. */
   createToken(body: PostToken, options?: CallOptions): Promise<NewToken> {
     return this.#call("POST /flotilla/v1/tokens", { ...options, body });
   }
 
-  /** The token opens nothing any more; rejects with `not-found` where there is none. */
+  /** Revokes an API token. Rejects with `not-found` if it does not exist. */
   async revokeToken(id: string, options?: CallOptions): Promise<void> {
     await this.#call("DELETE /flotilla/v1/tokens/:id", { ...options, parameters: { id } });
   }
@@ -314,13 +316,17 @@ export class Client {
 }
 
 /**
- * A client of the cluster that these nodes belong to. It holds nothing open between calls.
+ * Creates a client for the cluster at the given endpoints. It keeps no connection open between
+ * calls.
  *
  * @throws ClientError `bad-endpoint`
  *
  * @example
  * ```ts
- * const cluster = createClient({ endpoints: ["http://10.0.0.7:49153"], token: process.env.FLOTILLA_TOKEN });
+ * const cluster = createClient({
+ *   endpoints: ["http://10.0.0.7:49153"],
+ *   token: process.env.FLOTILLA_TOKEN,
+ * });
  * ```
  */
 export function createClient(options: ConnectionOptions): Client {

@@ -6,29 +6,31 @@ import { type Endpoint, parseEndpoints } from "./endpoint.js";
 import { ClientError } from "./errors.js";
 import { reasonOf, unreachableHint } from "./unreachable-hint.js";
 
-/** Certificates, PEM: who signed the nodes', and the caller's own with its key. */
+/**
+ * TLS settings in PEM format: the CA that verifies the nodes, and the client's certificate and key.
+ */
 export type TlsOptions = Pick<SecureContextOptions, "ca" | "cert" | "key">;
 
-/** Where the nodes are, and who asks. */
+/** The endpoints and credentials of a client. */
 export interface ConnectionOptions {
   /** `http://HOST:PORT`, `https://HOST:PORT` or `unix:///PATH`, tried in this order. */
   readonly endpoints: readonly string[];
-  /** A bearer token, for nodes that ask for one; unix sockets do not. */
+  /** An API token. Unix sockets need none. */
   readonly token?: string | undefined;
   readonly tls?: TlsOptions;
-  /** Until an answer begins, milliseconds; 10,000 by default. */
+  /** The time limit for a response to begin, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
-  /** Gives the endpoint by which another is reached from here: a tunnel, say. */
+  /** Maps an endpoint to the one to connect to instead, such as the local end of a tunnel. */
   readonly reach?: (endpoint: Endpoint) => Promise<Endpoint>;
 }
 
-/** One request. */
+/** An HTTP request to a node. */
 export interface Request {
   readonly method: string;
-  /** With its query. */
+  /** The path, including the query string. */
   readonly path: string;
   readonly body?: unknown;
-  /** More that goes out once the answer has begun: a line of JSON each, and the body is the first. */
+  /** Values to send as lines of JSON once the response has begun. The body is the first line. */
   readonly following?: AsyncIterable<unknown> | undefined;
   /**
    * Raw bytes to send once the response has begun, after the body's line if there is a body. If reading them
@@ -38,7 +40,7 @@ export interface Request {
   readonly headers?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** A status that is an answer although it is none of success. */
+  /** An error status to treat as a normal response. */
   readonly accept?: number | undefined;
 }
 
@@ -51,12 +53,13 @@ const HEALTH_MS = 2_000;
 const SILENCE_MS = 1_000;
 
 /**
- * Asks the first endpoint that can be connected to; reads, the first that answers. One that failed is asked last.
+ * Sends requests with failover between endpoints. A change goes to the first endpoint that accepts
+ * a connection, and a read to the first that responds. An endpoint that failed is tried last.
  *
  * @example
  * ```ts
  * const connection = new Connection({ endpoints: ["unix:///var/lib/flotilla/api.sock"] });
- * const answer = await connection.open({ method: "GET", path: "/health", accept: 503 });
+ * const response = await connection.open({ method: "GET", path: "/health", accept: 503 });
  * ```
  */
 export class Connection {
@@ -68,7 +71,7 @@ export class Connection {
     this.#endpoints = parseEndpoints(options.endpoints);
   }
 
-  /** The answer, its body unread; rejects with ClientError where it is an error. */
+  /** Returns the response with its body unread. Rejects with ClientError on an error status. */
   async open(request: Request): Promise<IncomingMessage> {
     const { reach } = this.#options;
     const failures: string[] = [];
@@ -233,11 +236,11 @@ async function sendBytes(
 }
 
 /**
- * All of a body.
+ * Reads a whole response body as text.
  *
  * @example
  * ```ts
- * const health = JSON.parse(await readText(answer));
+ * const health = JSON.parse(await readText(response));
  * ```
  */
 export async function readText(response: IncomingMessage): Promise<string> {

@@ -1,6 +1,6 @@
 import { ClientError } from "./errors.js";
 
-/** Where a node's API answers: an HTTP address or a unix socket. */
+/** The address of a node's API: an HTTP address or a unix socket. */
 export type Endpoint =
   | {
       readonly type: "tcp";
@@ -11,7 +11,7 @@ export type Endpoint =
     }
   | { readonly type: "unix"; readonly path: string; readonly text: string };
 
-/** All of a client's endpoints, one at least; throws ClientError `bad-endpoint`. */
+/** Parses a non-empty list of endpoints. Throws ClientError `bad-endpoint`. */
 export function parseEndpoints(texts: readonly string[]): Endpoint[] {
   if (Array.isArray(texts) && texts.length > 0) return texts.map(parseEndpoint);
   throw new ClientError("bad-endpoint", "a client needs a list of endpoints", {

@@ -2,7 +2,7 @@ import type { ErrorBody } from "./api/errors.js";
 
 const BRAND = Symbol.for("@flotilla/client.ClientError");
 
-/** What can be told of a failure besides its message. */
+/** The details of a failure other than its message. */
 export interface ClientErrorOptions extends ErrorOptions {
   readonly status?: number;
   readonly hint?: string | undefined;
@@ -10,25 +10,31 @@ export interface ClientErrorOptions extends ErrorOptions {
 }
 
 /**
- * The one error class of the client. `code` is the API's own (`unknown-unit`, `bad-unit`, …), or one
- * of the client's: `unreachable` when no endpoint could be asked or an answer broke off, `uncertain` when a change was sent
- * and no answer came, `not-flotilla` when something else answered, `bad-endpoint`.
+ * The client's only error class. `code` is an API error code (`unknown-unit`, `bad-unit`, …) or one
+ * of these:
+ *
+ * - `unreachable`: no endpoint could be reached, or a response was interrupted.
+ * - `uncertain`: a change was sent, but no response arrived.
+ * - `not-flotilla`: the server is not a Flotilla node.
+ * - `bad-endpoint`: an endpoint is invalid.
  *
  * @example
  * ```ts
- * try { await cluster.destroy("web.service"); } catch (error) {
+ * try {
+ *   await cluster.destroy("web.service");
+ * } catch (error) {
  *   if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
  * }
  * ```
  */
 export class ClientError extends Error {
-  /** Which case it is; `message` is for people and may change. */
+  /** A stable error code. Match on this rather than on `message`, which may change. */
   readonly code: string;
-  /** HTTP status, where a node answered. */
+  /** The HTTP status, if a node responded. */
   readonly status: number | undefined;
-  /** How to mend it. */
+  /** A suggestion for fixing the error. */
   readonly hint: string | undefined;
-  /** A line each: a unit file's diagnostics, or what each endpoint said. */
+  /** A unit file's diagnostics, or each endpoint's error, one per entry. */
   readonly details: readonly string[];
 
   constructor(code: string, message: string, options: ClientErrorOptions = {}) {
@@ -41,12 +47,12 @@ export class ClientError extends Error {
     this.details = options.details ?? [];
   }
 
-  /** True for a ClientError of any copy of this package. */
+  /** Checks whether a value is a ClientError, including one from another copy of this package. */
   static is(error: unknown): error is ClientError {
     return typeof error === "object" && error !== null && BRAND in error;
   }
 
-  /** What an answer says that is an error. */
+  /** Creates an error from an error response's status and body. */
   static ofAnswer(status: number, text: string): ClientError {
     const body = parseBody(text);
     if (body?.error?.message === undefined) {

@@ -1,7 +1,7 @@
 import type { JournalLine } from "./api/units.js";
 
 /**
- * The lines of several journals in the order of their times; of each no more than one is held.
+ * Merges several journals in timestamp order, buffering one line from each.
  *
  * @example
  * ```ts

@@ -3,12 +3,14 @@ import { ClientError } from "./errors.js";
 import { reasonOf } from "./unreachable-hint.js";
 
 /**
- * The lines of a body as they come, without their ends; the connection ends with the reading. Rejects with
- * `unreachable` where it breaks, or nothing comes for `silenceMs` although it is waited for.
+ * Yields the lines of a response body without their line endings, and closes the connection when
+ * iteration ends. Rejects with `unreachable` if the connection is lost, or if a pending read gets
+ * no data for `silenceMs`.
  *
  * @example
  * ```ts
- * for await (const line of readLines(await connection.open({ method: "GET", path }))) console.log(line);
+ * const response = await connection.open({ method: "GET", path });
+ * for await (const line of readLines(response)) console.log(line);
  * ```
  */
 export async function* readLines(

@@ -3,7 +3,7 @@ import type { Route } from "./api/routes.js";
 /** What is undefined is not given. */
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
-/** The path of a route with its `:names` filled in, and a query of what is not undefined. */
+/** Builds a route's path from its `:name` parameters, with a query string of the defined values. */
 export function pathOf(
   route: Route,
   parameters: Readonly<Record<string, string>> = {},

@@ -48,9 +48,9 @@ export function openApiDocument(root: string): object {
       title: "Flotilla",
       version: "1",
       description:
-        "The HTTP API of every node of a Flotilla cluster. x-role is the least that a caller needs where nodes ask for authentication.",
+        "The HTTP API that every node of a Flotilla cluster serves. x-role is the minimum role that an operation requires.",
     },
-    servers: [{ url: "http://127.0.0.1:49153", description: "a node of this machine" }],
+    servers: [{ url: "http://127.0.0.1:49153", description: "the local node" }],
     security: [{ token: [] }, { certificate: [] }, {}],
     paths,
     components: {
@@ -79,7 +79,7 @@ function operation(route: string, shape: RouteShape, schemas: Record<string, Sha
   ];
   const isEmpty = gives.type === "null";
   const content = { [stream?.const ?? "application/json"]: { schema: gives } };
-  const answer = { description: "Done.", ...(isEmpty ? {} : { content }) };
+  const answer = { description: "Success.", ...(isEmpty ? {} : { content }) };
   return {
     operationId: operationId(route),
     summary: shape.description,
@@ -92,7 +92,7 @@ function operation(route: string, shape: RouteShape, schemas: Record<string, Sha
       [isEmpty ? 204 : 200]: answer,
       ...(CREATED.includes(route) ? { 201: { ...answer, description: "Created." } } : {}),
       default: {
-        description: "What is wrong, and how to mend it.",
+        description: "An error, with a code, a message and possibly a hint.",
         content: { "application/json": { schema: { $ref: "#/definitions/ErrorBody" } } },
       },
     },

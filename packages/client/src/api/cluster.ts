@@ -1,22 +1,22 @@
-/** How a node is. */
+/** The health of a node. */
 export interface Health {
   readonly status: "ok" | "degraded" | "failed";
   readonly machine: string;
-  /** A linearizable read went through lately. */
+  /** Whether a linearizable read of the store succeeded recently. */
   readonly store: boolean;
   readonly reason?: string;
 }
 
-/** Who answers, and who leads. */
+/** The cluster's identity, the responding machine and the current leaders. */
 export interface ClusterInfo {
   readonly version: string;
   readonly clusterId: string;
-  /** The machine that answered. */
+  /** The ID of the responding machine. */
   readonly machine: string;
   readonly name: string;
   readonly store: {
     readonly kind: "embedded" | "external";
-    /** `http://host:port` of the store's clients. */
+    /** The store's client URLs, as `http://host:port`. */
     readonly endpoints: readonly string[];
     /** The machine's own certificate files for the store. Present only on the unix socket, with TLS. */
     readonly tlsFiles?: {
@@ -24,7 +24,10 @@ export interface ClusterInfo {
       readonly certFile: string;
       readonly keyFile: string;
     };
-    /** Name of the store's leader as this member knows it; absent where unknown or external. */
+    /**
+     * The name of the store's leader. Absent if this member knows of none, or if the store is
+     * external.
+     */
     readonly leader?: string;
     readonly members: readonly {
       readonly name: string;
@@ -33,14 +36,14 @@ export interface ClusterInfo {
       readonly learner?: boolean;
     }[];
   };
-  /** Machine ID of the engine's leader. */
+  /** The machine ID of the engine leader. */
   readonly engine?: string;
-  /** `host:port` of this node's DNS server, when on. */
+  /** The `host:port` of this node's DNS server, if it is enabled. */
   readonly dns?: string;
   readonly domain: string;
 }
 
-/** A service of discovery, and where it answers. */
+/** A service in service discovery, with its endpoints. */
 export interface ServiceInfo {
   readonly service: string;
   readonly endpoints: readonly {

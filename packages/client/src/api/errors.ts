@@ -1,12 +1,12 @@
-/** The body of every answer that is an error. */
+/** The body of every error response. */
 export interface ErrorBody {
   readonly error: {
-    /** Stable, kebab-case. */
+    /** A stable error code in kebab-case. */
     readonly code: string;
     readonly message: string;
-    /** How to mend it. */
+    /** A suggestion for fixing the error. */
     readonly hint?: string;
-    /** Of a refused unit file, as `file:line:column: severity: message [code]`. */
+    /** The problems in a rejected unit file, as `file:line:column: severity: message [code]`. */
     readonly diagnostics?: readonly string[];
   };
 }

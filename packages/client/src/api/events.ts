@@ -2,37 +2,40 @@ import type { Availability } from "./machines.js";
 import type { RolloutInfo } from "./rollouts.js";
 import type { DesiredState } from "./units.js";
 
-/** What every event has. */
+/** The fields that all events share. */
 export interface EventBase {
-  /** The store's revision that made the change: of events of one revision, all or none are seen. */
+  /** The store revision of the change. The events of one revision are delivered atomically. */
   readonly revision: number;
-  /** When the node saw it, milliseconds since the epoch; absent where it was not up then. */
+  /**
+   * When the node saw the change, in milliseconds since the epoch. Absent if the node was not
+   * running then.
+   */
   readonly time?: number;
 }
 
-/** A unit file came, changed or went. */
+/** A unit file was created, changed or removed. */
 export interface UnitFileEvent extends EventBase {
   readonly type: "unit-created" | "unit-changed" | "unit-removed";
   readonly unit: string;
 }
 
-/** Somebody wants something else of a unit. */
+/** A unit's desired state changed. */
 export interface UnitWantedEvent extends EventBase {
   readonly type: "unit-wanted";
   readonly unit: string;
   readonly desired: DesiredState;
 }
 
-/** The engine gave a unit a machine, or took it off one. */
+/** The engine scheduled a unit to a machine, or unscheduled it. */
 export interface UnitPlacedEvent extends EventBase {
   readonly type: "unit-scheduled" | "unit-unscheduled";
   readonly unit: string;
   readonly machine: string;
-  /** Why it was scheduled there. */
+  /** The reason for the placement. */
   readonly reason?: string;
 }
 
-/** What a unit does on a machine changed. */
+/** A unit's state on a machine changed. */
 export interface UnitStateEvent extends EventBase {
   readonly type: "unit-state";
   readonly unit: string;
@@ -40,32 +43,32 @@ export interface UnitStateEvent extends EventBase {
   readonly load: string;
   readonly active: string;
   readonly sub: string;
-  /** Of a unit with health checks. */
+  /** Present if the unit has health checks. */
   readonly health?: "starting" | "healthy" | "unready" | "unhealthy";
 }
 
-/** A machine no longer has a unit. */
+/** A unit was unloaded from a machine. */
 export interface UnitGoneEvent extends EventBase {
   readonly type: "unit-gone";
   readonly unit: string;
   readonly machine: string;
 }
 
-/** A machine joined the cluster, changed what it says of itself, or is gone. */
+/** A machine joined the cluster, updated its record, or left. */
 export interface MachineEvent extends EventBase {
   readonly type: "machine-joined" | "machine-changed" | "machine-left";
   readonly machine: string;
   readonly name: string;
 }
 
-/** A machine takes units, keeps those that it has, or gives them away. */
+/** A machine was cordoned, began draining or became active again. */
 export interface AvailabilityEvent extends EventBase {
   readonly type: "machine-availability";
   readonly machine: string;
   readonly availability: Availability;
 }
 
-/** A rolling update began, or got on. */
+/** A rolling update started or made progress. */
 export interface RolloutEvent extends EventBase {
   readonly type: "rollout";
   readonly unit: string;
@@ -73,13 +76,16 @@ export interface RolloutEvent extends EventBase {
   readonly reason: string;
 }
 
-/** Another machine's engine leads, or none. */
+/** The engine has a new leader, or none. */
 export interface EngineEvent extends EventBase {
   readonly type: "engine";
   readonly machine?: string;
 }
 
-/** All that is past was told: whoever lists now, and goes on with the stream, misses nothing. */
+/**
+ * Marks the end of past events. A client that lists the state now and keeps reading the stream
+ * misses no change.
+ */
 export interface ReadyEvent extends EventBase {
   readonly type: "ready";
 }
@@ -97,16 +103,19 @@ export type ClusterEvent =
   | EngineEvent
   | ReadyEvent;
 
-/** Which events. */
+/** Selects events. */
 export interface EventsQuery {
-  /** Those behind this revision, as `Last-Event-ID` asks for; 410 `compacted` where they are forgotten. */
+  /**
+   * Resume after this revision, like `Last-Event-ID`. Returns 410 `compacted` if those events are
+   * no longer available.
+   */
   readonly after?: number;
-  /** Those of so many revisions back, as far as they are known; none by default. */
+  /** Include the events of this many past revisions, as far as they are available. Default: 0. */
   readonly back?: number;
-  /** Go on with new events; true by default. */
+  /** Keep streaming new events. Default: true. */
   readonly follow?: boolean;
-  /** Of this unit alone. */
+  /** Return only the events of this unit. */
   readonly unit?: string;
-  /** Of this machine alone, by its whole ID. */
+  /** Return only the events of the machine with this full ID. */
   readonly machine?: string;
 }

@@ -1,57 +1,63 @@
-/** Where a command takes input the answer has a line every 5 s, if only an empty one: less is a connection that broke. */
+/**
+ * The time without data after which an exec connection counts as lost. For a command with input,
+ * the node sends a keepalive line every 5 s.
+ */
 export const EXEC_SILENCE_MS = 20_000;
 
-/** How large a terminal is, in characters. */
+/** The size of a terminal, in characters. */
 export interface TerminalSize {
   readonly rows: number;
   readonly columns: number;
 }
 
-/** A command to run beside a service. */
+/** A command to run in a service's execution environment. */
 export interface PostExec {
-  /** The program, absolute or to be found in PATH, and its arguments. No shell reads them. */
+  /**
+   * The program (an absolute path, or a name in PATH) and its arguments. No shell interprets them.
+   */
   readonly argv: readonly string[];
-  /** ID of the machine, for a unit that is on several; one of them by default. */
+  /** The machine ID, for a unit that runs on several machines. Default: any of them. */
   readonly machine?: string;
-  /** It gets a terminal: all that it shows is `stdout` then. */
+  /** Allocates a terminal. All output then arrives as `stdout`. */
   readonly terminal?: TerminalSize & {
-    /** What the terminal understands, as in $TERM; `xterm` by default. */
+    /** The terminal type, as in $TERM. Default: `xterm`. */
     readonly kind?: string;
   };
 }
 
-/** What goes to a command that runs. */
+/** Input for a running command. */
 export type ExecInput =
   | {
       readonly type: "input";
-      /** Base64: it may be anything. A terminal takes it as typed. */
+      /** Base64-encoded bytes. A terminal treats them as typed input. */
       readonly data: string;
     }
-  /** Its terminal has another size. */
+  /** Resizes the command's terminal. */
   | ({ readonly type: "resize" } & TerminalSize)
   | {
       readonly type: "signal";
-      /** Such as `SIGINT`. */
+      /** The signal's name, such as `SIGINT`. */
       readonly signal: string;
     };
 
-/** A piece of what the command wrote, or, last, how it ended. */
+/** A chunk of the command's output or, as the last message, its exit status. */
 export type ExecOutput =
   | {
       readonly type: "output";
       readonly stream: "stdout" | "stderr";
-      /** Base64: it may be anything. */
+      /** Base64-encoded bytes. */
       readonly data: string;
     }
   | {
       readonly type: "end";
-      /** Where it exited. */
+      /** The exit code, if the command exited. */
       readonly code?: number;
-      /** Where a signal killed it: `SIGKILL`. */
+      /** The signal that killed the command, such as `SIGKILL`. */
       readonly signal?: string;
       /**
-       * Why it could not be started; `code` is systemd's then, as 203 where there is no such program. Without `code`
-       * and `signal`: why it was given up, as where its input cannot be read.
+       * Why the command could not start; `code` is then systemd's exit code, such as 203 for a
+       * missing program. Without `code` and `signal`, why it was aborted, for example because its
+       * input was unreadable.
        */
       readonly reason?: string;
     };

@@ -1,17 +1,20 @@
-/** Whether a machine takes units, keeps those that it has, or gives them away. */
+/**
+ * Whether a machine accepts new units (`active`), only keeps its units (`cordoned`), or moves them
+ * to other machines (`draining`).
+ */
 export type Availability = "active" | "cordoned" | "draining";
 
-/** A machine that is alive. */
+/** A live machine. */
 export interface MachineInfo {
   readonly id: string;
   readonly name: string;
   readonly ip: string;
   readonly metadata: Readonly<Record<string, string>>;
-  /** `http://host:port` of its API. */
+  /** The URL of its API, as `http://host:port`. */
   readonly api: string;
   readonly version: string;
   readonly availability: Availability;
-  /** What units may ask for there together. */
+  /** The total resources available to its units. */
   readonly capacity: MachineCapacity;
   /** CPU architecture as OCI names it, such as `amd64`. Absent on machines of the first release. */
   readonly architecture?: string;
@@ -19,21 +22,21 @@ export interface MachineInfo {
   readonly capabilities?: readonly string[];
 }
 
-/** A machine has no bound on what is absent. */
+/** A machine's resources. An absent resource is unlimited. */
 export interface MachineCapacity {
-  /** In steps of a thousandth. */
+  /** The number of CPUs, in steps of 0.001. */
   readonly cpus?: number;
   readonly memoryBytes?: number;
   readonly tasks?: number;
 }
 
-/** How many units may change their machine. */
+/** A request to rebalance units. */
 export interface PostRebalance {
-  /** 1 to 1,000. */
+  /** The maximum number of units to move, from 1 to 1,000. */
   readonly atMost: number;
 }
 
-/** Units that leave a machine for another, so that the cluster is evened out or packed. */
+/** The moves that even out or pack the cluster's units. */
 export interface Rebalancing {
   readonly moves: readonly {
     readonly unit: string;
@@ -43,11 +46,11 @@ export interface Rebalancing {
   }[];
 }
 
-/** What a machine is to do with units from now on. */
+/** A request to change a machine's availability. */
 export interface PutAvailability {
-  /** A cordoned machine takes no more units; a draining one gives those away that it has, too. */
+  /** A cordoned machine accepts no new units. A draining machine also moves its units to others. */
   readonly availability: Availability;
-  /** While draining: units that may be on their way; 1 by default. */
+  /** The maximum number of units to move concurrently during a drain. Default: 1. */
   readonly atOnce?: number;
 }
 

@@ -1,40 +1,40 @@
 import type { Availability, PostRebalance } from "./machines.js";
 import type { DesiredState } from "./units.js";
 
-/** Changes to try without making them. */
+/** The changes to simulate. */
 export interface PlanRequest {
-  /** As `PUT /units/NAME` would make them. */
+  /** Units to create or change, as with `PUT /units/NAME`. */
   readonly units?: readonly {
     readonly name: string;
     readonly content?: string;
     readonly desired?: DesiredState;
   }[];
-  /** A new file for a unit, or for all instances of a template, as a rolling update gives it to them. */
+  /** A rolling update of a unit, or of all instances of a template. */
   readonly deploy?: { readonly name: string; readonly content: string };
   /** Names of units to destroy. */
   readonly destroy?: readonly string[];
   /** Names of units to restart. */
   readonly restart?: readonly string[];
   readonly machines?: readonly { readonly id: string; readonly availability: Availability }[];
-  /** Comes after all else. */
+  /** A rebalance, simulated after all other changes. */
   readonly rebalance?: PostRebalance;
 }
 
-/** What a unit file and what is wanted of it would be. */
+/** The planned change to a unit's file and desired state. */
 export interface PlannedUnit {
   readonly name: string;
   readonly change: "created" | "changed" | "removed" | "none";
-  /** Absent for a unit that is not there yet. */
+  /** Absent if the unit does not exist yet. */
   readonly before?: { readonly hash: string; readonly desired: DesiredState };
-  /** Absent for one that goes. */
+  /** Absent if the unit would be destroyed. */
   readonly after?: { readonly hash: string; readonly desired: DesiredState };
-  /** It runs, and would be stopped and started; with its new file where it gets one. */
+  /** Whether the unit is running and would be restarted, with its new file if it gets one. */
   readonly restarts: boolean;
-  /** What is odd about the file. */
+  /** Warnings about the unit file. */
   readonly warnings: readonly string[];
 }
 
-/** A unit that would get, change or lose its machine. */
+/** A unit that would be scheduled, moved or unscheduled. */
 export interface PlannedMove {
   readonly unit: string;
   readonly from?: string;
@@ -42,13 +42,15 @@ export interface PlannedMove {
   readonly reason: string;
 }
 
-/** What changes would lead to, as the engine's own planner tells. */
+/** The effects of the changes, as computed by the engine's planner. */
 export interface PlanResult {
-  /** Of the store: what is planned holds as long as nothing else changes. */
+  /**
+   * The store revision that the plan is based on. The plan is valid until something else changes.
+   */
   readonly revision: number;
   readonly units: readonly PlannedUnit[];
-  /** In the order in which they would be made. */
+  /** The moves, in the order in which they would happen. */
   readonly moves: readonly PlannedMove[];
-  /** Who would wait for a machine because of it, and why. */
+  /** The units that would be left without a machine, with the reasons. */
   readonly waiting: readonly { readonly unit: string; readonly reason: string }[];
 }

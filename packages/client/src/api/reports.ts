@@ -1,39 +1,41 @@
 import type { Finding } from "./doctor.js";
 
-/** What a unit takes of its machine; amounts that the machine cannot tell are absent. */
+/** A unit's resource usage. Values that the machine cannot measure are absent. */
 export interface UnitUsage {
   readonly unit: string;
   readonly active: string;
-  /** Since it was started, microseconds. */
+  /** The CPU time since the unit started, in microseconds. */
   readonly cpuUsec?: number;
   readonly memoryBytes?: number;
   readonly tasks?: number;
 }
 
-/** How a machine is, as it says itself. */
+/** A machine's report of its own status. */
 export interface MachineReport {
   readonly machine: string;
   readonly name: string;
   readonly version: string;
-  /** How far its clock is ahead of the node's that was asked, milliseconds. */
+  /** How far its clock is ahead of the responding node's, in milliseconds. */
   readonly clockAheadMs: number;
   readonly cpus: number;
-  /** Of the last minute. */
+  /** The one-minute load average. */
   readonly load: number;
   readonly memory: { readonly totalBytes: number; readonly freeBytes: number };
-  /** Where its data directory lies. */
+  /** The file system that holds its data directory. */
   readonly disk: {
     readonly path: string;
     readonly totalBytes: number;
     readonly freeBytes: number;
   };
-  /** What units can be limited in: cpu, memory, pids; none without cgroups. */
+  /**
+   * The cgroup controllers available for limiting units: cpu, memory, pids. Empty without cgroups.
+   */
   readonly cgroups: readonly string[];
-  /** The store answers it. */
+  /** Whether the machine can reach the store. */
   readonly store: boolean;
   /** Addresses of store members that it cannot connect to. */
   readonly unreachable: readonly string[];
-  /** Its own certificates, and until when they hold, milliseconds since 1970. */
+  /** The machine's certificates and their expiry times, in milliseconds since the epoch. */
   readonly certificates: readonly {
     readonly file: string;
     readonly expiresAt: number;
@@ -56,10 +58,10 @@ export interface MachineReport {
   readonly findings?: readonly Finding[];
 }
 
-/** What the cluster's machines say of themselves. */
+/** The status reports of the cluster's machines. */
 export interface Reports {
   readonly reports: readonly MachineReport[];
-  /** Machines that did not answer, and why. */
+  /** The machines that did not respond, with the reasons. */
   readonly silent: readonly {
     readonly machine: string;
     readonly name: string;

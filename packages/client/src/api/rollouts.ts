@@ -1,28 +1,33 @@
-/** A rolling update of all instances of a template, or of one unit (machine by machine where it is global). */
+/**
+ * A rolling update of a unit, or of all instances of a template. A global unit is updated machine
+ * by machine.
+ */
 export interface PutRollout {
   readonly content: string;
-  /** Units that may be on their way; 1 by default. */
+  /** The maximum number of units to update concurrently. Default: 1. */
   readonly atOnce?: number;
-  /** How long a unit must be well before the next one's turn; 5,000 by default. */
+  /**
+   * How long a unit must stay healthy before the next is updated, in milliseconds. Default: 5,000.
+   */
   readonly healthyMs?: number;
-  /** A unit that is not well after so long has failed; 300,000 by default. */
+  /** The time limit for a unit to become healthy, in milliseconds. Default: 300,000. */
   readonly deadlineMs?: number;
-  /** After so many units it waits to be promoted; 0 by default: it does not. */
+  /** Pause after this many units until the rollout is promoted. Default: 0, which never pauses. */
   readonly canaries?: number;
-  /** Give every unit its former file back when one fails; true by default. */
+  /** Roll all units back to their previous file if one fails. Default: true. */
   readonly revert?: boolean;
 }
 
-/** How far a rolling update is. */
+/** The progress of a rolling update. */
 export interface RolloutInfo {
   readonly name: string;
   readonly phase: "running" | "paused" | "done" | "failed" | "reverting" | "reverted";
   readonly reason: string;
   readonly units: readonly {
     readonly name: string;
-    /** Of a global unit, which gets the file machine by machine: there is one entry for each. */
+    /** The machine, for a global unit, which has one entry per machine. */
     readonly machine?: string;
-    /** It has the new file. */
+    /** Whether the unit has the new file. */
     readonly updated: boolean;
   }[];
 }

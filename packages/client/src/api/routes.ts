@@ -31,33 +31,35 @@ import type {
 } from "./units.js";
 import type { VolumeRoutes } from "./volumes.js";
 
-/** Which lines of a journal. */
+/** Selects journal lines. */
 export interface JournalQuery {
-  /** The last so many; all when absent. */
+  /** The number of most recent lines. Default: all. */
   readonly lines?: number;
-  /** Go on with new lines, until the unit gets another file or machine. */
+  /** Keep streaming new lines until the unit's file or machine changes. */
   readonly follow?: boolean;
-  /** Not before this time, milliseconds since the epoch. */
+  /** Skip lines before this time, in milliseconds since the epoch. */
   readonly since?: number;
-  /** Behind the line with this cursor. */
+  /** Resume after the line with this cursor. */
   readonly after?: number;
 }
 
-/** Whether a restart is waited for. */
+/** Options for a restart. */
 export interface RestartQuery {
-  /** `false`: the answer comes as soon as it has begun. */
+  /** If `false`, respond as soon as the restart has begun. */
   readonly wait?: boolean;
 }
 
 /**
- * The HTTP API of a node, version 1: method and path, and what the call takes and gives. Nodes serve
- * these routes and no others, the client asks them, and `openapi.json` is made of this interface.
+ * Version 1 of a node's HTTP API: each route's method and path, with its request and response
+ * types. Nodes serve exactly these routes, the client calls them, and `openapi.json` is generated
+ * from them.
  *
- * `role` is the least that a caller needs where a node asks for authentication: `read` looks,
- * `deploy` changes units, `admin` changes machines and who may do what. Bodies are JSON, unless
- * `stream` says otherwise. Every error has the body {@link ErrorBody} and a fitting status: 400 bad
- * input, 401 who are you, 403 you may not, 404 not there, 409 in conflict with what is there, 503 when
- * the store cannot be reached.
+ * `role` is the minimum role that the caller needs: `read` views the cluster, `deploy` also changes
+ * units, and `admin` also manages machines and access. Bodies are JSON unless `stream` names
+ * another type.
+ *
+ * Errors have the body {@link ErrorBody} and a status such as 400 (invalid input), 401 (not
+ * authenticated), 403 (not permitted), 404 (not found), 409 (conflict) or 503 (store unreachable).
  */
 export interface Routes
   extends ImageRoutes,
@@ -66,59 +68,65 @@ export interface Routes
     NetworkRoutes,
     SecretRoutes,
     VolumeRoutes {
-  /** Whether the node is well: 200, or 503 with the same body. Needs no authentication. */
+  /**
+   * Returns the node's health: 200 if it is healthy, or 503 with the same body. Needs no
+   * authentication.
+   */
   "GET /health": { role: "none"; gives: Health };
-  /** Prometheus' text format. */
+  /** Returns metrics in the Prometheus text format. */
   "GET /metrics": { role: "read"; gives: string; stream: "text/plain" };
-  /** This API as an OpenAPI 3.1 document. */
+  /** Returns this API's OpenAPI 3.1 document. */
   "GET /flotilla/v1/openapi.json": { role: "read"; gives: unknown };
-  /** Who answers, and who leads. */
+  /** Returns the cluster's identity, the responding machine and the current leaders. */
   "GET /flotilla/v1/cluster": { role: "read"; gives: ClusterInfo };
-  /** The machines that are alive, by ID. */
+  /** Lists the live machines, sorted by ID. */
   "GET /flotilla/v1/machines": { role: "read"; gives: MachineInfo[] };
   /** Lists the machines that are down and have not been removed, by name. */
   "GET /flotilla/v1/machines/down": { role: "read"; gives: DownMachine[] };
   /** Stops listing a machine that is down. For one that ran `flotillad join`, delete its member instead. */
   "DELETE /flotilla/v1/machines/down/:id": { role: "admin"; gives: null };
-  /** Cordons or drains a machine, or lets it take units again. */
+  /** Cordons, drains or uncordons a machine. */
   "PUT /flotilla/v1/machines/:id/availability": {
     role: "admin";
     takes: PutAvailability;
     gives: null;
   };
-  /** Moves units that run well, to even the machines out (or to pack them, as the cluster does). */
+  /**
+   * Moves healthy units to even out the machines, or to pack them if that is the cluster's
+   * strategy.
+   */
   "POST /flotilla/v1/rebalance": { role: "admin"; takes: PostRebalance; gives: Rebalancing };
-  /** The newest rolling update of a template or unit. */
+  /** Returns the latest rolling update of a template or unit. */
   "GET /flotilla/v1/rollouts/:name": { role: "read"; gives: RolloutInfo };
-  /** The latest version of a template or unit and up to ten earlier ones, oldest first. */
+  /** Lists the latest version of a template or unit and up to ten earlier ones, oldest first. */
   "GET /flotilla/v1/rollouts/:name/history": { role: "read"; gives: RolloutRevision[] };
-  /** Begins a rolling update; 409 while one goes on. */
+  /** Starts a rolling update; 409 if one is in progress. */
   "PUT /flotilla/v1/rollouts/:name": { role: "deploy"; takes: PutRollout; gives: RolloutInfo };
-  /** Lets a rolling update go on after its canaries. */
+  /** Resumes a rolling update that is paused after its canaries. */
   "POST /flotilla/v1/rollouts/:name/promote": { role: "deploy"; gives: RolloutInfo };
   /** Restores the previous different version on all instances; 409 if there is none. */
   "POST /flotilla/v1/rollouts/:name/revert": { role: "deploy"; gives: RolloutInfo };
-  /** What changes would lead to; makes none. */
+  /** Computes the effects of changes without applying them. */
   "POST /flotilla/v1/plan": { role: "read"; takes: PlanRequest; gives: PlanResult };
-  /** All units, by name. */
+  /** Lists all units, sorted by name. */
   "GET /flotilla/v1/units": { role: "read"; gives: UnitInfo[] };
-  /** One unit, with its file and states. */
+  /** Returns a unit with its file and states. */
   "GET /flotilla/v1/units/:name": { role: "read"; gives: UnitDetail };
-  /** Creates a unit (201), replaces it, or changes what is wanted of it. */
+  /** Creates a unit (201), replaces its file, or changes its desired state. */
   "PUT /flotilla/v1/units/:name": { role: "deploy"; takes: PutUnit; gives: PutUnitResult };
   /** Removes a unit from the cluster; its machine stops it. */
   "DELETE /flotilla/v1/units/:name": { role: "deploy"; gives: null };
-  /** Stops and starts a unit where it is; a global one on one machine after the other. */
+  /** Restarts a unit in place. A global unit restarts on one machine at a time. */
   "POST /flotilla/v1/units/:name/restart": {
     role: "deploy";
     query: RestartQuery;
     gives: RestartResult;
   };
   /**
-   * Runs a command beside an active service: as its user, in its environment, limits and container. A body of lines
-   * (`application/x-ndjson`) begins with the command and goes on with its input while the answer comes; its end is
-   * that of the input. Every 5 s there is an empty line in the answer then, as a sign of life. The command is killed
-   * when the connection ends.
+   * Runs a command in an active service's environment: its user, variables, limits and container.
+   * With an `application/x-ndjson` body, the first line is the command and later lines are its
+   * input, sent while the response streams; the end of the body closes standard input. The response
+   * then has an empty keepalive line every 5 s. The command is killed if the connection closes.
    */
   "POST /flotilla/v1/units/:name/exec": {
     role: "deploy";
@@ -127,7 +135,7 @@ export interface Routes
     gives: ExecOutput;
     stream: "application/x-ndjson";
   };
-  /** What each machine that has the unit knows of it. */
+  /** Returns the unit's status from each machine that has it. */
   "GET /flotilla/v1/units/:name/status": { role: "read"; gives: UnitStatusReport[] };
   /** Streams a unit's journal from its current and earlier machines. An empty line every 15 s is a keepalive. */
   "GET /flotilla/v1/units/:name/journal": {
@@ -136,13 +144,13 @@ export interface Routes
     gives: JournalLine;
     stream: "application/x-ndjson";
   };
-  /** Why a unit is where it is, or nowhere. */
+  /** Explains a unit's placement, or why it has no machine. */
   "GET /flotilla/v1/units/:name/explain": { role: "read"; gives: Explanation };
-  /** What units do on machines, by name, then machine. */
+  /** Lists the states of units on machines, sorted by name and then machine. */
   "GET /flotilla/v1/states": { role: "read"; gives: UnitStateInfo[] };
   /**
-   * What changes in the cluster, as server-sent events. The ID of an event is a revision of the store,
-   * which any node resumes behind (`Last-Event-ID`); every 15 s there is a sign of life.
+   * Streams cluster changes as server-sent events. An event's ID is a store revision, after which
+   * any node can resume (`Last-Event-ID`). A keepalive is sent every 15 s.
    */
   "GET /flotilla/v1/events": {
     role: "read";
@@ -150,24 +158,24 @@ export interface Routes
     gives: ClusterEvent;
     stream: "text/event-stream";
   };
-  /** How each machine is, and what its units take of it. */
+  /** Returns each machine's status and the resource usage of its units. */
   "GET /flotilla/v1/reports": { role: "read"; gives: Reports };
   /** Checks every machine and the cluster as a whole, and returns the problems found. */
   "GET /flotilla/v1/doctor": { role: "read"; gives: Diagnosis };
-  /** The tokens that hold, oldest first. */
+  /** Lists the valid API tokens, oldest first. */
   "GET /flotilla/v1/tokens": { role: "admin"; gives: TokenInfo[] };
-  /** Makes a token; its secret is told this once. */
+  /** Creates an API token. Its secret appears only in this response. */
   "POST /flotilla/v1/tokens": { role: "admin"; takes: PostToken; gives: NewToken };
-  /** Revokes a token, at once on every node that hears from the store. */
+  /** Revokes a token, immediately on every node that is connected to the store. */
   "DELETE /flotilla/v1/tokens/:id": { role: "admin"; gives: null };
-  /** The services that units declare, by name. */
+  /** Lists the services that units declare, sorted by name. */
   "GET /flotilla/v1/services": { role: "read"; gives: ServiceInfo[] };
-  /** One service. */
+  /** Returns a service and its endpoints. */
   "GET /flotilla/v1/services/:name": { role: "read"; gives: ServiceInfo };
 }
 
-/** Method and path of a call, like `GET /flotilla/v1/units/:name`. */
+/** The method and path of a route, such as `GET /flotilla/v1/units/:name`. */
 export type Route = keyof Routes;
 
-/** Where the API's own paths begin. */
+/** The path prefix of the API. */
 export const API_PREFIX = "/flotilla/v1";

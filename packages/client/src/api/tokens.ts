@@ -1,10 +1,13 @@
-/** What a caller may do: look; change units as well; change machines and tokens, too. */
+/**
+ * A caller's permissions: `read` views the cluster, `deploy` also changes units, and `admin` also
+ * manages machines and tokens.
+ */
 export type Role = "read" | "deploy" | "admin";
 
 /** A token, without its secret. */
 export interface TokenInfo {
   readonly id: string;
-  /** Whose it is, or what for. */
+  /** The token's owner or purpose. */
   readonly name: string;
   readonly role: Role;
   /** Milliseconds since the epoch. */
@@ -12,16 +15,19 @@ export interface TokenInfo {
   readonly expiresAt?: number;
 }
 
-/** Who is to have a token, and what it is good for. */
+/** A request to create an API token. */
 export interface PostToken {
   readonly name: string;
   readonly role: Role;
-  /** How long it holds, milliseconds; until it is revoked when absent. */
+  /** The token's lifetime in milliseconds. Default: until it is revoked. */
   readonly ttlMs?: number;
 }
 
-/** A token that was just made. */
+/** A newly created token. */
 export interface NewToken extends TokenInfo {
-  /** To be sent as `Authorization: Bearer …`. It is told this once: the cluster keeps its hash alone. */
+  /**
+   * The secret, to send as `Authorization: Bearer …`. It is returned only once; the cluster stores
+   * only its hash.
+   */
   readonly token: string;
 }

@@ -1,23 +1,26 @@
 import type { Departure } from "./machines.js";
 
-/** What is wanted of a unit: only kept, on a machine, or running there. */
+/**
+ * A unit's desired state: stored only (`inactive`), scheduled to a machine (`loaded`), or running
+ * (`launched`).
+ */
 export type DesiredState = "inactive" | "loaded" | "launched";
 
-/** A unit as the cluster has it. */
+/** A unit in the cluster. */
 export interface UnitInfo {
   readonly name: string;
-  /** SHA-1 of the unit file, hex (fleet's way). */
+  /** The SHA-1 of the unit file in hex, computed as in fleet. */
   readonly hash: string;
   readonly desired: DesiredState;
-  /** Where the cluster has got to with it; absent for global units, as in fleet. */
+  /** The state that the unit has reached. Absent for global units, as in fleet. */
   readonly current?: DesiredState;
   readonly description: string;
   readonly global: boolean;
-  /** Machine ID it is scheduled to. */
+  /** The ID of the machine that the unit is scheduled to. */
   readonly target?: string;
-  /** Why it has no target, when it should have one. */
+  /** Why the unit has no machine although it needs one. */
   readonly unplaced?: string;
-  /** A batch unit that did its work, and is not to do it again; absent otherwise. */
+  /** Present if a batch unit has completed and will not run again. */
   readonly finished?: boolean;
   /** The Compose project and service that the unit belongs to. */
   readonly compose?: { readonly project: string; readonly service: string };
@@ -25,14 +28,17 @@ export interface UnitInfo {
 
 /** A unit with its file and its states on machines. */
 export interface UnitDetail extends UnitInfo {
-  /** Byte-exact. */
+  /** The unit file, exactly as it was submitted. */
   readonly content: string;
   readonly states: readonly UnitStateInfo[];
-  /** What it waits for where it is loaded and was not started; absent where nothing is known to be missing. */
+  /**
+   * What a loaded unit is waiting for before it can start. Absent if nothing is known to be
+   * missing.
+   */
   readonly awaits?: string;
 }
 
-/** What a unit does on one machine. */
+/** A unit's state on one machine. */
 export interface UnitStateInfo {
   readonly name: string;
   readonly hash: string;
@@ -44,39 +50,47 @@ export interface UnitStateInfo {
   readonly restarts: number;
   /** Milliseconds since the epoch. */
   readonly changedAt: number;
-  /** Its machine has started it, whatever became of it; absent where it is only loaded. */
+  /**
+   * Present if the machine has started the unit, whatever the result. Absent if it is only loaded.
+   */
   readonly launched?: boolean;
-  /** Of a unit with health checks; `unready` where it is well and not to be used for now. */
+  /**
+   * Present if the unit has health checks. `unready` means that it is alive but should not receive
+   * traffic.
+   */
   readonly health?: "starting" | "healthy" | "unready" | "unhealthy";
-  /** How its start ended, where that came to nothing: `dependency`, `canceled`, … */
+  /** The result of a start job that did not succeed, such as `dependency` or `canceled`. */
   readonly notStarted?: string;
   /** The progress of the preparation phase, such as an image pull. */
   readonly progress?: string;
 }
 
-/** A unit file, and what is wanted of it. */
+/** A unit file and its desired state. */
 export interface PutUnit {
-  /** Absent: only the desired state changes (404 where the unit and its template are unknown). */
+  /** If absent, only the desired state changes; 404 if neither the unit nor its template exists. */
   readonly content?: string;
   readonly desired: DesiredState;
-  /** Take the content although another is there (else 409 `unit-differs`). */
+  /** Replace an existing file that differs. Without this, the response is 409 `unit-differs`. */
   readonly replace?: boolean;
 }
 
-/** The unit as it is now. */
+/** The unit after the change. */
 export interface PutUnitResult {
   readonly unit: UnitInfo;
   readonly created: boolean;
   readonly warnings: readonly string[];
 }
 
-/** How a restart ended: `done`, or what kept it; `triggered` where it is not waited for. */
+/**
+ * The result of a restart: `done`, the cause of its failure, or `triggered` if the caller did not
+ * wait.
+ */
 export interface RestartResult {
   readonly machine: string;
   readonly result: string;
 }
 
-/** What a unit's machine knows of it, with its last lines. */
+/** A unit's status on its machine, with its latest journal lines. */
 export interface UnitStatusReport {
   readonly machine: string;
   readonly ip: string;
@@ -88,7 +102,7 @@ export interface UnitStatusReport {
   readonly result: string;
   readonly mainPid: number;
   readonly statusText: string;
-  /** The error that the service told of, by its number in errno(3). */
+  /** The errno(3) number that the service reported. */
   readonly statusErrno?: number;
   readonly exitCode?: number;
   readonly exitSignal?: string;
@@ -115,7 +129,7 @@ export interface UnitStatusReport {
   readonly journal: readonly JournalLine[];
 }
 
-/** A line that a unit wrote, or that its supervisor says of it. */
+/** A journal line from a unit, or from its supervisor. */
 export interface JournalLine {
   readonly machine: string;
   readonly cursor: number;
@@ -125,16 +139,16 @@ export interface JournalLine {
   readonly identifier: string;
   readonly pid: number;
   readonly message: string;
-  /** 0 (emergency) to 7 (debug), as syslog's. */
+  /** The syslog priority, from 0 (emergency) to 7 (debug). */
   readonly priority: number;
-  /** LogExtraFields= of the unit. */
+  /** The unit's LogExtraFields=. */
   readonly fields?: Readonly<Record<string, string>>;
 }
 
-/** Why a unit is where it is, or nowhere, machine by machine. */
+/** An explanation of a unit's placement, with a verdict for each machine. */
 export interface Explanation {
   readonly unit: string;
-  /** It runs on every machine that fits. */
+  /** Whether the unit runs on every eligible machine. */
   readonly global: boolean;
   readonly target?: string;
   readonly reason: string;
@@ -144,9 +158,9 @@ export interface Explanation {
     readonly machine: string;
     readonly fits: boolean;
     readonly reasons: readonly string[];
-    /** Among the machines that fit, 1 for the one that it would get. */
+    /** The machine's rank among the eligible ones; the scheduler would choose 1. */
     readonly choice?: number;
-    /** Units there, global ones counted. */
+    /** The number of units on the machine, including global units. */
     readonly load: number;
   }[];
   /** The last five machines that the unit has left, newest first. Absent on older nodes. */
