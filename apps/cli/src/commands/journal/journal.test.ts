@@ -172,7 +172,9 @@ it("takes lines from a moment on, all of them unless a number is given", async (
     { follow: false, since: 1_700_000_000_000 },
     { follow: false, since: anHourAgo, lines: 5 },
   ]);
-  await expect(ask({ since: "whenever" })).rejects.toThrow('--since: "whenever" is no time');
+  await expect(ask({ since: "whenever" })).rejects.toThrow(
+    '--since: "whenever" is not a time span',
+  );
 });
 
 it("says so where nothing matches", async () => {
