@@ -1,6 +1,6 @@
 /**
  * Memory of a leader with 100,000 proposals of 256 bytes that cannot be committed, because both its
- * followers are cut off: `npm run bench:memory -w @flotilla/raft`. The bound that the README gives is
+ * followers are cut off: `npm run bench:memory -w @flotilla/raft`. The bound that docs/groups.md gives is
  * printed beside what is measured.
  */
 import { GrpcTransport, type Member, RaftGroup } from "../src/node/index.js";
@@ -8,7 +8,7 @@ import { GrpcTransport, type Member, RaftGroup } from "../src/node/index.js";
 const PROPOSALS = 100_000;
 const VALUE_BYTES = 256;
 const MEBIBYTE = 1024 * 1024;
-/** What the README's section "Bounds" allows for each waiting proposal, beside its bytes. */
+/** What docs/groups.md allows for each waiting proposal, beside its bytes. */
 const PER_PROPOSAL = 3_072;
 
 const listen = [{ host: "127.0.0.1", port: 0 }];
