@@ -45,7 +45,7 @@ it("one machine of three is left for good: its data and units go on as a new clu
   // A member of the old cluster that comes back is not let in, and changes nothing.
   absent.start();
   await waitFor("the stranger to be noticed", () => {
-    return /of cluster|another cluster|wrong-cluster/.test(
+    return /belongs to cluster|of cluster|another cluster|wrong-cluster/.test(
       alone.process.output() + absent.process.output(),
     );
   });

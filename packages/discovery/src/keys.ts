@@ -84,7 +84,7 @@ export function labels(name: string, what: string): string[] {
   const bad = parts.find((part) => !LABEL.test(part));
   if (bad !== undefined || name.length > NAME_LENGTH_MAX) {
     const why = bad === undefined ? "it is too long" : `"${bad}" is not a DNS label`;
-    throw new DiscoveryError("invalid-argument", `The ${what} "${name}" is not a name: ${why}.`);
+    throw new DiscoveryError("invalid-argument", `The ${what} "${name}" is invalid: ${why}.`);
   }
   return parts;
 }

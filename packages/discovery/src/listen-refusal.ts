@@ -11,7 +11,7 @@ export function listenRefusal(
 ): DiscoveryError {
   const where = `${who} cannot listen on ${isIPv6(host) ? `[${host}]` : host}:${port}`;
   return codeOf(error) === "EADDRINUSE"
-    ? new DiscoveryError("address-in-use", `${where}: another process has the port.`, {
+    ? new DiscoveryError("address-in-use", `${where}: the address is already in use.`, {
         cause: error,
       })
     : new DiscoveryError("listen-failed", `${where}: ${messageOf(error)}.`, { cause: error });

@@ -62,7 +62,7 @@ export function recordOf(options: RegisterOptions): string {
   labels(service, "service");
   labels(domain, "domain");
   if (isIP(host) === 0 && /[:/]/.test(host ?? "")) {
-    const what = `The host "${host}" must be an IP address or a name alone, without scheme and port.`;
+    const what = `The host "${host}" must be an IP address or a host name, without a scheme or port.`;
     throw new DiscoveryError("invalid-argument", what);
   }
   if (isIP(host) === 0) labels(host, "host");

@@ -34,7 +34,7 @@ describe("register", () => {
     expect(store.keys()).toEqual([]);
     expect(store.leases).toEqual([]);
     expect(registration.registered).toBe(false);
-    await expect(registration.ready()).rejects.toThrow("taken back");
+    await expect(registration.ready()).rejects.toThrow("was closed");
   });
 
   it("keeps endpoints apart that go by one name", async () => {
@@ -141,7 +141,9 @@ describe("register", () => {
     const onLost = vi.fn();
     await using registration = await register(store, { ...web, check, onLost });
     expect(store.keys()).toEqual([]);
-    expect(registration.problem?.message).toContain("waits for its check: it starts");
+    expect(registration.problem?.message).toContain(
+      "waiting for its health check to pass: it starts",
+    );
     sick = undefined;
     await vi.advanceTimersByTimeAsync(3_000);
     expect(store.keys()).toEqual([KEY]);
@@ -159,7 +161,7 @@ describe("register", () => {
     const registering = register(store, { ...web, check: () => new Promise(() => {}) });
     await vi.advanceTimersByTimeAsync(1_000);
     await using registration = await registering;
-    expect(registration.problem?.message).toContain("no answer in 1000 ms");
+    expect(registration.problem?.message).toContain("no response within 1000 ms");
   });
 
   it("tells why it is not there, and refuses what is no store at once", async () => {
@@ -186,7 +188,7 @@ describe("register", () => {
     [{ domain: "a..b" }, /domain "a..b"/],
     [{ id: "" }, /needs an id/],
     [{ host: "a b" }, /host "a b"/],
-    [{ host: "http://10.0.0.1:80" }, /without scheme and port/],
+    [{ host: "http://10.0.0.1:80" }, /without a scheme or port/],
     [{ port: 0 }, /port is 0, but must be an integer from 1 to 65535/],
     [{ port: 80.5 }, /port is 80.5/],
     [{ weight: -1 }, /weight is -1/],

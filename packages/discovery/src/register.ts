@@ -164,7 +164,7 @@ class LeasedRegistration implements Registration {
     const started = performance.now();
     const lease = this.#lease!;
     const remaining = await this.#call((signal) => this.#store.leaseKeepAlive(lease, { signal }));
-    if (remaining <= 0) throw lost(this.key, "its lease has ended");
+    if (remaining <= 0) throw lost(this.key, "its lease expired or was revoked");
     this.#expiresAt = started + remaining * 1_000;
     if (this.#stored !== this.#value) await this.#write(lease);
   }
@@ -192,7 +192,7 @@ class LeasedRegistration implements Registration {
         const lease = this.#lease!;
         await this.#call((each) => this.#store.leaseRevoke(lease, { signal: each }));
       }
-      const what = `The registration ${this.key} waits for its check: ${messageOf(error)}.`;
+      const what = `The registration ${this.key} is waiting for its health check to pass: ${messageOf(error)}.`;
       throw new DiscoveryError("unhealthy", what, { cause: error });
     }
   }
@@ -203,7 +203,7 @@ class LeasedRegistration implements Registration {
     if (!this.#registered) return;
     if (DiscoveryError.is(error) && error.code !== "store-unavailable") this.#forget(error);
     else if (causeCode(error) === "lease-not-found") {
-      this.#forget(lost(this.key, "the store knows its lease no more", error));
+      this.#forget(lost(this.key, "its lease no longer exists", error));
     } else if (performance.now() >= this.#expiresAt) {
       this.#forget(lost(this.key, "its lease could not be renewed in time", error));
     }
@@ -252,7 +252,7 @@ function lost(key: string, why: string, cause?: unknown): DiscoveryError {
 }
 
 function deregistered(key: string): DiscoveryError {
-  return new DiscoveryError("lease-lost", `The registration ${key} was taken back.`);
+  return new DiscoveryError("lease-lost", `The registration ${key} was closed.`);
 }
 
 function causeCode(error: unknown): unknown {

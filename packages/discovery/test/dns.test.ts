@@ -329,7 +329,7 @@ describe("connections", () => {
       const error: unknown = await startDnsServer(store, { port }).catch((reason) => reason);
       expect(error).toMatchObject({
         code: "address-in-use",
-        message: `DNS over TCP cannot listen on 127.0.0.1:${port}: another process has the port.`,
+        message: `DNS over TCP cannot listen on 127.0.0.1:${port}: the address is already in use.`,
       });
       await start();
       await expect(startDnsServer(store, { port: dns.port })).rejects.toThrow("over UDP");

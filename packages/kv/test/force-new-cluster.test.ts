@@ -135,7 +135,7 @@ describe("a cluster whose majority is lost", () => {
     await running.find(({ name }) => name === "a")!.stop();
     await expect(force()).rejects.toMatchObject({
       code: "invalid-options",
-      message: expect.stringContaining("has a majority and serves at"),
+      message: expect.stringContaining("has a quorum and is serving at"),
     });
     const back = await start("a");
     await back.ready();

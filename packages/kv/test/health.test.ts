@@ -39,7 +39,7 @@ test("a member without a quorum is alive, and healthy by itself, but not ready",
   expect(await ask("/readyz")).toEqual([
     503,
     "[+]data_corruption ok\n[+]serializable_read ok\n" +
-      "[-]linearizable_read failed: no quorum answers\n[+]non_learner ok\n",
+      "[-]linearizable_read failed: no response from a quorum\n[+]non_learner ok\n",
   ]);
   expect(await ask("/readyz?exclude=linearizable_read")).toEqual([200, "ok\n"]);
   expect(await ask("/readyz/data_corruption")).toEqual([200, "ok\n"]);
@@ -56,7 +56,7 @@ test("a member whose disk is full is not healthy, unless NOSPACE is left out", a
     await healthAnswer(backend, new URL(`http://h/health${query}`));
   expect(await ask()).toMatchObject({
     isHealthy: false,
-    body: '{"health":"false","reason":"the disk of the log is full"}\n',
+    body: '{"health":"false","reason":"the log disk is full"}\n',
   });
   expect(await ask("?exclude=NOSPACE")).toMatchObject({ isHealthy: true });
 });

@@ -126,8 +126,8 @@ describe("certificates of members", async () => {
     ]);
     const { host } = new URL(urls[1]);
     await vi.waitFor(() => {
-      expect(told.a.find((text) => text.includes(`${host} is refused`))).toMatch(why);
-      if (isSeen) expect(told.b.join()).toContain(`${new URL(urls[0]).host} refuses this one`);
+      expect(told.a.find((text) => text.includes(`${host} was rejected`))).toMatch(why);
+      if (isSeen) expect(told.b.join()).toContain(`${new URL(urls[0]).host} rejected this member`);
     }, WAIT);
   });
 
@@ -244,7 +244,7 @@ describe("a member that joins", () => {
     const [gone] = await freeUrls("http");
     const initialCluster = { a: [gone], b: ["http://127.0.0.1:1"] };
     const joining = { name: "b", initialCluster, initialClusterState: "existing" } as const;
-    await expect(startMember(joining)).rejects.toThrow(`cannot learn the members from ${gone}`);
+    await expect(startMember(joining)).rejects.toThrow(`cannot fetch the member list from ${gone}`);
   });
 });
 

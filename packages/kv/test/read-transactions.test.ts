@@ -62,7 +62,7 @@ test.each<[string, unknown]>([
   const { compare = [], success = [] } = request as Partial<Transaction>;
   const txn = { compare, success: [put, ...success] };
   await expect(store.local.txn(txn)).rejects.toMatchObject({
-    message: expect.stringContaining("is none of"),
+    message: expect.stringContaining("is not one of"),
   });
   await store.local.put("a", "1");
 });

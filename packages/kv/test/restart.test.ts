@@ -62,7 +62,7 @@ describe("a member that was started before", () => {
     expect(second).toMatchObject({ memberId, clusterId });
     expect(await second.local.get("a")).not.toBeNull();
     expect(told).toEqual([
-      expect.stringContaining('member.json is of the cluster with token "one"'),
+      expect.stringContaining('member.json belongs to the cluster with token "one"'),
     ]);
     const member = { id: memberId, name: "b", learner: false };
     await expect
@@ -95,7 +95,7 @@ describe("a member that was started before", () => {
     const two = { storage, initialCluster: { default: [peer], other: [other] } };
     await (await startMember(two)).stop();
     await rm(`${directory.path}/log`, { recursive: true });
-    await expect(startMember({ storage })).rejects.toThrow("give the first members");
+    await expect(startMember({ storage })).rejects.toThrow("list the initial members");
     await using _again = await startMember(two);
   });
 });

@@ -144,7 +144,7 @@ describe.runIf(hasEtcdctl)(`a saved snapshot${NO_ETCDCTL}`, () => {
     const skipped = restoreSnapshot({ ...member, from: damaged, skipHashCheck: true });
     await expect(skipped).rejects.toMatchObject({ code: "corrupt" });
     await restoreSnapshot({ ...member, from });
-    await expect(restoreSnapshot({ ...member, from })).rejects.toThrow("is there already");
+    await expect(restoreSnapshot({ ...member, from })).rejects.toThrow("already exists");
   });
 });
 
@@ -183,7 +183,7 @@ describe.runIf(runs)(`between etcd and this store${WHY}`, () => {
     const [other, log] = [`${data}-other`, `${data}-log`];
     const places = [`--data-dir=${other}`, `--wal-dir=${log}`];
     await etcdctl([], "snapshot", "restore", from, ...places);
-    await expect(etcdDatabase(other)).rejects.toThrow("whose log is elsewhere");
+    await expect(etcdDatabase(other)).rejects.toThrow("separate log directory");
     expect(await etcdDatabase(other, log)).toMatchObject({ from: `${other}/member/snap/db` });
   });
 

@@ -8,7 +8,7 @@ export function auditOptions(flags: Flags): Pick<MemberOptions, "audit"> {
   const level = flags["audit-log-level"] ?? "changes";
   const prefixes = flags["audit-log-prefixes"];
   if (level !== "changes" && level !== "all") {
-    throw new UsageError(`-audit-log-level is "changes" or "all", not "${level}"`);
+    throw new UsageError(`-audit-log-level must be "changes" or "all", not "${level}"`);
   }
   if (file === undefined || file === "") {
     const others = [flags["audit-log-level"], prefixes];

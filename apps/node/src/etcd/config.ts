@@ -162,7 +162,7 @@ function dialable(listened: readonly string[]): readonly string[] {
 function clusterState(value: string | undefined): "new" | "existing" {
   if (value === undefined || value === "new") return "new";
   if (value === "existing") return "existing";
-  throw new UsageError(`-initial-cluster-state is "new" or "existing", not "${value}"`);
+  throw new UsageError(`-initial-cluster-state must be "new" or "existing", not "${value}"`);
 }
 
 type UrlFlag =

@@ -75,7 +75,7 @@ test("endpoints are found by DNS, without TLS only where that is allowed", async
   expect(await ask(gateway.address)).toBe("a");
   const secure = parseGateway([...flags, "--discovery-srv-name=blue"]);
   await expect(startGateway(secure, names)).rejects.toThrow(
-    `only of members without TLS, which --insecure-discovery allows: http://127.0.0.1:${port}`,
+    `all for members without TLS (use --insecure-discovery to accept them): http://127.0.0.1:${port}`,
   );
   await expect(startGateway(parseGateway(flags), names)).rejects.toThrow(
     "no SRV records of client URLs in example.org: Error: _etcd-client-ssl._tcp.example.org",
@@ -92,7 +92,7 @@ test.each([
 });
 
 test.each([
-  [["--endpoints=a:1"], "the one verb is start"],
+  [["--endpoints=a:1"], "expected the subcommand"],
   [["start", "--endpoints=nonsense"], '"nonsense" is not of the form host:port'],
   [["start", "--nonsense=1"], "unknown flag: --nonsense"],
   [["start", "--retry-delay=soon"], "--retry-delay"],

@@ -45,11 +45,15 @@ export interface RunningGateway {
 
 /** Flags of `etcd gateway start`, with etcd's defaults. */
 export const GATEWAY_FLAGS = {
-  endpoints: yes("string", "127.0.0.1:2379", "Addresses to pass connections on to, by comma."),
-  "listen-addr": yes("string", "127.0.0.1:23790", "Where to listen."),
-  "retry-delay": yes("duration", "1m", "How long one that cannot be reached is passed over."),
+  endpoints: yes(
+    "string",
+    "127.0.0.1:2379",
+    "Comma-separated addresses to forward connections to.",
+  ),
+  "listen-addr": yes("string", "127.0.0.1:23790", "Address to listen on."),
+  "retry-delay": yes("duration", "1m", "Time to wait before retrying an unreachable endpoint."),
   ...CLIENT_SRV_FLAGS,
-  "trusted-ca-file": ignored("string", "connections are passed on as they are"),
+  "trusted-ca-file": ignored("string", "connections are forwarded unchanged"),
 } as const satisfies Record<string, FlagSpec>;
 
 /** What follows `gateway`. Throws {@link UsageError}. */

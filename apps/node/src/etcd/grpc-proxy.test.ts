@@ -63,13 +63,16 @@ test("what clients are held to, and how the cluster is followed", () => {
 });
 
 test.each([
-  [["--endpoints=a:1"], "the one verb is start"],
+  [["--endpoints=a:1"], "expected the subcommand"],
   [["start", "--nonsense=1"], "unknown flag: --nonsense"],
-  [["start", "--experimental-leasing-prefix=l"], "is not supported: reads go to the cluster"],
-  [["start", "--resolver-prefix=p"], "go together"],
-  [["start", "--cert=p"], "--cert and --key go together"],
-  [["start", "--resolver-ttl=soon"], "is no whole number"],
-  [["start", "--grpc-keepalive-timeout=soon"], "is no duration, as 5m is"],
+  [
+    ["start", "--experimental-leasing-prefix=l"],
+    "is not supported: reads are always forwarded to the cluster",
+  ],
+  [["start", "--resolver-prefix=p"], "must be set together"],
+  [["start", "--cert=p"], "--cert and --key must be set together"],
+  [["start", "--resolver-ttl=soon"], "is not an integer"],
+  [["start", "--grpc-keepalive-timeout=soon"], "is not a duration such as 5m"],
   [["start", "--auto-tls", "--tls-min-version=TLS1.3"], "to choose give -cert-file"],
 ])("%j is refused", (argv, message) => {
   expect(() => parseProxy(argv)).toThrow(message);

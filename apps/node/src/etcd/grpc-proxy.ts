@@ -17,61 +17,96 @@ import { parseStart, startHelp } from "./flags/start-flags.js";
 
 const COMMAND = "etcd grpc-proxy";
 const ADDRESS = "127.0.0.1:23790";
-const PINGS = "a member that does not answer is noticed by itself";
+const PINGS = "an unresponsive member is detected automatically";
 
 /** Flags of `etcd grpc-proxy start` (3.4 to 3.6), with etcd's defaults. */
 export const PROXY_FLAGS = {
-  endpoints: yes("string", "127.0.0.1:2379", "Client URLs of the cluster, by comma."),
+  endpoints: yes("string", "127.0.0.1:2379", "Comma-separated client URLs of the cluster."),
   "endpoints-auto-sync-interval": yes(
     "duration",
     "0s",
-    "How often the cluster is asked for its members, to go to those (0s: never).",
+    "Interval at which endpoints are refreshed from the member list (0s disables it).",
   ),
   "dial-keepalive-time": ignored("duration", PINGS),
   "dial-keepalive-timeout": ignored("duration", PINGS),
   "permit-without-stream": ignored("bool", PINGS),
-  "listen-addr": yes("string", ADDRESS, "Where to listen; :PORT is on all addresses."),
+  "listen-addr": yes("string", ADDRESS, "Address to listen on; :PORT listens on all addresses."),
   "advertise-client-url": {
     ...yes(
       "string",
       ADDRESS,
-      "Told to clients as the only member; empty: the cluster's own members.",
+      "URL reported to clients as the only member; empty to report the cluster's members.",
     ),
     emptyCounts: true,
   },
-  "resolver-prefix": yes("string", "", "Where proxies register, so that clients are told of all."),
-  "resolver-ttl": yes("int", "0", "Seconds that a registration outlives its proxy."),
-  namespace: yes("string", "", "Prefix of all keys, which clients do not see."),
-  cert: yes("string", "", "PEM certificate shown to the cluster; it must have no common name."),
-  key: yes("string", "", "Its private key."),
-  cacert: yes("string", "", "Authorities of the cluster's certificates."),
-  "insecure-skip-tls-verify": yes("bool", "false", "Take any certificate of the cluster."),
-  "cert-file": yes("string", "", "PEM certificate shown to clients."),
-  "key-file": yes("string", "", "Its private key."),
-  "trusted-ca-file": yes("string", "", "Authorities of clients' certificates, asked of all."),
-  "client-crl-file": yes("string", "", "Client certificates that are refused."),
-  "listen-cipher-suites": yes("string", "", "TLS suites for clients, by IANA names and comma."),
-  "auto-tls": yes("bool", "false", "Show clients a self-signed certificate."),
-  "self-signed-cert-validity": yes("int", "1", "Years that the certificate of --auto-tls holds."),
-  "tls-min-version": yes("string", "TLS1.2", "TLS1.2 or TLS1.3, of clients."),
-  "tls-max-version": yes("string", "", "TLS1.2 or TLS1.3, of clients; empty: the newest."),
-  "grpc-keepalive-min-time": yes("duration", "5s", "Between two pings of a client, at least."),
-  "grpc-keepalive-interval": yes("duration", "2h", "Between two pings of the proxy to a client."),
+  "resolver-prefix": yes(
+    "string",
+    "",
+    "Key prefix under which proxies register, so that clients can discover all of them.",
+  ),
+  "resolver-ttl": yes("int", "0", "TTL of the proxy's registration in seconds."),
+  namespace: yes("string", "", "Prefix added to all keys and hidden from clients."),
+  cert: yes(
+    "string",
+    "",
+    "Client certificate file (PEM) for the cluster. It must not have a common name.",
+  ),
+  key: yes("string", "", "Private key file for --cert."),
+  cacert: yes("string", "", "CA file used to verify the cluster's certificates."),
+  "insecure-skip-tls-verify": yes("bool", "false", "Do not verify the cluster's certificates."),
+  "cert-file": yes("string", "", "Server certificate file (PEM) for client connections."),
+  "key-file": yes("string", "", "Private key file for --cert-file."),
+  "trusted-ca-file": yes(
+    "string",
+    "",
+    "CA file used to verify client certificates. If set, every client must present one.",
+  ),
+  "client-crl-file": yes("string", "", "Revocation list file for client certificates."),
+  "listen-cipher-suites": yes(
+    "string",
+    "",
+    "Comma-separated IANA names of the TLS cipher suites for clients.",
+  ),
+  "auto-tls": yes("bool", "false", "Use a self-signed certificate for client connections."),
+  "self-signed-cert-validity": yes("int", "1", "Validity of the --auto-tls certificate in years."),
+  "tls-min-version": yes("string", "TLS1.2", "Minimum TLS version for clients: TLS1.2 or TLS1.3."),
+  "tls-max-version": yes(
+    "string",
+    "",
+    "Maximum TLS version for clients: TLS1.2 or TLS1.3; empty for the newest.",
+  ),
+  "grpc-keepalive-min-time": yes(
+    "duration",
+    "5s",
+    "Minimum interval that a client must leave between pings.",
+  ),
+  "grpc-keepalive-interval": yes(
+    "duration",
+    "2h",
+    "Interval between the proxy's pings to a client.",
+  ),
   "grpc-keepalive-timeout": yes(
     "duration",
     "20s",
-    "A client whose answer to a ping takes longer is cut off.",
+    "Time to wait for a ping response before closing the connection.",
   ),
-  "max-send-bytes": yes("int", "1572864", "Bytes of one request."),
-  "max-recv-bytes": ignored("int", "answers may have any size"),
-  "max-concurrent-streams": yes("int", "math.MaxUint32", "Calls open at a time of one connection."),
-  debug: yes("bool", "false", "More lines in the log."),
-  "enable-pprof": ignored("bool", "Go's profiles are Go's: start it by node --cpu-prof"),
-  "data-dir": ignored("string", "nothing is kept"),
-  "metrics-addr": yes("string", "", "URLs for /health and /metrics alone, by comma."),
+  "max-send-bytes": yes("int", "1572864", "Maximum request size in bytes."),
+  "max-recv-bytes": ignored("int", "response size is not limited"),
+  "max-concurrent-streams": yes(
+    "int",
+    "math.MaxUint32",
+    "Maximum number of concurrent streams per client connection.",
+  ),
+  debug: yes("bool", "false", "Enable debug logging."),
+  "enable-pprof": ignored("bool", "pprof is specific to Go; run with node --cpu-prof instead"),
+  "data-dir": ignored("string", "the proxy stores no data"),
+  "metrics-addr": yes("string", "", "Comma-separated URLs that serve only /health and /metrics."),
   ...CLIENT_SRV_FLAGS,
-  "experimental-leasing-prefix": refused("string", "reads go to the cluster"),
-  "experimental-serializable-ordering": ignored("bool", "serializable reads are those of a member"),
+  "experimental-leasing-prefix": refused("string", "reads are always forwarded to the cluster"),
+  "experimental-serializable-ordering": ignored(
+    "bool",
+    "serializable reads are forwarded to a member",
+  ),
   "experimental-enable-grpc-logging": ignored("bool", "requests are not logged"),
 } as const satisfies Record<string, FlagSpec>;
 
@@ -134,7 +169,7 @@ function tlsOf(flags: ProxyFlags): ProxyOptions["tls"] {
     return undefined;
   }
   if ((cert === undefined) !== (key === undefined)) {
-    throw new UsageError(`${COMMAND}: --cert and --key go together`);
+    throw new UsageError(`${COMMAND}: --cert and --key must be set together`);
   }
   return {
     ...(cert === undefined || key === undefined ? {} : { certFile: cert, keyFile: key }),
@@ -152,7 +187,7 @@ function listenTlsOf(flags: ProxyFlags): ProxyOptions["listenTls"] {
     return isTrue(flags["auto-tls"]) ? auto(held) : undefined;
   }
   if (certFile === undefined || keyFile === undefined) {
-    throw new UsageError(`${COMMAND}: --cert-file and --key-file go together`);
+    throw new UsageError(`${COMMAND}: --cert-file and --key-file must be set together`);
   }
   const trustedCaFile = flags["trusted-ca-file"];
   const crlFile = flags["client-crl-file"];
@@ -169,7 +204,7 @@ function resolverOf(flags: ProxyFlags): ProxyOptions["resolver"] {
   const prefix = flags["resolver-prefix"] ?? "";
   const ttlSeconds = Number(flags["resolver-ttl"] ?? 0);
   if ((prefix === "") !== (ttlSeconds === 0)) {
-    throw new UsageError(`${COMMAND}: --resolver-prefix and --resolver-ttl go together`);
+    throw new UsageError(`${COMMAND}: --resolver-prefix and --resolver-ttl must be set together`);
   }
   return prefix === "" ? undefined : { prefix, ttlSeconds };
 }

@@ -12,16 +12,17 @@ export function historyOptions(
   const mode = flags["auto-compaction-mode"] ?? "periodic";
   const retention = flags["auto-compaction-retention"] ?? "0";
   if (mode !== "periodic" && mode !== "revision") {
-    throw new UsageError(`-auto-compaction-mode is "periodic" or "revision", not "${mode}"`);
+    throw new UsageError(`-auto-compaction-mode must be "periodic" or "revision", not "${mode}"`);
   }
   const isNumber = /^\d+$/.test(retention);
   if (mode === "revision") {
-    if (!isNumber) throw new UsageError(`-auto-compaction-retention: "${retention}" is no number`);
+    if (!isNumber)
+      throw new UsageError(`-auto-compaction-retention: "${retention}" is not a number`);
     return Number(retention) === 0 ? {} : { keepRevisions: Number(retention) };
   }
   const ms = isNumber ? Number(retention) * HOUR_MS : durationMs(retention);
   if (ms === null) {
-    throw new UsageError(`-auto-compaction-retention: "${retention}" is no duration, as 8h is`);
+    throw new UsageError(`-auto-compaction-retention: "${retention}" is not a duration such as 8h`);
   }
   return ms === 0 ? {} : { keepHistoryMs: ms };
 }

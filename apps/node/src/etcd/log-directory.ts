@@ -40,13 +40,15 @@ function placeLog(dataDirectory: string, logDirectory: string): void {
   const found = lstatSync(place, { throwIfNoEntry: false });
   if (found?.isSymbolicLink() === true) {
     if ([given, beside].includes(resolve(dataDirectory, readlinkSync(place)))) return;
-    throw new UsageError(`-wal-dir: the log of ${dataDirectory} lies in ${readlinkSync(place)}`);
+    throw new UsageError(
+      `-wal-dir: the log of ${dataDirectory} is already in ${readlinkSync(place)}`,
+    );
   }
   const target = holdsEtcdLog(given) ? beside : given;
   if (found !== undefined) {
     if (readdirSync(place).length > 0) {
       const mend = `stop the member, and move ${place} to ${target}`;
-      throw new UsageError(`-wal-dir: ${dataDirectory} has its log in it: ${mend}`);
+      throw new UsageError(`-wal-dir: ${dataDirectory} already contains a log; ${mend}`);
     }
     rmdirSync(place);
   }

@@ -29,5 +29,5 @@ test("--enable-log-rotation puts the log's file aside when it is large", () => {
   expect(readdirSync(folder).length).toBe(3);
   expect(() => loggerOf(rotation)).toThrow("needs one file in -log-outputs");
   const wrong = { ...rotation, "log-outputs": file, "log-rotation-config-json": '{"maxage": -1}' };
-  expect(() => loggerOf(wrong)).toThrow("maxage is a whole number");
+  expect(() => loggerOf(wrong)).toThrow("maxage must be an integer");
 });

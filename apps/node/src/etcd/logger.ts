@@ -21,7 +21,7 @@ export function loggerOf(flags: Flags): Logger {
   if (!LEVELS.includes(level)) throw new UsageError(`-log-level "${level}" is unknown`);
   const format = flags["log-format"] ?? "json";
   if (format !== "json" && format !== "console") {
-    throw new UsageError(`-log-format is json or console, not "${format}"`);
+    throw new UsageError(`-log-format must be json or console, not "${format}"`);
   }
   const outputs = outputsOf(flags);
   const rotation = rotationOf(flags);
@@ -52,15 +52,15 @@ function rotationOf(flags: Flags): Rotation | null {
   try {
     given = Object(JSON.parse(text));
   } catch {
-    throw wrong(`${text} is no JSON`);
+    throw wrong(`${text} is not valid JSON`);
   }
   const number = (name: string): number => {
     const value = given[name] ?? 0;
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-    throw wrong(`${name} is a whole number from 0 on`);
+    throw wrong(`${name} must be an integer of 0 or more`);
   };
   for (const name of ["localtime", "compress"]) {
-    if (given[name] === true) throw wrong(`${name} is not supported: leave it out`);
+    if (given[name] === true) throw wrong(`${name} is not supported; remove it`);
   }
   const maxBytes = (number("maxsize") || MEGABYTES) * 1024 * 1024;
   return { maxBytes, maxDays: number("maxage"), maxBackups: number("maxbackups") };

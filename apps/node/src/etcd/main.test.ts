@@ -80,7 +80,7 @@ test("--wal-dir has the log elsewhere, for good", async () => {
   expect((await readdir(`${directory}/wal`)).length).toBeGreaterThan(0);
   expect(await runOnce(urls)).toBe(0);
   expect(await main(flags(urls, `--wal-dir=${directory}/other`), {})).toBe(2);
-  expect(output).toContain(`lies in ${directory}/wal`);
+  expect(output).toContain(`is already in ${directory}/wal`);
 });
 
 test("--force-new-cluster makes a new cluster with the old data, once", async () => {

@@ -125,13 +125,17 @@ async function fromFile(given: Flags): Promise<ConfigFile> {
 function warnOf(given: Flags, flags: Flags, log: Logger): void {
   const others = Object.keys(given).filter((name) => name !== "config-file");
   if (flags !== given && others.length > 0) {
-    log.warn({ flags: others }, "a configuration file is used: flags and variables are ignored");
+    log.warn(
+      { flags: others },
+      "using a configuration file; flags and environment variables are ignored",
+    );
   }
   warnOfIgnored(ignoredFlags(flags), log);
 }
 
 function warnOfIgnored(ignored: Readonly<Record<string, string>>, log: Logger): void {
-  if (Object.keys(ignored).length > 0) log.warn({ flags: ignored }, "flags without effect here");
+  if (Object.keys(ignored).length > 0)
+    log.warn({ flags: ignored }, "ignoring flags that have no effect");
 }
 
 async function run(given: Flags, unknown: readonly string[]): Promise<number> {
@@ -142,14 +146,14 @@ async function run(given: Flags, unknown: readonly string[]): Promise<number> {
     log.warn({ keys: passedOver }, "unknown keys in the configuration file are ignored");
   }
   if (repeated.length > 0) {
-    log.warn({ keys: repeated }, "repeated keys in the configuration file: the last value counts");
+    log.warn({ keys: repeated }, "repeated keys in the configuration file; using the last value");
   }
   if (unknown.length > 0) log.warn({ variables: unknown }, "unrecognized environment variables");
   try {
     return await runMember(flags, log);
   } catch (error) {
     // On stderr it is the last line anyway: here it is for who looks at the log's file alone.
-    if (!logsToStderr(flags)) log.fatal({ error: told(error) }, "cannot start, or cannot go on");
+    if (!logsToStderr(flags)) log.fatal({ error: told(error) }, "fatal error; exiting");
     throw error;
   }
 }
@@ -162,11 +166,13 @@ async function runMember(flags: Flags, log: Logger): Promise<number> {
   const options = walDirectory === undefined ? known : await withLogIn(walDirectory, known);
   const member = await startMember({
     ...options,
-    onPeerRefused: ({ message }) => log.warn({ error: message }, "refused a peer, or was refused"),
+    onPeerRefused: ({ message }) => log.warn({ error: message }, "peer connection rejected"),
     onOtherToken: (message) => log.warn(message),
     onForced: ({ done, clusterId, removed, uncommitted }) => {
       const lost = removed.map(({ name, id }) => name || id.toString(16));
-      const what = done ? "forced a new cluster" : "forced a new cluster before: nothing done";
+      const what = done
+        ? "forced a new cluster"
+        : "a new cluster was already forced; nothing to do";
       log.warn({ "cluster-id": clusterId.toString(16), removed: lost, uncommitted }, what);
     },
   });

@@ -25,7 +25,7 @@ function logLeader(before: StoreStatus, now: StoreStatus, log: Logger): void {
   const term = now.raftTerm;
   const [from, to] = [before.leader, now.leader].map((id) => id.toString(16));
   if (now.leader === 0n) {
-    log.warn({ leader: from, term }, "lost leader: nothing is written until there is one");
+    log.warn({ leader: from, term }, "lost leader; writes are unavailable until one is elected");
   } else if (before.leader === 0n) log.info({ leader: to, term }, "elected leader");
   else log.info({ from, to, term }, "changed leader");
 }
@@ -45,8 +45,8 @@ function logAlarms(before: StoreStatus, now: StoreStatus, log: Logger): void {
 
 function logDisk(before: StoreStatus, now: StoreStatus, log: Logger): void {
   if (now.diskFull === before.diskFull) return;
-  if (now.diskFull) log.error("the disk of the log is full: nothing is written until it has space");
-  else log.info("the disk of the log has space again");
+  if (now.diskFull) log.error("log disk is full; writes are unavailable until space is freed");
+  else log.info("log disk has free space again");
 }
 
 function logMembers(before: StoreStatus, now: StoreStatus, log: Logger): void {

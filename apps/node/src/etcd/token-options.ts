@@ -15,7 +15,8 @@ export function tokenOptions(flags: Flags): Pick<MemberOptions, "authTokens"> {
     return ttlSeconds === undefined ? {} : { authTokens: { ttlSeconds } };
   }
   const [kind, ...parts] = value.split(",");
-  if (kind !== "jwt") throw new UsageError(`-auth-token is "simple" or "jwt,…", not "${value}"`);
+  if (kind !== "jwt")
+    throw new UsageError(`-auth-token must be "simple" or "jwt,…", not "${value}"`);
   const given = new Map(parts.map((part) => splitAt(part)));
   const signMethod = given.get("sign-method");
   if (signMethod === undefined) throw new UsageError("-auth-token: jwt needs sign-method=…");
@@ -50,6 +51,6 @@ function keyOf(file: string | undefined): Uint8Array | undefined {
 
 function secondsOf(duration: string): number {
   const ms = durationMs(duration);
-  if (ms === null) throw new UsageError(`-auth-token: "${duration}" is no duration, as 5m is`);
+  if (ms === null) throw new UsageError(`-auth-token: "${duration}" is not a duration such as 5m`);
   return ms / 1000;
 }

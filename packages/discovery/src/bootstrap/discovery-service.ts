@@ -115,7 +115,7 @@ async function answer(
     onMember?.(value, registry.members(token).length, Number(size.value));
     return told("create", member, 201);
   }
-  if (method !== "GET") return [405, "GET, or PUT of a member"];
+  if (method !== "GET") return [405, "only GET, and PUT of a member, are allowed"];
   if (searchParams.get("wait") === "true") {
     const index = Number(searchParams.get("waitIndex") ?? registry.index + 1);
     return told("create", await registry.next(token, { index, id, signal }));
@@ -155,7 +155,7 @@ async function readBody(request: IncomingMessage): Promise<string> {
   let body = "";
   for await (const chunk of request.setEncoding("utf8") as AsyncIterable<string>) {
     body += chunk;
-    if (body.length > BODY_BYTES_MAX) throw new Error("the body is too long");
+    if (body.length > BODY_BYTES_MAX) throw new Error("request body is too large");
   }
   return body;
 }

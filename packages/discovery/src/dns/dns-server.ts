@@ -71,7 +71,10 @@ export async function startDnsServer(
   const { host = "127.0.0.1", port = 0 } = options;
   const domain = labels(options.domain ?? DEFAULT_DOMAIN, "domain").join(".");
   if (isIP(host) === 0) {
-    throw new DiscoveryError("invalid-argument", `"${host}" is not an IP address to listen on.`);
+    throw new DiscoveryError(
+      "invalid-argument",
+      `Cannot listen on "${host}": it is not an IP address.`,
+    );
   }
   const forwarder = new Forwarder(options.forward ?? []);
   const listeners = await listen(host, port);

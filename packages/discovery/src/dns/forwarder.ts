@@ -107,7 +107,7 @@ function parseServer(text: string): Server {
   if (isIP(host) !== 0 && Number(port) > 0 && Number(port) < 65_536) {
     return { host, port: Number(port), demotedUntilMs: { udp: 0, tcp: 0 } };
   }
-  const what = `"${text}" is no resolver to forward to: give IP or IP:PORT.`;
+  const what = `Invalid upstream resolver "${text}": expected IP or IP:PORT.`;
   throw new DiscoveryError("invalid-argument", what);
 }
 
@@ -151,7 +151,7 @@ async function askTcp(
     for await (const answer of readMessages(socket)) {
       if (isResponseTo(message, answer)) return answer;
     }
-    throw new Error("the resolver ended the connection");
+    throw new Error("the resolver closed the connection");
   } finally {
     socket.destroy();
   }

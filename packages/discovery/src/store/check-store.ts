@@ -7,7 +7,7 @@ const METHODS = ["range", "put", "watch", "leaseGrant"] as const;
 export function checkStore(store: KeyValue): void {
   const missing = METHODS.find((method) => typeof store?.[method] !== "function");
   if (missing === undefined) return;
-  const what = `What was given as the store has no ${missing}()`;
-  const mend = "give a client of an etcd, or `local` of a store in this process";
+  const what = `The store argument has no ${missing}() method`;
+  const mend = "pass an etcd client, or the `local` client of an in-process store";
   throw new DiscoveryError("invalid-argument", `${what}: ${mend}.`);
 }

@@ -32,7 +32,9 @@ export async function inTime<T>(
     return await raced(call, controller.signal);
   } catch (error) {
     const late = controller.signal.aborted && signal?.aborted !== true;
-    throw late ? new Error(`no answer in ${Math.round(timeoutMs)} ms`, { cause: error }) : error;
+    throw late
+      ? new Error(`no response within ${Math.round(timeoutMs)} ms`, { cause: error })
+      : error;
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", stop);

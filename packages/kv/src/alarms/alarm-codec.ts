@@ -27,7 +27,7 @@ export function readAlarmAction(reader: Reader): AlarmAction {
     else reader.skip();
   }
   if (action === undefined || alarm === undefined) {
-    throw new KvError("internal", "the log holds an alarm that this member does not know");
+    throw new KvError("internal", "the log contains an unknown alarm");
   }
   return { action, member, alarm };
 }
@@ -49,6 +49,7 @@ export function decodeAlarm(bytes: Uint8Array): RaisedAlarm {
     else if (reader.field === 2) type = TYPES[reader.enum() - 1];
     else reader.skip();
   }
-  if (type === undefined) throw new KvError("corrupt", "an alarm of an unknown type is stored");
+  if (type === undefined)
+    throw new KvError("corrupt", "the stored data contains an unknown alarm type");
   return { member, type };
 }

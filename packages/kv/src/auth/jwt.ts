@@ -101,7 +101,7 @@ export class JwtTokens implements TokenProvider {
 function readKeys(options: JwtOptions): [KeyObject | null, KeyObject] {
   const { privateKey, publicKey, signMethod } = options;
   if (signMethod.startsWith("HS")) {
-    if (privateKey === undefined) throw invalidKeys("HMAC needs a private key");
+    if (privateKey === undefined) throw invalidKeys("HMAC requires a private key");
     const secret = createSecretKey(privateKey);
     return [secret, secret];
   }
@@ -112,5 +112,5 @@ function readKeys(options: JwtOptions): [KeyObject | null, KeyObject] {
 }
 
 function invalidKeys(why: string, cause?: unknown): KvError {
-  return new KvError("invalid-options", `JWT tokens cannot be made: ${why}`, { cause });
+  return new KvError("invalid-options", `invalid JWT options: ${why}`, { cause });
 }

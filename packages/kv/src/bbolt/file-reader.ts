@@ -58,10 +58,10 @@ export class BoltReader {
     const newest = [first, second]
       .filter((meta) => meta !== null)
       .sort((a, b) => b.transaction - a.transaction)[0];
-    if (newest === undefined) throw damaged(source.path, 0, "it has no meta page of a bbolt file");
+    if (newest === undefined) throw damaged(source.path, 0, "no bbolt meta page found");
     const end = newest.pages * newest.pageBytes;
     if (end > source.size) {
-      throw damaged(source.path, source.size, `it ends here, and should be ${end} bytes long`);
+      throw damaged(source.path, source.size, `the file is truncated; expected ${end} bytes`);
     }
     return new BoltReader(source, newest);
   }
@@ -74,7 +74,7 @@ export class BoltReader {
   /** The buckets, in order of their names. */
   async *buckets(): AsyncGenerator<BoltBucket, void, undefined> {
     for await (const leaf of this.#leaves(() => this.#page(this.#meta.root))) {
-      if (!leaf.isBucket) throw damaged(this.#source.path, leaf.offset, "it is no bucket");
+      if (!leaf.isBucket) throw damaged(this.#source.path, leaf.offset, "expected a bucket");
       yield { name: leaf.key.toString(), entries: () => this.#entries(leaf) };
     }
   }
@@ -84,7 +84,7 @@ export class BoltReader {
   ): AsyncGenerator<readonly [key: Buffer, value: Buffer], void, undefined> {
     const { value, offset } = bucket;
     if (value.length < BUCKET_HEADER_BYTES) {
-      throw damaged(this.#source.path, offset, "a bucket is cut off");
+      throw damaged(this.#source.path, offset, "truncated bucket");
     }
     const root = Number(value.readBigUInt64LE(0));
     const inline = {
@@ -109,12 +109,12 @@ export class BoltReader {
       if (done === true) above.pop();
       else if (typeof value === "number") {
         if (above.length >= DEPTH_MAX || ++visited > this.#meta.pages) {
-          throw this.#damaged(value, "its branches go round");
+          throw this.#damaged(value, "branch pages form a cycle");
         }
         above.push(this.#elements(await this.#page(value)));
       } else {
         if (last !== null && Buffer.compare(last, value.key) >= 0) {
-          throw damaged(this.#source.path, value.offset, "a key is not after the one before it");
+          throw damaged(this.#source.path, value.offset, "keys are out of order");
         }
         // A copy: the block that it views is let go of.
         last = Buffer.from(value.key);
@@ -126,15 +126,16 @@ export class BoltReader {
   /** A leaf page's elements, or the numbers of a branch's pages. */
   async *#elements({ bytes, offset }: Page): AsyncGenerator<Leaf | number, void, undefined> {
     const { path } = this.#source;
-    if (bytes.length < PAGE_HEADER_BYTES) throw damaged(path, offset, "a page is cut off");
+    if (bytes.length < PAGE_HEADER_BYTES) throw damaged(path, offset, "truncated page");
     const kind = bytes.readUInt16LE(8);
     const count = bytes.readUInt16LE(10);
     if (kind !== PAGE_KIND.leaf && kind !== PAGE_KIND.branch) {
-      throw damaged(path, offset, `a page is of the kind ${kind}, not a leaf or a branch`);
+      throw damaged(path, offset, `unexpected page type ${kind}; expected a leaf or a branch`);
     }
     for (let n = 0; n < count; n++) {
       const at = PAGE_HEADER_BYTES + n * ELEMENT_BYTES;
-      if (at + ELEMENT_BYTES > bytes.length) throw damaged(path, offset + at, "it is cut off");
+      if (at + ELEMENT_BYTES > bytes.length)
+        throw damaged(path, offset + at, "the data is truncated");
       if (kind === PAGE_KIND.branch) {
         yield Number(bytes.readBigUInt64LE(at + 8));
         continue;
@@ -154,11 +155,12 @@ export class BoltReader {
 
   async #page(id: number): Promise<Page> {
     const { pageBytes, pages } = this.#meta;
-    if (id < 2 || id >= pages) throw this.#damaged(this.#meta.root, `it leads to page ${id}`);
+    if (id < 2 || id >= pages)
+      throw this.#damaged(this.#meta.root, `invalid reference to page ${id}`);
     const offset = id * pageBytes;
     const head = await this.#source.read(offset, pageBytes);
     const own = Number(head.readBigUInt64LE(0));
-    if (own !== id) throw this.#damaged(id, `it should be page ${id} and says that it is ${own}`);
+    if (own !== id) throw this.#damaged(id, `expected page ${id}, found page ${own}`);
     const overflow = head.readUInt32LE(12);
     if (overflow === 0) return { bytes: head, offset };
     if (id + overflow >= pages) throw this.#damaged(id, "a page is longer than the file");

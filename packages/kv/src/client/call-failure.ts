@@ -80,7 +80,7 @@ export function grpcFailure(failure: unknown, address: string): CallFailure {
   const cause = { cause: failure };
   // etcd waits for its leader as long as the call may take, and may be the first to say so.
   if (code === status.DEADLINE_EXCEEDED || details === "context deadline exceeded") {
-    const error = new KvError("timeout", `${address} did not answer in time`, cause);
+    const error = new KvError("timeout", `${address} did not respond in time`, cause);
     return { error, unexecuted: neverSent, endpointDown: true, permanent: false };
   }
   // What grpc-js makes of a server that hangs up on a client which does too much (ENHANCE_YOUR_CALM).

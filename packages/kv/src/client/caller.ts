@@ -311,7 +311,7 @@ export class Caller {
     this.#checkOpen();
     const endpoint = this.endpoints.all.find((one) => one.url === url);
     if (endpoint !== undefined) return endpoint;
-    throw new KvError("unavailable", `${url} is no endpoint of this client`);
+    throw new KvError("unavailable", `${url} is not an endpoint of this client`);
   }
 
   #checkOpen(): void {

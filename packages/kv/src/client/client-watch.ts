@@ -163,7 +163,8 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
   /** A watch can go on only in the store that it was in. */
   #created({ clusterId, revision }: ResponseHeader): void {
     if (this.#wasLost && !this.#resume) {
-      const message = "the watch was interrupted: list the keys again, and watch from there";
+      const message =
+        "the watch was interrupted; list the keys again and watch from the new revision";
       this.#finish(new KvError("compacted", message, { compactRevision: 1 }));
       return;
     }
@@ -266,7 +267,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
 const LEADER_GONE = /no leader|lost leader|leader changed|server stopped/i;
 
 function begunAnew(reached: number): KvError {
-  const message = `the store has begun anew since revision ${reached}: list the keys again, and watch from there`;
+  const message = `the store was reset or restored after revision ${reached}; list the keys again and watch from the new revision`;
   // Its history is whole: nobody has compacted it yet.
   return new KvError("compacted", message, { compactRevision: 1 });
 }

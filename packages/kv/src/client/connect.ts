@@ -206,7 +206,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     const { id, ttl } = readLeaseTtlResponse(new Reader(bytes));
     if (request.exact !== true || ttl === request.ttl) return { id, ttl };
     await this.leaseRevoke(id);
-    const message = `the store grants ${ttl} s in place of ${request.ttl} s: it takes no such TTL`;
+    const message = `the store does not support the requested TTL: it granted ${ttl} s instead of ${request.ttl} s`;
     throw new KvError("not-capable", message);
   }
 
@@ -262,7 +262,8 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
 
   /** Sends calls to these servers from now on. Calls in progress continue where they are. */
   setEndpoints(urls: readonly string[]): void {
-    if (urls.length === 0) throw new KvError("invalid-options", "a client needs an endpoint");
+    if (urls.length === 0)
+      throw new KvError("invalid-options", "at least one endpoint is required");
     this.#caller.endpoints.replace(urls);
   }
 
@@ -319,10 +320,13 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
 export function connect(options: ConnectOptions): KeyValueClient {
   const { endpoints, timeoutMs = 5000, tls, auth, requireLeader = false } = options;
   if (!Array.isArray(endpoints) || endpoints.length === 0) {
-    throw new KvError("invalid-options", "a client needs a list of endpoints, at least one");
+    throw new KvError("invalid-options", "endpoints must be a list with at least one endpoint");
   }
   if (!(timeoutMs >= 0)) {
-    throw new KvError("invalid-options", `timeoutMs is a number of milliseconds, not ${timeoutMs}`);
+    throw new KvError(
+      "invalid-options",
+      `timeoutMs must be a number of milliseconds, not ${timeoutMs}`,
+    );
   }
   const settings = { timeoutMs: Math.min(timeoutMs, TIMER_MS_MAX), tls, auth, requireLeader };
   return new KeyValueClient(new Caller(endpoints, settings));

@@ -14,12 +14,12 @@ test.each([
 });
 
 test.each([
-  ["127.0.0.1", "needs a host and a port"],
-  ["http://h", "needs a host and a port"],
-  ["", "needs a host and a port"],
+  ["127.0.0.1", "a host and a port are required"],
+  ["http://h", "a host and a port are required"],
+  ["", "a host and a port are required"],
   // Of a list that was split at its commas.
-  [" h:1", "needs a host and a port"],
-  ["ftp://h:1", '"ftp" is none of its schemes'],
+  [" h:1", "a host and a port are required"],
+  ["ftp://h:1", 'unsupported scheme "ftp"'],
 ])("%j is refused", (url, why) => {
   expect(() => parseEndpoint(url)).toThrow(why);
 });

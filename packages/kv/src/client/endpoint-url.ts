@@ -22,13 +22,13 @@ const HOST_PORT = /^(?:\[[^\]]+\]|[^:/[\]\s]+):\d+$/;
 export function parseEndpoint(url: string): EndpointAddress {
   const [, scheme, rest = ""] = /^(?:([a-z]+):\/\/)?(.*?)\/*$/.exec(url) ?? [];
   const secure = scheme === undefined ? null : SCHEMES[scheme];
-  if (secure === undefined) throw wrong(url, `"${scheme}" is none of its schemes`);
+  if (secure === undefined) throw wrong(url, `unsupported scheme "${scheme}"`);
   if (scheme?.startsWith("unix") === true) return { address: `unix:${rest}`, secure };
-  if (!HOST_PORT.test(rest)) throw wrong(url, "it needs a host and a port");
+  if (!HOST_PORT.test(rest)) throw wrong(url, "a host and a port are required");
   return { address: rest, secure };
 }
 
 function wrong(url: string, why: string): KvError {
-  const form = "as http://127.0.0.1:2379 or 127.0.0.1:2379";
-  return new KvError("invalid-options", `"${url}" is no endpoint: ${why}, ${form}`);
+  const form = "use a form such as http://127.0.0.1:2379 or 127.0.0.1:2379";
+  return new KvError("invalid-options", `invalid endpoint "${url}": ${why}; ${form}`);
 }

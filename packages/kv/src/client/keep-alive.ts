@@ -34,7 +34,7 @@ export function leaseKeepAliveOnce(
       settle(() => reject(failure));
     };
     const timer = setTimeout(
-      () => fail(new KvError("timeout", `${channel.address} did not answer in time`), true),
+      () => fail(new KvError("timeout", `${channel.address} did not respond in time`), true),
       settings.timeoutMs,
     );
     const abort = (): void => settle(() => reject(aborted(signal)));
@@ -51,7 +51,9 @@ export function leaseKeepAliveOnce(
     });
     // A renewal may be repeated freely, so whether it was executed does not matter.
     stream.on("error", (error) => settle(() => reject(grpcFailure(error, channel.address))));
-    stream.on("end", () => fail(new KvError("unavailable", `${channel.address} hung up`), true));
+    stream.on("end", () =>
+      fail(new KvError("unavailable", `${channel.address} closed the connection`), true),
+    );
     if (signal?.aborted === true) abort();
     else signal?.addEventListener("abort", abort, { once: true });
     stream.write(encode(writeLeaseId, id));

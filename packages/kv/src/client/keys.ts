@@ -9,7 +9,7 @@ export function toBytes(value: BytesLike): Bytes {
   // Not instanceof: in tests' contexts of their own there are other classes of the same name.
   if (ArrayBuffer.isView(value)) return value;
   const given = value === null ? "null" : typeof value;
-  const message = `a key or value is a string or a Uint8Array, not ${given}: encode it first`;
+  const message = `a key or value must be a string or a Uint8Array, not ${given}; encode it first`;
   throw new KvError("invalid-options", message);
 }
 

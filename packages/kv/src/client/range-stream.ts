@@ -119,7 +119,8 @@ async function open(
   stream.end();
   try {
     const first = await next();
-    if (first === null) throw new KvError("internal", `${channel.address} sent no part of a range`);
+    if (first === null)
+      throw new KvError("internal", `${channel.address} sent an empty range stream`);
     return { first, rest, cancel: end };
   } catch (error) {
     end();

@@ -47,7 +47,10 @@ export function leaseGrantRequest(
   const ttl = exact ? Math.round(ttlSeconds * 1000) / 1000 : Math.ceil(ttlSeconds);
   // As nothing it would be written, and granted as the least that there is.
   if (!Number.isFinite(ttl)) {
-    throw new KvError("invalid-options", `a lease needs a TTL in seconds, not ${ttlSeconds}`);
+    throw new KvError(
+      "invalid-options",
+      `the lease TTL must be a number of seconds, not ${ttlSeconds}`,
+    );
   }
   return { ttl, id, exact };
 }

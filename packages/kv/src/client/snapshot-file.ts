@@ -62,10 +62,7 @@ async function receive(
     tail = tail.subarray(sure);
   }
   if (!hash.digest().equals(tail)) {
-    throw new KvError(
-      "corrupt",
-      `a snapshot of ${bytes} bytes does not have the digest it ends with`,
-    );
+    throw new KvError("corrupt", `snapshot checksum mismatch after ${bytes} bytes`);
   }
   return { bytes, version };
 }

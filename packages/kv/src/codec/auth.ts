@@ -125,5 +125,5 @@ function actionOf({ user, role, secret, permission, key, rangeEnd, ...rest }: Fi
 }
 
 function unknown(what: string): KvError {
-  return new KvError("internal", `the log holds the unknown ${what} of users and roles`);
+  return new KvError("internal", `the log contains an unknown auth command: ${what}`);
 }

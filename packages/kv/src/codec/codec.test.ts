@@ -453,5 +453,7 @@ function text(value: unknown): string {
 test("a command of a newer version is refused by name", () => {
   const encoded = commandCodec.encode(commands[0] as Command);
   encoded[0] = 2;
-  expect(() => commandCodec.decode(encoded)).toThrow("version 2, this member knows 1");
+  expect(() => commandCodec.decode(encoded)).toThrow(
+    "version 2, but this member supports version 1",
+  );
 });

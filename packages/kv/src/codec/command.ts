@@ -66,7 +66,7 @@ function readAuthored(reader: Reader): Command {
     else reader.skip();
   }
   if (command === null || command.type === "authored") {
-    throw new KvError("internal", "the log holds an author without a command");
+    throw new KvError("internal", "the log contains an author without a command");
   }
   return { type: "authored", author, command };
 }
@@ -115,7 +115,7 @@ function readCommand(bytes: Uint8Array): Command {
   if (bytes[0] !== VERSION) {
     throw new KvError(
       "internal",
-      `the log holds a command of version ${bytes[0]}, this member knows ${VERSION}: upgrade it`,
+      `the log contains a command of version ${bytes[0]}, but this member supports version ${VERSION}; upgrade it`,
     );
   }
   const reader = new Reader(bytes, 2);
@@ -143,7 +143,7 @@ function readCommand(bytes: Uint8Array): Command {
     case "limit":
       return { type: "limit", change: readLimitChange(reader) };
     default:
-      throw new KvError("internal", `the log holds a command of unknown type ${bytes[1]}`);
+      throw new KvError("internal", `the log contains a command of unknown type ${bytes[1]}`);
   }
 }
 

@@ -198,7 +198,7 @@ function readResponseOp(reader: Reader): ResponseOp {
     reader.leave(inner);
   }
   reader.leave(outer);
-  if (op === undefined) throw malformed("a transaction's response without a kind");
+  if (op === undefined) throw malformed("transaction response has no type");
   return op;
 }
 

@@ -95,7 +95,7 @@ export class Writer {
   bigint(field: number, value: bigint): void {
     if (value === 0n) return;
     if (typeof value === "number") {
-      throw new KvError("invalid-options", `an ID is a bigint, not the number ${value}`);
+      throw new KvError("invalid-options", `an ID must be a bigint, not the number ${value}`);
     }
     this.#reserve(15);
     const bits = BigInt.asUintN(64, value);
@@ -160,7 +160,7 @@ export class Writer {
 export function numberOf<Name extends string>(names: readonly Name[], name: Name): number {
   const number = names.indexOf(name);
   if (number >= 0) return number;
-  throw new KvError("invalid-options", `"${name}" is none of ${names.join(", ")}`);
+  throw new KvError("invalid-options", `"${name}" is not one of ${names.join(", ")}`);
 }
 
 const scratch = new Writer();

@@ -202,9 +202,17 @@ describe("etcd's file", () => {
       (file: Buffer) => file.fill(9, 3 * 4096, 3 * 4096 + 1),
       "offset 12288",
     ],
-    ["the kind of a page", (file: Buffer) => file.fill(7, 3 * 4096 + 8, 3 * 4096 + 9), "kind 7"],
+    [
+      "the kind of a page",
+      (file: Buffer) => file.fill(7, 3 * 4096 + 8, 3 * 4096 + 9),
+      "page type 7",
+    ],
     ["an entry's length", (file: Buffer) => file.fill(255, 12316, 12320), "offset 12304"],
-    ["the end of it", (file: Buffer) => file.subarray(0, file.length - 4096), "it ends here"],
+    [
+      "the end of it",
+      (file: Buffer) => file.subarray(0, file.length - 4096),
+      "the file is truncated",
+    ],
   ])("is refused where damage has changed %s", async (_, damage, place) => {
     const keyspace = keyspaceOf(many.slice(0, 50));
     const moment = { revision: 51, compactRevision: 0, appliedIndex: 1, appliedTerm: 1 };

@@ -36,7 +36,7 @@ export async function readEtcdFile(source: PageSource): Promise<EtcdState> {
   for await (const { name, entries } of reader.buckets()) buckets.set(name, entries);
   const missing = ["key", "lease", "meta"].find((name) => !buckets.has(name));
   if (missing !== undefined) {
-    throw damaged(source.path, 0, `it has no bucket "${missing}": it is no database of etcd`);
+    throw damaged(source.path, 0, `not an etcd database: bucket "${missing}" is missing`);
   }
   const from = (name: string): Entries => buckets.get(name) ?? noEntries;
   const keyspace = new Keyspace();
@@ -83,12 +83,16 @@ async function readChanges(
   let read = 0;
   for await (const [key, value] of entries()) {
     const at = decodeRevision(key);
-    if (at === null) throw damaged(path, 0, `its key ${key.toString("hex")} is no revision`);
+    if (at === null) throw damaged(path, 0, `key ${key.toString("hex")} is not a valid revision`);
     if (value.length === 0) loader.raise(at.main);
     else {
       const pair = readPairFields(new Reader(value));
       if (!at.isTombstone && pair.modRevision !== at.main) {
-        throw damaged(path, 0, `revision ${at.main} holds a change of ${pair.modRevision}`);
+        throw damaged(
+          path,
+          0,
+          `revision ${at.main} contains a change with mod revision ${pair.modRevision}`,
+        );
       }
       if (!loader.load(at, pair)) {
         throw damaged(path, 0, `changes are missing before revision ${at.main}_${at.sub}`);

@@ -7,7 +7,7 @@ export function checkLimits(limits: PrefixLimits): void {
     if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 0)) continue;
     throw new KvError(
       "invalid-options",
-      `a prefix's limit of ${name} is a whole number from 0 on, not ${limit}`,
+      `the prefix limit ${name} must be an integer of 0 or more, not ${limit}`,
     );
   }
 }

@@ -91,8 +91,7 @@ async function refuseWhereServed(
   const at = served.indexOf(true);
   if (at < 0) return;
   throw invalid(
-    `forceNewCluster: the cluster has a majority and serves at ${urls[at]}: nothing is to be forced. ` +
-      "Start this member without it; when it does not get on, remove it and add it anew",
+    `forceNewCluster: the cluster still has a quorum and is serving at ${urls[at]}. Start this member without the option; if it cannot catch up, remove it and add it again`,
   );
 }
 

@@ -66,12 +66,11 @@ export async function loadIdentity(directory: string): Promise<Identity | null> 
   if (identity === null) {
     const newer = /"version":\s*(\d+)/.exec(text);
     if (newer !== null && Number(newer[1]) > VERSION) {
-      throw new KvError("corrupt", `${file} was written by a newer release: start that one`);
+      throw new KvError("corrupt", `${file} was written by a newer release; run that release`);
     }
     throw new KvError(
       "corrupt",
-      `${file} is damaged: restore it from a backup, or remove the member from its cluster, ` +
-        "empty the directory and add it anew",
+      `${file} is damaged; restore it from a backup, or remove the member from its cluster, empty the directory and add the member again`,
     );
   }
   return identity;
@@ -122,13 +121,12 @@ export function checkIdentity(
   if (removed === true && !settings.forceNewCluster) {
     throw new KvError(
       "wrong-cluster",
-      `${file} is of a member that has been permanently removed from its cluster: ` +
-        `empty ${directory}, and add it anew`,
+      `${file} belongs to a member that has been permanently removed from its cluster; empty ${directory} and add the member again`,
     );
   }
   if (settings.tokenGiven && token !== settings.token) {
     settings.onOtherToken?.(
-      `${file} is of the cluster with token "${token}", and stays so: "${settings.token}" is ignored`,
+      `${file} belongs to the cluster with token "${token}"; ignoring token "${settings.token}"`,
     );
   }
 }

@@ -34,7 +34,9 @@ export async function joinCluster(
 ): Promise<Start> {
   const { joinEndpoints, advertisePeerUrls, name, token, clientTls } = settings;
   if (advertisePeerUrls === null) {
-    throw invalid("a member that joins needs advertisePeerUrls: those with which it was added");
+    throw invalid(
+      "a joining member requires advertisePeerUrls, set to the URLs with which it was added",
+    );
   }
   const wanted = [...advertisePeerUrls].sort().join();
   const isSelf = ({ peerUrls }: StoreMemberInfo): boolean => [...peerUrls].sort().join() === wanted;
@@ -49,8 +51,7 @@ export async function joinCluster(
   if (self === undefined) {
     throw new KvError(
       "member-not-found",
-      `the cluster knows no member at ${wanted}: add it first ` +
-        `(etcdctl member add ${name} --peer-urls=${wanted})`,
+      `the cluster has no member at ${wanted}; add it first (etcdctl member add ${name} --peer-urls=${wanted})`,
     );
   }
   refuseStarted(self, settings);
@@ -103,8 +104,7 @@ function refuseStarted(self: StoreMemberInfo, { storage }: MemberSettings): void
   const member = self.id.toString(16);
   throw new KvError(
     "member-exists",
-    `member ${member} has already been bootstrapped, but ${where} has nothing of it: what it promised ` +
-      `the others is lost. Remove it (etcdctl member remove ${member}), and add it anew`,
+    `member ${member} has already been bootstrapped, but ${where} has none of its data, so its votes and log are lost. Remove it (etcdctl member remove ${member}) and add it again`,
   );
 }
 
@@ -114,9 +114,7 @@ function refuseEtcd(members: readonly StoreMemberInfo[]): void {
   if (other === undefined) return;
   throw new KvError(
     "wrong-cluster",
-    `member ${other.id.toString(16)} at ${other.peerUrls.join()} is an etcd: members of this store and of etcd ` +
-      "cannot share a cluster. Remove this one there (etcdctl member remove), and begin a cluster of its own " +
-      "with a snapshot of that (etcdctl snapshot save)",
+    `member ${other.id.toString(16)} at ${other.peerUrls.join()} runs etcd, which cannot share a cluster with this store. Remove this member from that cluster (etcdctl member remove), then start a new cluster from a snapshot of it (etcdctl snapshot save)`,
   );
 }
 
@@ -145,8 +143,7 @@ function otherPeerUrls({ initialCluster, name }: MemberSettings): readonly strin
   const urls = others.flatMap(([, peerUrls]) => peerUrls);
   if (urls.length > 0) return urls;
   throw invalid(
-    'a member that joins ("existing") needs its cluster: an initialCluster with others than itself, ' +
-      "or joinEndpoints",
+    'a joining member ("existing") requires joinEndpoints, or an initialCluster that lists other members',
   );
 }
 

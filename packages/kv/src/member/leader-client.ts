@@ -121,7 +121,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     if (headers["content-type"] !== "application/json" || text === "") {
       // 503: it has just started, and may not lead any more.
       const code = statusCode === 503 ? "no-leader" : "unavailable";
-      throw new KvError(code, `the leader answers ${path} with ${statusCode}: ${text}`);
+      throw new KvError(code, `the leader responded to ${path} with status ${statusCode}: ${text}`);
     }
     const { code, message } = JSON.parse(text) as { code: KvErrorCode; message: string };
     throw new KvError(code, message);

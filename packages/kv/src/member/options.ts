@@ -87,7 +87,7 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
   const name = options.name ?? "default";
   const initialCluster = options.initialCluster ?? null;
   if (options.restore !== undefined && options.initialClusterState === "existing") {
-    throw invalid("restore makes a new cluster: a member that joins one gets its data from there");
+    throw invalid("restore creates a new cluster and cannot be used by a joining member");
   }
   return {
     name,
@@ -149,14 +149,14 @@ function interval(ms: number): number {
 
 function resolveCost(cost = 10): number {
   if (Number.isInteger(cost) && cost >= 4 && cost <= 16) return cost;
-  throw invalid(`bcryptCost is 4 to 16, not ${cost}`);
+  throw invalid(`bcryptCost must be from 4 to 16, not ${cost}`);
 }
 
 /** Throws KvError `invalid-options`. */
 export function resolveKeepAlive(given: ClientKeepAlive = {}): KeepAlive {
   for (const [name, ms] of Object.entries(given)) {
     if (ms >= 1 && ms <= TIMER_MS_MAX) continue;
-    throw invalid(`clientKeepAlive.${name} is 1 to ${TIMER_MS_MAX}, not ${ms}`);
+    throw invalid(`clientKeepAlive.${name} must be from 1 to ${TIMER_MS_MAX}, not ${ms}`);
   }
   return { ...KEEP_ALIVE, ...given };
 }
@@ -177,10 +177,12 @@ function resolveListeners(
   const listenMetrics = (options.listenMetricsUrls ?? []).map(parseListener);
   const listenPeer = listenPeerUrls.map(parseListener);
   if (clientTls === null && [...listenClient, ...listenMetrics].some(({ secure }) => secure)) {
-    throw invalid("an https or unixs URL to listen on for clients needs a certificate (clientTls)");
+    throw invalid(
+      "listening for clients on an https or unixs URL requires a certificate (clientTls)",
+    );
   }
   if (peerTls === null && listenPeer.some(({ secure }) => secure)) {
-    throw invalid("an https or unixs URL to listen on for members needs a certificate (peerTls)");
+    throw invalid("listening for peers on an https or unixs URL requires a certificate (peerTls)");
   }
   return { listenClient, listenMetrics, listenPeer, clientTls, peerTls };
 }
@@ -196,7 +198,7 @@ export function parseListener(url: string): Listener {
   }
   const match = /^(https?):\/\/(\[[^\]]+\]|[^:/]+):(\d+)\/?$/.exec(url);
   if (match === null)
-    throw invalid(`cannot listen on "${url}": want http(s)://host:port or unix(s)://path`);
+    throw invalid(`cannot listen on "${url}": expected http(s)://host:port or unix(s)://path`);
   const [, scheme, host = "", port] = match;
   return { host: host.replace(/^\[|\]$/g, ""), port: Number(port), secure: scheme === "https" };
 }

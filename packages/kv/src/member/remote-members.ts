@@ -41,12 +41,16 @@ export async function fetchRemoteMembers(
     const text = await bodyOf(response);
     const id = response.headers[CLUSTER_ID];
     if (response.statusCode !== 200 || typeof id !== "string" || !/^[0-9a-f]+$/.test(id)) {
-      throw new Error(`it answers ${response.statusCode}, as no member does`);
+      throw new Error(
+        `unexpected HTTP status ${response.statusCode}; the URL may not be a member's peer URL`,
+      );
     }
     return { clusterId: BigInt(`0x${id}`), members: parseMembers(text) };
   } catch (cause) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    throw new KvError("unavailable", `cannot learn the members from ${peerUrl}: ${why}`, { cause });
+    throw new KvError("unavailable", `cannot fetch the member list from ${peerUrl}: ${why}`, {
+      cause,
+    });
   }
 }
 
@@ -77,7 +81,7 @@ export async function bodyOf(response: IncomingMessage): Promise<string> {
   let text = "";
   for await (const chunk of response.setEncoding("utf8")) {
     text += String(chunk);
-    if (text.length > ANSWER_LENGTH_MAX) throw new Error("its answer has no end");
+    if (text.length > ANSWER_LENGTH_MAX) throw new Error("the response is too large");
   }
   return text;
 }

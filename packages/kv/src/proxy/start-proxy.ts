@@ -65,7 +65,7 @@ export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
   if (listenTls === undefined && [listener, ...statusListeners].some(({ secure }) => secure)) {
     throw new KvError(
       "invalid-options",
-      "an https URL to listen on needs a certificate (listenTls)",
+      "listening on an https URL requires a certificate (listenTls)",
     );
   }
   const keepAlive = resolveKeepAlive(options.clientKeepAlive);
@@ -164,6 +164,6 @@ function methodsOf(
 function checkNameless(certFile: string): void {
   const name = /^CN=(.+)$/m.exec(new X509Certificate(readPem(certFile)).subject ?? "")?.[1];
   if (name === undefined) return;
-  const why = "whoever asked the proxy would be that user to the cluster";
+  const why = "every client of the proxy would be authenticated as that user";
   throw new KvError("invalid-options", `cert has non empty Common Name (${name}): ${why}`);
 }

@@ -103,7 +103,7 @@ export class Session implements AsyncDisposable {
       this.#ttlMs = ttl * 1000;
       this.#renewed(sentAt);
     } catch (error) {
-      if (isGone(error)) this.#lose("is gone");
+      if (isGone(error)) this.#lose("no longer exists");
       else {
         this.#renewAfter(this.#ttlMs / (RENEWALS_PER_TTL * 5));
         // Whose store was closed waits for nothing any more.

@@ -34,7 +34,7 @@ async function checkDigest(source: PageSource, skipHashCheck: boolean): Promise<
     if (skipHashCheck) return null;
     throw new KvError(
       "corrupt",
-      `${path}: no SHA-256 at its end: it is cut off, or a copied database (then skip the check)`,
+      `${path}: no SHA-256 at the end of the file; it is truncated, or it is a copied database (for a copy, skip the hash check)`,
     );
   }
   const end = size - HASH_BYTES;

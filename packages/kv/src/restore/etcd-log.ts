@@ -62,7 +62,7 @@ function* records(path: string, file: Buffer): Generator<Buffer, void, undefined
     if (length === 0) return;
     const padding = high >= 0x8000_0000 ? (high >>> 24) & 7 : 0;
     const end = at + LENGTH_BYTES + length;
-    if (end > file.length) throw damaged(path, at, "a record of etcd's log is cut off");
+    if (end > file.length) throw damaged(path, at, "truncated record in etcd's log");
     yield file.subarray(at + LENGTH_BYTES, end);
     at = end + padding;
   }

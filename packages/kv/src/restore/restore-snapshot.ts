@@ -58,7 +58,7 @@ async function isThereEmpty(folder: string): Promise<boolean> {
     throw invalid(`cannot restore in ${folder}: ${error.message}`);
   });
   if (names === null || names.length === 0) return names !== null;
-  throw invalid(`${folder} is there already, and not empty: name a directory that is not`);
+  throw invalid(`${folder} already exists and is not empty; choose a new or empty directory`);
 }
 
 async function linkLog(directory: string, logDirectory: string): Promise<void> {

@@ -30,7 +30,7 @@ export async function seedMember(seed: Seed, restore: RestoreOptions): Promise<I
   const { directory, members } = seed;
   const bump = restore.bumpRevision ?? 0;
   if (!Number.isSafeInteger(bump) || bump < 0) {
-    throw invalid(`restore: bumpRevision is a whole number from 0 on, not ${bump}`);
+    throw invalid(`restore: bumpRevision must be an integer of 0 or more, not ${bump}`);
   }
   const { source, digest } = await openChecked(restore.from, restore.skipHashCheck ?? false);
   await using _ = source;
@@ -86,18 +86,19 @@ export async function etcdDatabase(
     (logDirectory === undefined ? null : await readEtcdLog(logDirectory));
   if (log === null) {
     throw invalid(
-      `${directory} was made for an etcd whose log is elsewhere: name where (etcd's --wal-dir)`,
+      `${directory} was restored with a separate log directory; specify it with --wal-dir`,
     );
   }
   if (log.changes > 0) {
     throw invalid(
-      `${directory} is of an etcd that has run: save a snapshot of it (etcdctl snapshot save) and ` +
-        "restore that in a directory of its own",
+      `${directory} belongs to an etcd that has already run; save a snapshot of it (etcdctl snapshot save) and restore that into a new directory`,
     );
   }
   const members = parseMembers(`[${log.added.join()}]`);
   if (!members.some(({ id }) => id === log.memberId)) {
-    throw invalid(`etcd's log of ${directory} does not say whose it is: restore the snapshot anew`);
+    throw invalid(
+      `etcd's log in ${directory} does not identify its member; restore the snapshot again`,
+    );
   }
   return { from, skipHashCheck: true, cluster: { memberId: log.memberId, members } };
 }

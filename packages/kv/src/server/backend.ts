@@ -34,7 +34,10 @@ export interface Limits {
 const RETRY_MS = 50;
 /** Refusals by a log that has a leader, so that it is full. */
 const REFUSALS_MAX = 3;
-/** What consensus says where leadership moves: who was thought to lead does not, not yet, or no more. */
+/**
+ * Refusals that mean a change of leader. Their text travels between members of different versions, so
+ * @flotilla/raft must keep these phrases.
+ */
 const LEADERSHIP_MOVES =
   /does not lead|is not the leader|is being transferred|member \d+ leads|^lost: the leader/;
 /** Times that a command goes in its author's name before changes of roles meanwhile make it fail. */

@@ -17,7 +17,7 @@ export function refusalOf(certificate: PeerCertificate, allowed: AllowedNames): 
   const isOf = (name: string): boolean => checkServerIdentity(name, certificate) === undefined;
   if (hostnames.length > 0 && !hostnames.some(isOf)) {
     const names = certificate.subjectaltname ?? "nobody";
-    return `the certificate is of ${names}, not of ${hostnames.join(" or ")}`;
+    return `the certificate is valid for ${names}, not ${hostnames.join(" or ")}`;
   }
   return null;
 }

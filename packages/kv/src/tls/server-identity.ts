@@ -85,7 +85,7 @@ export class ServerIdentity {
   refuses(socket: TLSSocket): string | null {
     if (this.#tellsWhy) {
       // Node takes a resumed session without a certificate for an authorized one.
-      if (socket.getPeerX509Certificate() === undefined) return "there is no certificate";
+      if (socket.getPeerX509Certificate() === undefined) return "no certificate was presented";
       if (!socket.authorized) return inWords(socket.authorizationError);
     }
     const { commonNames, hostnames } = this.#allowed;
@@ -155,7 +155,7 @@ export function checkPem(options: SecureContextOptions, certFile: string | undef
     createSecureContext(options);
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    const of = certFile === undefined ? "the authorities" : `${certFile} and its key`;
+    const of = certFile === undefined ? "the CA file" : `${certFile} and its key`;
     throw new KvError("invalid-options", `cannot use ${of}: ${why}`, { cause: error });
   }
 }
@@ -177,7 +177,7 @@ function readRevoked({ crlFile }: ClientTlsFiles, x509: X509 | null): ReadonlySe
     return revokedSerials(x509, readPem(crlFile));
   } catch (error) {
     if (KvError.is(error)) throw error;
-    throw new KvError("invalid-options", `${crlFile} is no certificate revocation list`, {
+    throw new KvError("invalid-options", `${crlFile} is not a certificate revocation list`, {
       cause: error,
     });
   }

@@ -51,7 +51,7 @@ export class WatchHub {
   #progressTimer: NodeJS.Timeout | undefined;
 
   constructor(source: WatchSource, options: WatchHubOptions = {}) {
-    assert(source.onChanges === undefined, "a store has one hub");
+    assert(source.onChanges === undefined, "a store can have only one watch hub");
     this.#source = source;
     this.#seen = source.revision;
     this.#progressIntervalMs = options.progressIntervalMs ?? 600_000;

@@ -30,7 +30,7 @@ test.each([
   const next = iterator.next();
   const ended = expect(next).rejects.toMatchObject({
     code: "compacted",
-    message: expect.stringContaining("begun anew"),
+    message: expect.stringContaining("was reset or restored"),
     compactRevision: 1,
   });
   await first.stop();

@@ -108,7 +108,7 @@ export function resolveConfig(config: Config): ResolvedConfig {
 function validate(config: ResolvedConfig): void {
   const { id, electionTick, heartbeatTick } = config;
   if (id === NONE || isLocalTarget(id) || !Number.isSafeInteger(id) || id < 0) {
-    refuse(`id must be a safe integer from 1 on, not ${id}`);
+    refuse(`id must be a positive safe integer, not ${id}`);
   }
   if (!Number.isInteger(heartbeatTick) || heartbeatTick <= 0) {
     refuse("heartbeatTick must be an integer greater than 0");
@@ -118,13 +118,14 @@ function validate(config: ResolvedConfig): void {
   }
   if (!Number.isSafeInteger(config.priority)) refuse("priority must be a safe integer");
   if (!(config.maxSizePerMsg >= 0)) refuse("maxSizePerMsg must not be negative");
-  if (!(config.maxCommittedSizePerReady > 0)) refuse("maxCommittedSizePerReady must be over 0");
-  if (!(config.maxUncommittedSize > 0)) refuse("maxUncommittedSize must be over 0");
-  if (!(config.maxInflightMsgs > 0)) refuse("maxInflightMsgs must be over 0");
+  if (!(config.maxCommittedSizePerReady > 0))
+    refuse("maxCommittedSizePerReady must be greater than 0");
+  if (!(config.maxUncommittedSize > 0)) refuse("maxUncommittedSize must be greater than 0");
+  if (!(config.maxInflightMsgs > 0)) refuse("maxInflightMsgs must be greater than 0");
   if (!(config.maxInflightBytes >= config.maxSizePerMsg)) {
     refuse("maxInflightBytes must be at least maxSizePerMsg");
   }
   if (config.readOnly !== "safe" && !config.checkQuorum) {
-    refuse("reads under a lease need checkQuorum: only it ends a lease");
+    refuse("lease-based reads require checkQuorum");
   }
 }

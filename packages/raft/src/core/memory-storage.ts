@@ -62,7 +62,7 @@ export class MemoryStorage implements Storage {
       throw new RaftError("compacted", `entry ${low} was compacted away`);
     }
     if (high > this.#entries.end) {
-      throw new RaftError("unavailable", `entry ${high - 1} is not there yet`);
+      throw new RaftError("unavailable", `entry ${high - 1} is not available yet`);
     }
     return this.#entries.slice(low, high, maxBytes);
   }
@@ -72,7 +72,7 @@ export class MemoryStorage implements Storage {
     if (index < compacted) throw new RaftError("compacted", `entry ${index} was compacted away`);
     if (index === compacted) return this.#compactedTerm;
     if (index >= this.#entries.end) {
-      throw new RaftError("unavailable", `entry ${index} is not there yet`);
+      throw new RaftError("unavailable", `entry ${index} is not available yet`);
     }
     return this.#entries.term(index);
   }

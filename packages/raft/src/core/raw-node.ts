@@ -148,12 +148,12 @@ export class RawNode {
   step(message: Message): void {
     const { type, from } = message;
     if (isLocalTarget(from) ? !isStorageResponse(type) : isLocalMessage(type)) {
-      throw new RaftError("step-local-message", `message ${type} from ${from} is a local one`);
+      throw new RaftError("step-local-message", `cannot step local message ${type} from ${from}`);
     }
     if (!isLocalTarget(from)) {
       checkMessage(message, this.#raft.id);
       if (isResponseMessage(type) && this.#raft.tracker.get(from) === undefined) {
-        throw new RaftError("step-peer-not-found", `answer from ${from}, which is no member`);
+        throw new RaftError("step-peer-not-found", `response from ${from}, which is not a member`);
       }
     }
     step(this.#raft, message);

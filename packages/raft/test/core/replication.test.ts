@@ -226,7 +226,7 @@ describe("replication", () => {
     group.node(1).campaign();
     group.settle();
     expect(step(MessageType.Hup, 2)).toThrow(/local/);
-    expect(step(MessageType.AppResp, 9)).toThrow(/no member/);
+    expect(step(MessageType.AppResp, 9)).toThrow(/not a member/);
   });
 });
 

@@ -39,7 +39,7 @@ describe("a leader that commits nothing", () => {
     const { leader, network } = await cutOff({ maxPendingProposals: 100 });
     const proposed = Array.from({ length: 150 }, (_, n) => leader.propose(`${n}`));
     expect(await codesOf(proposed.slice(100))).toEqual({ "proposal-dropped": 50 });
-    await expect(proposed[149]).rejects.toThrow("maxPendingProposals, 100, are waiting");
+    await expect(proposed[149]).rejects.toThrow("maxPendingProposals is 100");
     expect(leader.status()).toMatchObject({ pendingProposals: 100, pendingBytes: 190 });
     network.heal();
     expect(await codesOf(proposed.slice(0, 100))).toEqual({ result: 100 });
@@ -50,7 +50,7 @@ describe("a leader that commits nothing", () => {
   it("takes so many bytes, but one that is larger than that where nothing waits", async () => {
     const { leader, network } = await cutOff({ maxPendingBytes: 10_000 });
     const large = leader.propose("x".repeat(20_000));
-    await expect(leader.propose("y")).rejects.toThrow("20000 bytes are waiting");
+    await expect(leader.propose("y")).rejects.toThrow("pending data: 20000 bytes");
     network.heal();
     expect(await large).toBe(1);
     for (const id of [2, 3]) network.isolate(id);

@@ -255,7 +255,9 @@ describe("forceNewCluster", () => {
     const directory = `${folder.path}/member`;
     await recordFolder(disk, directory);
     const { group } = await start(1, { clusterId: "recorded", storage: { directory } });
-    await expect(forceNewCluster({ ...FORCED, directory })).rejects.toThrow(/has it open/);
+    await expect(forceNewCluster({ ...FORCED, directory })).rejects.toThrow(
+      /locked by another process/,
+    );
     await group.close();
     expect((await forceNewCluster({ ...FORCED, directory })).changed).toBe(true);
     await start(1, { storage: { directory } });

@@ -135,7 +135,7 @@ describe("groups of a process", () => {
       groups.filter((_, at) => at !== 1).map((group) => group[0]!.propose("x")),
     );
     expect(new Set(results)).toEqual(new Set([1]));
-    expect(() => network.transport(1, 0.5)).toThrow("a group is a safe integer");
+    expect(() => network.transport(1, 0.5)).toThrow("must be a non-negative safe integer");
   });
 });
 
@@ -171,7 +171,7 @@ describe("a transport of several groups", () => {
   it("checks the numbers of groups, and opens each once", async () => {
     const [one] = (await transports()) as [GrpcTransport];
     for (const wrong of [-1, 1.5, Number.NaN, 2 ** 53]) {
-      expect(() => one.group(wrong)).toThrow("a group is a safe integer from 0 on");
+      expect(() => one.group(wrong)).toThrow("must be a non-negative safe integer");
     }
     const port = one.group(7);
     await port.start(NO_HANDLERS);

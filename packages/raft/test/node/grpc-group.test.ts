@@ -169,7 +169,7 @@ describe("three members on disk over gRPC", () => {
     cleanup.push(group);
     await expect(
       openGroup({ ...options, transport: transport(), stateMachine: new Words() }),
-    ).rejects.toThrow("another process has it open");
+    ).rejects.toThrow("locked by another process");
     const taken = new GrpcTransport({ clusterId: "test", id: 1, listen: first.addresses });
     const elsewhere = { directory: `${folder.path}/2` };
     await expect(

@@ -182,7 +182,7 @@ describe("the gRPC transport", () => {
     const three = await transport(3);
     one.transport.setPeers([{ id: 2, address: three.address }]);
     await until("it is noticed", () => refusals.length > 0);
-    expect(refusals[0]).toMatch(/member 3|is member 3/);
+    expect(refusals[0]).toMatch(/member 3|has ID 3/);
   });
 
   const openssl = spawnSync("openssl", ["version"]).status === 0;

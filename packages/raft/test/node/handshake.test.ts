@@ -234,7 +234,7 @@ describe("an older member", () => {
 });
 
 describe("members without a version in common", () => {
-  const refusal = "member 2 speaks versions 2 to 3 of the wire, member 1 1 to 1";
+  const refusal = "member 2 supports protocol versions 2 to 3, but member 1 supports 1 to 1";
 
   it("refuse each other where the old one dials", async () => {
     const peer = await startPeer(TOO_NEW);

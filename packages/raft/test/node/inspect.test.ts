@@ -143,7 +143,7 @@ describe("verifyFolder", () => {
     for (const { kind, outcome, advice, index } of damages) {
       expect([kind, outcome]).toEqual(["corrupt", "refused"]);
       expect(index).toBeGreaterThanOrEqual(whole.base);
-      expect(advice).toMatch(/bring back a copy/);
+      expect(advice).toMatch(/restore all of it from a backup/);
     }
     expect(damages[0]!.index).toBeLessThan(damages[1]!.index!);
     expect(lastIndex).toBe(60);
@@ -168,7 +168,7 @@ describe("verifyFolder", () => {
 
   it("names a damaged head, a missing segment, a cut file and a foreign one", async () => {
     const cases: [(disk: MemoryDisk) => Promise<void> | void, RegExp][] = [
-      [(disk) => flip(disk, segments(disk)[1]!, 20), /head is damaged/],
+      [(disk) => flip(disk, segments(disk)[1]!, 20), /header is damaged/],
       [(disk) => disk.remove(segments(disk)[1]!), /segment is missing/],
       [
         (disk) =>

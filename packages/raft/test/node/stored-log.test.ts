@@ -56,7 +56,7 @@ describe("a log on disk", () => {
     expect(wal.entries(1, 100, 1)).toHaveLength(1);
     await wal.release(60);
     expect(wal.entries(61, 62, 1)).toHaveLength(1);
-    expect(() => wal.entries(1, 2, 1)).toThrow("entry 1 is not here any more");
+    expect(() => wal.entries(1, 2, 1)).toThrow("entry 1 is no longer available");
     await wal.close();
   });
 });
@@ -143,7 +143,7 @@ describe("a member that keeps little of its log in memory", () => {
     network.heal();
     expect(await ended).toMatchObject({
       code: "corrupt",
-      message: expect.stringMatching(/\.wal: offset \d+, after index \d+: entry \d+, which was/),
+      message: expect.stringMatching(/\.wal: offset \d+, after index \d+: entry \d+ is damaged/),
     });
     expect(slow.machine.words.every((word, n) => Number(word) === n)).toBe(true);
   });

@@ -45,7 +45,7 @@ export class Counter {
       while (this.#lines.length === 0) await this.#until(end);
       const line = this.#lines.shift()!;
       if (/^\d+$/.test(line)) return Number(line);
-      if (!/no leader|does not lead|was replaced|transferred/.test(line)) return null;
+      if (!/no leader|is not the leader|was replaced|transferred/.test(line)) return null;
     }
   }
 

@@ -21,7 +21,7 @@ export function chosenEntries(
   if (range === undefined) return entries.slice(-LAST);
   const match = /^(\d+)(?:(-)(\d+)?)?$/.exec(range);
   if (match === null) {
-    throw new CliError(`--entries: "${range}" is no range`, {
+    throw new CliError(`--entries: invalid range "${range}"`, {
       hint: "like 120-140, 120- or 120",
       exitCode: 2,
     });
@@ -42,7 +42,7 @@ export function entryType({ type, data }: Entry): "command" | "term" | "members"
 export function entryText(entry: Entry): string {
   switch (entryType(entry)) {
     case "term":
-      return "a leader's term begins";
+      return "start of a leader's term";
     case "members":
       return changeText(entry);
     case "command":

@@ -6,15 +6,17 @@ import { raftVerify } from "./verify.js";
 
 /** Tools for a member's folder on this machine; they need no node. */
 export function addRaft(program: Command, context: ContextOf): void {
-  const raft = program.command("raft").description("a store member's log and snapshots, offline");
+  const raft = program
+    .command("raft")
+    .description("inspect a store member's log and snapshots offline");
   const machine = (command: Command): Command => tells(command).option("--json", "as -o json");
   machine(raft.command("inspect <dir>"))
-    .description("what a data directory holds; changes nothing")
-    .option("--entries <from-to>", "entries to show: 120-140, 120- or 120 (the last ten)")
+    .description("show the contents of a data directory without changing it")
+    .option("--entries <from-to>", "entries to show: 120-140, 120- or 120 (default: the last ten)")
     .action((dir: string, options: { entries?: string }, command: Command) =>
       raftInspect(context(command), dir, { entries: options.entries }),
     );
   machine(raft.command("verify <dir>"))
-    .description("read every byte of a data directory; exit code 1 where it is damaged")
+    .description("check every byte of a data directory; exit with code 1 if it is damaged")
     .action((dir: string, _: unknown, command: Command) => raftVerify(context(command), dir));
 }

@@ -17,11 +17,13 @@ export async function raftInspect(
   await context.output.show(asJson(report, entries), () => asText(report, entries));
   if (report.inUse) {
     context.warn(
-      "flotilla: a member has this folder open: what it is just writing may be half here",
+      "flotilla: a running member has this directory open; writes in progress may appear incomplete",
     );
   }
   if (report.damages.length > 0) {
-    context.warn(`flotilla: ${report.damages.length} damaged: see flotilla raft verify`);
+    context.warn(
+      `flotilla: damage found in ${report.damages.length} place(s); run flotilla raft verify for details`,
+    );
   }
 }
 
@@ -38,7 +40,7 @@ function asText(report: FolderReport, entries: readonly Entry[]): string {
     ["log", `after ${report.base}, to ${report.lastIndex} of term ${report.lastTerm}`],
   ];
   if (membership.uncommitted.length > 0) {
-    facts.push(["uncommitted changes of members", membership.uncommitted.join(", ")]);
+    facts.push(["uncommitted membership changes", membership.uncommitted.join(", ")]);
   }
   const parts = [
     table(facts),
@@ -67,7 +69,7 @@ function asText(report: FolderReport, entries: readonly Entry[]): string {
       ...report.incoming.map(({ file, index, term, bytes }) => [
         baseName(file),
         ...[index, term, bytes].map(String),
-        "coming in",
+        "receiving",
         "no",
         "-",
       ]),

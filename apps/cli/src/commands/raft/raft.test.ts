@@ -137,10 +137,10 @@ describe("flotilla raft inspect", () => {
     async () => {
       const { code, err } = await run("inspect", data);
       expect(code).toBe(0);
-      expect(err).toMatch(/has this folder open/);
+      expect(err).toMatch(/has this directory open/);
       const verdict = await run("verify", data);
       expect(verdict.code).toBe(2);
-      expect(verdict.err).toMatch(/another process has it open/);
+      expect(verdict.err).toMatch(/locked by another process/);
     },
   );
 
@@ -169,9 +169,9 @@ describe("flotilla raft verify", () => {
     const one = await run("verify", data);
     expect(one.code).toBe(1);
     expect(one.out).toMatch(
-      /0001\.wal: offset \d+, index 17: .*\n {2}torn: cut off at the next start\n {2}do: nothing/,
+      /0001\.wal: offset \d+, index 17: .*\n {2}torn: truncated at the next start\n {2}hint: no action needed/,
     );
-    expect(one.err).toMatch(/1 damaged, the member will start/);
+    expect(one.err).toMatch(/damage found in 1 place\(s\); the member will start/);
     bytes[520]! ^= 1;
     writeFileSync(segment(), bytes);
     const other = await run("verify", data, "--json");

@@ -4,8 +4,8 @@ import { CliError } from "../../errors.js";
 import { reading } from "./folder.js";
 
 const OUTCOMES: Readonly<Record<FolderDamage["outcome"], string>> = {
-  cut: "torn: cut off at the next start",
-  "passed-over": "corrupt: passed over at the next start",
+  cut: "torn: truncated at the next start",
+  "passed-over": "corrupt: skipped at the next start",
   refused: "corrupt: the member refuses to start",
 };
 
@@ -20,7 +20,7 @@ export async function raftVerify(context: Context, directory: string): Promise<v
   if (damages.length === 0) return;
   const refused = damages.filter(({ outcome }) => outcome === "refused").length;
   const starts = refused > 0 ? "the member will not start" : "the member will start";
-  throw new CliError(`${report.directory}: ${damages.length} damaged, ${starts}`, {
+  throw new CliError(`${report.directory}: damage found in ${damages.length} place(s); ${starts}`, {
     code: "damaged",
   });
 }
@@ -48,7 +48,7 @@ function text({ file, offset, index, what, outcome, advice }: FolderDamage): str
   return [
     `${file}: offset ${offset}${after}: ${what}`,
     `  ${OUTCOMES[outcome]}`,
-    `  do: ${advice}`,
+    `  hint: ${advice}`,
     "",
   ].join("\n");
 }

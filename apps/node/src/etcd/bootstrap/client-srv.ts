@@ -4,9 +4,9 @@ import { type Names, systemNames, urlsOf } from "./dns-srv.js";
 
 /** What `gateway` and `grpc-proxy` take to find a cluster's client URLs by DNS. */
 export const CLIENT_SRV_FLAGS = {
-  "discovery-srv": yes("string", "", "Domain whose SRV records name the members."),
-  "discovery-srv-name": yes("string", "", "Behind the service's name in those records."),
-  "insecure-discovery": yes("bool", "false", "Take records of members without TLS, too."),
+  "discovery-srv": yes("string", "", "Domain whose SRV records list the members."),
+  "discovery-srv-name": yes("string", "", "Suffix of the service name in the SRV records."),
+  "insecure-discovery": yes("bool", "false", "Also accept SRV records of members without TLS."),
 } as const satisfies Record<string, FlagSpec>;
 
 /** Where a cluster's client URLs are found. */
@@ -47,7 +47,7 @@ export async function clientUrls(
   const urls = srv.insecure ? [...found, ...others] : found;
   if (urls.length > 0) return urls;
   if (others.length > 0) {
-    const why = "only of members without TLS, which --insecure-discovery allows";
+    const why = "all for members without TLS (use --insecure-discovery to accept them)";
     throw new BootstrapError(`the SRV records in ${srv.domain} are ${why}: ${others.join()}`);
   }
   const whys = [secure, plain].flatMap((one) =>

@@ -96,8 +96,8 @@ test("where there is a member already nobody is asked", async () => {
 test.each([
   [["--discovery-srv=a", "--initial-cluster=a=http://127.0.0.1:1"], "choose one"],
   [["--discovery=http://h"], "not of the form https://host/token"],
-  [["--discovery-token=t"], "go together"],
-  [["--discovery-endpoints=h:1"], "go together"],
+  [["--discovery-token=t"], "must be set together"],
+  [["--discovery-endpoints=h:1"], "must be set together"],
 ])("%j is refused", async (more, message) => {
   await expect(discover(options("a", 1, ...more))).rejects.toThrow(message);
 });

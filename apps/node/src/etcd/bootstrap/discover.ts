@@ -36,18 +36,18 @@ export async function withDiscovery(flags: Flags, options: DiscoverOptions): Pro
   const directory = (storage as { readonly directory: string }).directory;
   const known = readFound(directory);
   if (known !== null) {
-    options.log.info({ directory }, "goes by the cluster that its first start discovered");
+    options.log.info({ directory }, "using the cluster discovered at the first start");
     return { ...flags, ...known };
   }
   if (holdsMember(directory)) {
-    options.log.warn({ directory }, `holds a member already: -${way} is ignored`);
+    options.log.warn({ directory }, `member is already initialized; ignoring -${way}`);
     return flags;
   }
   const given: Given = {
     name,
     peerUrls: advertisePeerUrls,
     signal: options.signal,
-    onWait: (what) => options.log.info({ discovery: what }, "waits for the cluster's members"),
+    onWait: (what) => options.log.info({ discovery: what }, "waiting for cluster members"),
   };
   const found = await find(way, flags, given, options.names);
   options.log.info(found, "discovered the cluster");
@@ -62,7 +62,7 @@ function wayOf(flags: Flags): (typeof WAYS)[number] | undefined {
     throw new UsageError(`multiple discovery or bootstrap flags are set: ${all}; choose one`);
   }
   if (ways[0] !== "discovery-token" && (flags["discovery-endpoints"] ?? "") !== "") {
-    throw new UsageError("-discovery-endpoints and -discovery-token go together");
+    throw new UsageError("-discovery-endpoints and -discovery-token must be set together");
   }
   return ways[0];
 }
@@ -94,7 +94,7 @@ function httpUrl(url: string): string {
 async function joinStore(token: string, flags: Flags, given: Given): Promise<string> {
   const endpoints = (flags["discovery-endpoints"] ?? "").split(",").filter(Boolean);
   if (endpoints.length === 0) {
-    throw new UsageError("-discovery-token and -discovery-endpoints go together");
+    throw new UsageError("-discovery-token and -discovery-endpoints must be set together");
   }
   const tls = tlsOf(flags);
   const auth = loginOf(flags);

@@ -59,7 +59,7 @@ test("takes TLS from its own records, and other clusters' from names with a suff
     at(service, "b", 443, "https"),
   ]);
   // The same place without TLS is another.
-  await expect(find("one", "http://10.0.0.1:2380", "blue")).rejects.toThrow("none of the SRV");
+  await expect(find("one", "http://10.0.0.1:2380", "blue")).rejects.toThrow("matches this member");
 });
 
 test("refuses a domain without records", async () => {

@@ -58,7 +58,7 @@ export async function srvCluster(options: SrvOptions, names: Names): Promise<Srv
   const ownUrls = urls.filter((_, index) => isOwn[index]);
   if (ownUrls.length === 0) {
     throw new BootstrapError(
-      `none of the SRV records in ${domain} is this member's ${options.peerUrls.join()}: ` +
+      `no SRV record in ${domain} matches this member's peer URLs ${options.peerUrls.join()}: ` +
         urls.join(),
     );
   }

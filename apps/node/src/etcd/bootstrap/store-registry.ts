@@ -50,7 +50,7 @@ async function answer<T>(call: Promise<T>): Promise<T> {
     return await call;
   } catch (error) {
     if (!KvError.is(error) || !FINAL.has(error.status)) throw error;
-    throw new BootstrapError(`the discovery store refuses: ${error.message}`, { cause: error });
+    throw new BootstrapError(`discovery request failed: ${error.message}`, { cause: error });
   }
 }
 

@@ -107,8 +107,8 @@ peer-transport-security:
   });
 
   test.each([
-    ["a wrong type", "max-txn-ops: many", "not a whole number"],
-    ["a fraction", "max-txn-ops: 1.5", "not a whole number"],
+    ["a wrong type", "max-txn-ops: many", "expected an integer"],
+    ["a fraction", "max-txn-ops: 1.5", "expected an integer"],
     ["a missing feature", "discovery-proxy: x", "-discovery-proxy=x is not supported"],
     ["a map as a value", "name: {a: b}", '"name" must be a single value'],
     ["a list that contains itself", "cors: &a [*a]", '"cors" must be a single value'],

@@ -1,9 +1,9 @@
 import { ignored, refused, renamed, yes } from "./spec.js";
 
-const TURN_BY_TURN = "compaction goes on in steps that hold nobody up";
-const NEW_NAME = "given under its name without 'experimental-' it is told of there";
-const COMPARED = "--corrupt-check-time compares the data whether it was compacted or not";
-const CHECKPOINTS = "what is left of longer leases is always kept, every five minutes";
+const TURN_BY_TURN = "compaction always runs in small steps that do not block requests";
+const NEW_NAME = "see the flag of the same name without 'experimental-'";
+const COMPARED = "--corrupt-check-time compares the data regardless of compaction";
+const CHECKPOINTS = "the remaining TTL of long leases is always checkpointed every five minutes";
 const LEGACY = "etcd ignores it too";
 
 /** etcd's flags of newer and older abilities. */
@@ -11,7 +11,7 @@ export const FEATURE_FLAGS = {
   "corrupt-check-time": yes(
     "duration",
     "0s",
-    "How often the leader compares all members' data (0s: never).",
+    "Interval at which the leader compares the members' data (0s disables the check).",
   ),
   "compact-hash-check-time": ignored("duration", COMPARED),
   "compaction-batch-limit": ignored("int", TURN_BY_TURN),
@@ -19,25 +19,28 @@ export const FEATURE_FLAGS = {
   "watch-progress-notify-interval": yes(
     "duration",
     "10m",
-    "Silence after which watches that want it are told of progress.",
+    "Idle time after which a watch that requested progress notifications gets one.",
   ),
-  "warning-apply-duration": ignored("duration", "/metrics has the times of requests"),
-  "bootstrap-defrag-threshold-megabytes": ignored("int", "there is nothing to defragment"),
-  "max-learners": yes("int", "1", "Learners that the cluster may have at a time."),
+  "warning-apply-duration": ignored("duration", "request durations are available in /metrics"),
+  "bootstrap-defrag-threshold-megabytes": ignored("int", "this store needs no defragmentation"),
+  "max-learners": yes("int", "1", "Maximum number of learners in the cluster."),
   "auto-promote-learners": yes(
     "bool",
     "false",
-    "Learners get a vote once they have nearly all of the leader's log (not etcd's).",
+    "Promote learners to voters once they have nearly caught up with the leader (Flotilla only).",
   ),
-  "downgrade-check-time": ignored("duration", "there is no downgrade to check"),
+  "downgrade-check-time": ignored("duration", "this store has no downgrade procedure"),
   "snapshot-catchup-entries": yes(
     "int",
     "5000",
-    "Log entries kept behind a snapshot for members that lag.",
+    "Number of log entries kept after a snapshot so that slow followers can catch up.",
   ),
   "next-cluster-version-compatible": ignored("bool", "members of all versions are compatible"),
-  "feature-gates": ignored("string", "etcd's gates are of etcd's code"),
-  "experimental-initial-corrupt-check": ignored("bool", "damage is always looked for at the start"),
+  "feature-gates": ignored("string", "etcd's feature gates do not apply to this store"),
+  "experimental-initial-corrupt-check": ignored(
+    "bool",
+    "the data is always checked for corruption at startup",
+  ),
   "experimental-corrupt-check-time": renamed("duration", "corrupt-check-time"),
   "experimental-compact-hash-check-enabled": ignored("bool", COMPARED),
   "experimental-compact-hash-check-time": ignored("duration", COMPARED),
@@ -56,18 +59,24 @@ export const FEATURE_FLAGS = {
   "experimental-snapshot-catch-up-entries": renamed("int", "snapshot-catchup-entries"),
   "experimental-enable-lease-checkpoint": ignored("bool", CHECKPOINTS),
   "experimental-enable-lease-checkpoint-persist": ignored("bool", CHECKPOINTS),
-  "experimental-backend-bbolt-freelist-type": ignored("string", "this store has no bbolt"),
+  "experimental-backend-bbolt-freelist-type": ignored("string", "this store does not use bbolt"),
   "experimental-peer-skip-client-san-verification": ignored("bool", NEW_NAME),
   "experimental-memory-mlock": ignored("bool", "Node cannot lock memory", ["false"]),
-  "experimental-txn-mode-write-with-shared-buffer": ignored("bool", "this store has no bbolt"),
-  "experimental-stop-grpc-service-on-defrag": ignored("bool", "defragmenting stops nothing"),
+  "experimental-txn-mode-write-with-shared-buffer": ignored(
+    "bool",
+    "this store does not use bbolt",
+  ),
+  "experimental-stop-grpc-service-on-defrag": ignored(
+    "bool",
+    "defragmentation never blocks requests",
+  ),
   "experimental-set-member-localaddr": ignored(
     "bool",
-    "the system chooses the address to call from",
+    "the operating system chooses the source address",
   ),
-  "experimental-wait-cluster-ready-timeout": ignored("duration", "clients are served at once"),
+  "experimental-wait-cluster-ready-timeout": ignored("duration", "clients are served immediately"),
   "experimental-enable-v2v3": refused("string", "use --enable-v2"),
-  "experimental-enable-distributed-tracing": ignored("bool", "calls are not traced", ["false"]),
+  "experimental-enable-distributed-tracing": ignored("bool", "tracing is not supported", ["false"]),
   "experimental-distributed-tracing-address": ignored("string", NEW_NAME),
   "experimental-distributed-tracing-service-name": ignored("string", NEW_NAME),
   "experimental-distributed-tracing-instance-id": ignored("string", NEW_NAME),

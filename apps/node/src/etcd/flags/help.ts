@@ -4,27 +4,27 @@ import { FLAG_GROUPS } from "./specs.js";
 const usage = (command: string): string => `Usage:
 
   ${command} [flags]
-    Start a Flotilla store that takes etcd's flags.
+    Start a Flotilla store that accepts etcd's flags.
 
   ${command} --version
     Show the version.
 
   ${command} -h | --help
-    Show this.
+    Show this help.
 
   ${command} --config-file FILE
-    Start with a configuration file, beside which flags and variables are ignored.
+    Start with a configuration file. Other flags and environment variables are ignored.
 
   ${command} gateway start
-    Pass TCP connections on to the members of a cluster; its flags: --help behind it.
+    Forward TCP connections to the members of a cluster. Add --help for its flags.
 
   ${command} grpc-proxy start
-    Pass requests on to them, with watches that clients share; its flags: --help behind it.
+    Proxy gRPC requests to a cluster and coalesce watches. Add --help for its flags.
 
   ${command} snapshot status|restore FILE
-    What a saved snapshot holds; the directory of a new member out of one.
+    Describe a snapshot file, or restore it into a new member's data directory.
 
-Each flag is also a variable: --data-dir is ETCD_DATA_DIR.
+Each flag can also be set as an environment variable: --data-dir is ETCD_DATA_DIR.
 `;
 
 /** The text of `--help` for who called it so: all flags by etcd's headings, then those that do nothing here. */
@@ -36,8 +36,8 @@ export function helpText(command: string): string {
     );
     if (entries.length > 0) sections.push(`${heading}:\n${entries.join("\n")}\n`);
   }
-  sections.push(`Taken, and without effect here:\n${reasons("ignored")}\n`);
-  sections.push(`Refused, since leaving them out would mislead:\n${reasons("refused")}\n`);
+  sections.push(`Accepted but ignored:\n${reasons("ignored")}\n`);
+  sections.push(`Rejected, because ignoring them would be misleading:\n${reasons("refused")}\n`);
   return sections.join("\n");
 }
 

@@ -26,7 +26,7 @@ describe("etcd's command line", () => {
     const files = ["cert-file", "key-file", "peer-cert-file", "peer-key-file"];
     const argv = [...empty, ...files].map((name) => `--${name}=`);
     expect(parseFlags(argv, { ETCD_WAL_DIR: "/w", ETCD_NAME: "a" })).toEqual({ name: "a" });
-    expect(() => parseFlags(["--max-txn-ops="], {})).toThrow("not a whole number");
+    expect(() => parseFlags(["--max-txn-ops="], {})).toThrow("expected an integer");
   });
 
   test.each([
@@ -36,7 +36,7 @@ describe("etcd's command line", () => {
     [["--max-txn-ops=many"], 'invalid value "many" for flag -max-txn-ops'],
     [["--max-txn-ops=-1"], 'invalid value "-1" for flag -max-txn-ops'],
     [["--version=perhaps"], 'invalid value "perhaps" for flag -version: not a boolean'],
-    [["--grpc-keepalive-timeout=5"], "not a duration"],
+    [["--grpc-keepalive-timeout=5"], "expected a duration"],
     [["--discovery-proxy=a"], "-discovery-proxy=a is not supported: the discovery service is"],
   ])("%j is refused by name", (argv, message) => {
     expect(() => parseFlags(argv, {})).toThrow(UsageError);
@@ -146,10 +146,10 @@ describe("a member's options", () => {
     [["--peer-cert-file=a", "--peer-key-file=b"], "-peer-trusted-ca-file"],
     [["--listen-client-urls=http://0.0.0.0:2379"], "needs -advertise-client-urls"],
     [["--listen-client-urls=h:1"], "is not of the form http://host:port"],
-    [["--auto-compaction-retention=soon"], '"soon" is no duration'],
+    [["--auto-compaction-retention=soon"], '"soon" is not a duration'],
     [["--audit-log-level=all"], "need -audit-log=FILE"],
-    [["--auto-compaction-mode=daily"], 'is "periodic" or "revision", not "daily"'],
-    [["--initial-cluster-state=old"], 'is "new" or "existing", not "old"'],
+    [["--auto-compaction-mode=daily"], 'must be "periodic" or "revision", not "daily"'],
+    [["--initial-cluster-state=old"], 'must be "new" or "existing", not "old"'],
     [
       ["--initial-cluster=default=http://h:1", "--initial-advertise-peer-urls=http://h:2"],
       "they must be the same",

@@ -59,9 +59,9 @@ function fromArguments(argv: readonly string[]): Flags {
 const CHECKS: Readonly<Record<FlagSpec["kind"], (value: string) => string | null>> = {
   string: () => null,
   bool: (value) => (isBoolean(value) ? null : "not a boolean"),
-  int: (value) => (/^\d+$/.test(value) ? null : "not a whole number"),
-  signed: (value) => (/^[-+]?\d+$/.test(value) ? null : "not a whole number"),
-  duration: (value) => (durationMs(value) === null ? "not a duration, as 5m is" : null),
+  int: (value) => (/^\d+$/.test(value) ? null : "expected an integer of 0 or more"),
+  signed: (value) => (/^[-+]?\d+$/.test(value) ? null : "expected an integer"),
+  duration: (value) => (durationMs(value) === null ? "expected a duration such as 5m" : null),
 };
 
 /** Throws {@link UsageError} for a value that is not of the flag's kind, and for what is not taken. */

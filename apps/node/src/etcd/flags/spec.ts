@@ -58,7 +58,7 @@ export const refused = (
 export const renamed = (kind: FlagKind, newName: string): FlagSpec => ({
   kind,
   taken: "yes",
-  help: `As --${newName}.`,
+  help: `Alias of --${newName}.`,
   initial: "",
   newName,
 });

@@ -27,7 +27,7 @@ export function parseStart<Name extends string>(
     check(command, name, spec, value);
     flags[name as Name] = value;
   }
-  if (verbs.join() !== "start") throw new UsageError(`${command}: the one verb is start`);
+  if (verbs.join() !== "start") throw new UsageError(`${command}: expected the subcommand "start"`);
   return withoutEmpty(flags, specs);
 }
 
@@ -42,13 +42,13 @@ export function startHelp(command: string, specs: Readonly<Record<string, FlagSp
 
 function check(command: string, name: string, spec: FlagSpec, value: string): void {
   if (spec.kind === "bool" && !isBoolean(value)) {
-    throw new UsageError(`${command}: --${name}=${value} is no boolean`);
+    throw new UsageError(`${command}: --${name}=${value} is not a boolean`);
   }
   if (spec.kind === "int" && !/^\d+$/.test(value)) {
-    throw new UsageError(`${command}: --${name}=${value} is no whole number`);
+    throw new UsageError(`${command}: --${name}=${value} is not an integer of 0 or more`);
   }
   if (spec.kind === "duration" && durationMs(value) === null) {
-    throw new UsageError(`${command}: --${name}=${value} is no duration, as 5m is`);
+    throw new UsageError(`${command}: --${name}=${value} is not a duration such as 5m`);
   }
   if (spec.taken === "refused" && value !== "" && !spec.harmless?.includes(value)) {
     throw new UsageError(`${command}: --${name} is not supported: ${spec.help}`);

@@ -82,7 +82,7 @@ describe("etcd snapshot", () => {
     );
     await member.ready();
     expect((await member.local.put("b", "1")).revision).toBe(4);
-    await expect(output("restore", file, ...flags)).rejects.toThrow("is there already, and not");
+    await expect(output("restore", file, ...flags)).rejects.toThrow("already exists and is not");
   });
 
   test("of etcdctl's restore with --wal-dir, a member starts with the same flag", async () => {
@@ -92,7 +92,7 @@ describe("etcd snapshot", () => {
     await mkdir(join(data, "member", "snap"), { recursive: true });
     await copyFile(file, join(data, "member", "snap", "db"));
     const options = { name: "a", storage: { directory: data } };
-    await expect(withLogIn(log, options)).rejects.toThrow("whose log is elsewhere");
+    await expect(withLogIn(log, options)).rejects.toThrow("separate log directory");
     expect(await readdir(data)).toEqual(["member"]);
     await mkdir(log);
     const bytes = new Uint8Array(512);
@@ -107,11 +107,11 @@ describe("etcd snapshot", () => {
   });
 
   test.each([
-    [[], "the verbs are status and restore"],
-    [["status"], "name one file"],
+    [[], "expected the subcommand"],
+    [["status"], "exactly one file"],
     [["status", "f", "-w=xml"], "simple, json or table"],
     [["restore", "f", "--nonsense"], "nonsense"],
-    [["restore", "f", "--bump-revision=1"], "go together"],
+    [["restore", "f", "--bump-revision=1"], "must be set together"],
     [["restore", "f", "--initial-cluster=default=http://h:1"], "they must be the same"],
   ])("%j is refused", async (argv, message) => {
     await expect(output(...argv)).rejects.toThrow(UsageError);

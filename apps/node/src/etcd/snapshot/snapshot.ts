@@ -39,7 +39,8 @@ export async function runSnapshot(
   const [verb, ...rest] = argv;
   if (verb === "status") print(await status(rest));
   else if (verb === "restore") print(await restore(rest));
-  else throw new UsageError(`etcd snapshot: the verbs are status and restore\n${USAGE}`);
+  else
+    throw new UsageError(`etcd snapshot: expected the subcommand "status" or "restore"\n${USAGE}`);
 }
 
 async function status(argv: readonly string[]): Promise<string> {
@@ -49,7 +50,7 @@ async function status(argv: readonly string[]): Promise<string> {
   const format = values["write-out"] ?? "simple";
   const write = FORMATS[format];
   if (write === undefined) {
-    throw new UsageError(`etcd snapshot status: -w is simple, json or table, not "${format}"`);
+    throw new UsageError(`etcd snapshot status: -w must be simple, json or table, not "${format}"`);
   }
   return `${write(await snapshotStatus(oneFile(positionals)))}\n`;
 }
@@ -124,11 +125,13 @@ function restoreOptions(from: string, values: RestoreValues): RestoreSnapshotOpt
 /** What is below a raised revision always counts as compacted here: the one flag needs the other. */
 function bumpOf(value: string | undefined, compacted: boolean): number {
   if ((value !== undefined) !== compacted) {
-    throw new UsageError("etcd snapshot restore: --bump-revision and --mark-compacted go together");
+    throw new UsageError(
+      "etcd snapshot restore: --bump-revision and --mark-compacted must be set together",
+    );
   }
   const bump = Number(value ?? 0);
   if (!Number.isSafeInteger(bump) || bump < 0) {
-    throw new UsageError(`etcd snapshot restore: --bump-revision is no number: "${value}"`);
+    throw new UsageError(`etcd snapshot restore: --bump-revision must be a number, not "${value}"`);
   }
   return bump;
 }
@@ -136,7 +139,7 @@ function bumpOf(value: string | undefined, compacted: boolean): number {
 function oneFile(positionals: readonly string[]): string {
   const [file] = positionals;
   if (file === undefined || positionals.length !== 1) {
-    throw new UsageError(`etcd snapshot: name one file\n${USAGE}`);
+    throw new UsageError(`etcd snapshot: expected exactly one file\n${USAGE}`);
   }
   return file;
 }

@@ -26,7 +26,7 @@ export function withBrowserRules(listener: RequestListener, rules: BrowserRules)
   return (request, response) => {
     if (!isHostAllowed(request, hosts)) {
       response.writeHead(MISDIRECTED, { "content-type": "text/plain" });
-      response.end("this member is not asked under that host name: see --host-whitelist\n");
+      response.end("host name not allowed; see --host-whitelist\n");
     } else if (rules.refusesOtherOrigins && !isOriginAllowed(request, origins)) {
       response.writeHead(403, { "content-type": "text/plain" });
       response.end("requests from web pages are refused\n");

@@ -17,7 +17,8 @@ const CHECKS = {
     store.shortRange({ key: FIRST_KEY, limit: 1, keysOnly: true, serializable: true });
     return null;
   },
-  linearizable_read: async (backend) => ((await hasQuorum(backend)) ? null : "no quorum answers"),
+  linearizable_read: async (backend) =>
+    (await hasQuorum(backend)) ? null : "no response from a quorum",
   non_learner: ({ learner }) => (learner ? "the member is a learner" : null),
 } as const satisfies Readonly<Record<string, Check>>;
 
@@ -90,7 +91,7 @@ async function illness(
   if (backend.log.status().diskFull === true && !excluded.has(ALARM_NAMES["no-space"])) {
     return DISK_FULL;
   }
-  return isLocal || (await hasQuorum(backend)) ? null : "no quorum answers";
+  return isLocal || (await hasQuorum(backend)) ? null : "no response from a quorum";
 }
 
 async function hasQuorum({ log }: Backend): Promise<boolean> {

@@ -23,7 +23,7 @@ export function statusRoutes(backend: Backend, meters: Meters): StatusHandler {
   return async (method, url) => {
     const path = url.pathname;
     if (method !== "GET" && method !== "HEAD") {
-      const refusal = jsonResponse(405, { error: `${method} is not for ${path}` });
+      const refusal = jsonResponse(405, { error: `method ${method} is not allowed for ${path}` });
       return { ...refusal, headers: { ...refusal.headers, allow: "GET" } };
     }
     if (path === "/version") {
@@ -34,7 +34,7 @@ export function statusRoutes(backend: Backend, meters: Meters): StatusHandler {
       return { status: 200, headers: { "content-type": METRICS_TYPE }, body };
     }
     const health = await healthAnswer(backend, url);
-    if (health === null) return jsonResponse(404, { error: `nothing at ${path}` });
+    if (health === null) return jsonResponse(404, { error: `not found: ${path}` });
     const { isHealthy, type, body } = health;
     if (path === "/health") backend.health[isHealthy ? "passed" : "failed"]++;
     return { status: isHealthy ? 200 : 503, headers: { "content-type": type }, body };

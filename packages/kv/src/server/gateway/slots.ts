@@ -36,7 +36,7 @@ export class Slots {
       };
       const gone = (): void => {
         this.#waiting.splice(this.#waiting.indexOf(turn), 1);
-        reject(new KvError("cancelled", "the caller went away"));
+        reject(new KvError("cancelled", "the client disconnected"));
       };
       signal.addEventListener("abort", gone, { once: true });
       this.#waiting.push(turn);

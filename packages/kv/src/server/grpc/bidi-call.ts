@@ -178,7 +178,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
 
   #endOfInput(): void {
     this.#isHalfClosed = false;
-    if (this.#reader.bytes > 0) throw new CallError("Internal", "the last message is not whole");
+    if (this.#reader.bytes > 0) throw new CallError("Internal", "the last message is incomplete");
     this.#handler?.halfClosed();
   }
 }

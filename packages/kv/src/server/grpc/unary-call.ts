@@ -45,7 +45,7 @@ export class UnaryCall extends GrpcCall {
     if (this.over) return;
     const method = this.#method;
     const request = this.#request;
-    if (request === null) this.fail(new CallError("Internal", "the request is not whole"));
+    if (request === null) this.fail(new CallError("Internal", "the request is incomplete"));
     else if (method.kind === "unary") this.#serve(method, request);
     else void this.#serveAll(method, request);
   }

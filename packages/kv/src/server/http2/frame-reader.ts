@@ -66,7 +66,7 @@ export class FrameReader {
     while (this.#begun && !isLate && bytes.length - at >= FRAME_HEADER_BYTES) {
       const length = bytes.readUIntBE(at, 3);
       if (length > FRAME_BYTES) {
-        throw new ConnectionError(ErrorCode.FrameSizeError, `a frame of ${length} bytes`);
+        throw new ConnectionError(ErrorCode.FrameSizeError, `frame too large: ${length} bytes`);
       }
       const start = at + FRAME_HEADER_BYTES;
       const next = start + length;
@@ -85,7 +85,7 @@ export class FrameReader {
   #preface(bytes: Buffer): number {
     const known = Math.min(bytes.length, PREFACE.length);
     if (PREFACE.compare(bytes, 0, known, 0, known) !== 0) {
-      throw new ConnectionError(ErrorCode.ProtocolError, "it does not begin as HTTP/2 does");
+      throw new ConnectionError(ErrorCode.ProtocolError, "invalid HTTP/2 connection preface");
     }
     this.#begun = known === PREFACE.length;
     return this.#begun ? known : 0;
@@ -102,7 +102,7 @@ export class FrameReader {
     const block = this.#block;
     if (block === null) {
       if (type === FrameType.Continuation) {
-        throw new ConnectionError(ErrorCode.ProtocolError, "CONTINUATION of nothing");
+        throw new ConnectionError(ErrorCode.ProtocolError, "unexpected CONTINUATION frame");
       }
       if (type !== FrameType.Headers) {
         this.#sink(type, flags, stream, bytes, start, end);
@@ -114,7 +114,7 @@ export class FrameReader {
       return;
     }
     if (type !== FrameType.Continuation || stream !== block.stream) {
-      throw new ConnectionError(ErrorCode.ProtocolError, "a header block was not ended");
+      throw new ConnectionError(ErrorCode.ProtocolError, "unterminated header block");
     }
     block.parts.push(bytes.subarray(start, end));
     if (flags & Flag.EndHeaders) {
@@ -122,7 +122,7 @@ export class FrameReader {
       const whole = Buffer.concat(block.parts);
       this.#sink(FrameType.Headers, block.flags, stream, whole, 0, whole.length);
     } else if (block.parts.length > CONTINUATIONS_MAX) {
-      throw new ConnectionError(ErrorCode.EnhanceYourCalm, "headers without end");
+      throw new ConnectionError(ErrorCode.EnhanceYourCalm, "header block too large");
     }
   }
 }
@@ -131,7 +131,8 @@ export class FrameReader {
 function headerBlock(flags: number, bytes: Buffer, start: number, end: number): [number, number] {
   const [from, to] = unpadded(flags, bytes, start, end);
   if ((flags & Flag.Priority) === 0) return [from, to];
-  if (to - from < 5) throw new ConnectionError(ErrorCode.FrameSizeError, "a priority is cut");
+  if (to - from < 5)
+    throw new ConnectionError(ErrorCode.FrameSizeError, "truncated priority field");
   return [from + 5, to];
 }
 
@@ -144,9 +145,9 @@ export function unpadded(
 ): [start: number, end: number] {
   if ((flags & Flag.Padded) === 0) return [start, end];
   const padding = bytes[start] as number;
-  if (start === end) throw new ConnectionError(ErrorCode.FrameSizeError, "padding without length");
+  if (start === end) throw new ConnectionError(ErrorCode.FrameSizeError, "missing pad length");
   if (padding >= end - start) {
-    throw new ConnectionError(ErrorCode.ProtocolError, "more padding than payload");
+    throw new ConnectionError(ErrorCode.ProtocolError, "padding exceeds the payload");
   }
   return [start + 1, end - padding];
 }

@@ -17,12 +17,12 @@ export class Patience {
   /** A stream is broken off. @throws ConnectionError */
   reset(): void {
     if (this.#resets.take(performance.now())) return;
-    throw new ConnectionError(ErrorCode.EnhanceYourCalm, "too many streams are broken off");
+    throw new ConnectionError(ErrorCode.EnhanceYourCalm, "too many stream resets");
   }
 
   /** A frame says nothing. @throws ConnectionError */
   idle(): void {
     if (this.#idleFrames.take(performance.now())) return;
-    throw new ConnectionError(ErrorCode.EnhanceYourCalm, "too many frames without meaning");
+    throw new ConnectionError(ErrorCode.EnhanceYourCalm, "too many no-op frames");
   }
 }

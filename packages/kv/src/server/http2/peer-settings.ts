@@ -24,7 +24,10 @@ export class PeerSettings {
   read(bytes: Buffer, start: number, end: number): void {
     const length = end - start;
     if (length % ENTRY_BYTES !== 0) {
-      throw new ConnectionError(ErrorCode.FrameSizeError, `settings of ${length} bytes`);
+      throw new ConnectionError(
+        ErrorCode.FrameSizeError,
+        `invalid SETTINGS length: ${length} bytes`,
+      );
     }
     if (length > ENTRIES_MAX * ENTRY_BYTES) {
       throw new ConnectionError(ErrorCode.EnhanceYourCalm, "too many settings at once");
@@ -36,15 +39,18 @@ export class PeerSettings {
 
   #set(setting: number, value: number): void {
     if (setting === Setting.EnablePush && value > 1) {
-      throw new ConnectionError(ErrorCode.ProtocolError, `ENABLE_PUSH is ${value}`);
+      throw new ConnectionError(ErrorCode.ProtocolError, `invalid ENABLE_PUSH value ${value}`);
     } else if (setting === Setting.InitialWindowSize) {
       if (value > WINDOW_BYTES_MAX) {
-        throw new ConnectionError(ErrorCode.FlowControlError, `a window of ${value} bytes`);
+        throw new ConnectionError(
+          ErrorCode.FlowControlError,
+          `invalid initial window size ${value}`,
+        );
       }
       this.windowBytes = value;
     } else if (setting === Setting.MaxFrameSize) {
       if (value < FRAME_BYTES || value > FRAME_BYTES_MAX) {
-        throw new ConnectionError(ErrorCode.ProtocolError, `frames of ${value} bytes`);
+        throw new ConnectionError(ErrorCode.ProtocolError, `invalid maximum frame size ${value}`);
       }
       this.frameBytes = value;
     }

@@ -164,9 +164,9 @@ export class ServerConnection {
     } else if (type === FrameType.WindowUpdate) this.#streams.widen(id, bytes, start, end);
     else if (type === FrameType.ResetStream) this.#streams.wasReset(id, end - start);
     else if (type === FrameType.Priority) this.#prioritize(id, end - start);
-    else if (type === FrameType.PushPromise) throw protocolError("a client pushes");
+    else if (type === FrameType.PushPromise) throw protocolError("PUSH_PROMISE from a client");
     else if (type > FrameType.Continuation) this.#patience.idle();
-    else if (id !== 0) throw protocolError(`a frame of type ${type} on a stream`);
+    else if (id !== 0) throw protocolError(`frame type ${type} is not allowed on a stream`);
     else if (type === FrameType.Settings) this.#set(flags, bytes, start, end);
     else if (type === FrameType.Ping) this.#ping(flags, bytes.subarray(start, end));
     // That leaves GOAWAY: the client will begin no more streams, and hang up.
@@ -174,9 +174,9 @@ export class ServerConnection {
   }
 
   #prioritize(id: number, size: number): void {
-    if (id === 0) throw protocolError("the connection has no priority");
+    if (id === 0) throw protocolError("PRIORITY frame on stream 0");
     if (size !== PRIORITY_BYTES) {
-      throw new ConnectionError(ErrorCode.FrameSizeError, "PRIORITY of that size");
+      throw new ConnectionError(ErrorCode.FrameSizeError, "invalid PRIORITY frame size");
     }
     this.#patience.idle();
   }
@@ -185,7 +185,8 @@ export class ServerConnection {
     // Each may be about every open stream.
     this.#patience.idle();
     if (flags & Flag.Ack) {
-      if (start !== end) throw new ConnectionError(ErrorCode.FrameSizeError, "an ACK says more");
+      if (start !== end)
+        throw new ConnectionError(ErrorCode.FrameSizeError, "SETTINGS ACK with a payload");
       return;
     }
     const before = this.#settings.windowBytes;
@@ -197,7 +198,7 @@ export class ServerConnection {
 
   #ping(flags: number, payload: Buffer): void {
     if (payload.length !== PING_BYTES) {
-      throw new ConnectionError(ErrorCode.FrameSizeError, "PING of that size");
+      throw new ConnectionError(ErrorCode.FrameSizeError, "invalid PING frame size");
     }
     if (flags & Flag.Ack) {
       this.#patience.idle();

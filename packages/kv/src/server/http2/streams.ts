@@ -94,7 +94,7 @@ export class Streams implements StreamHost {
     const isLast = (flags & Flag.EndStream) !== 0;
     const known = this.#open.get(id);
     if (known !== undefined) this.#trailers(known, headers, isLast);
-    else if (id % 2 === 0) throw protocolError(`stream ${id} is not a client's`);
+    else if (id % 2 === 0) throw protocolError(`invalid client stream ID ${id}`);
     else if (id <= this.#last) this.#late(id, isLast);
     else if (!this.#isClosed) this.#request(id, headers, isLast);
   }
@@ -103,7 +103,10 @@ export class Streams implements StreamHost {
     this.#checkBegun(id);
     const size = end - start;
     if (!this.#receiveWindow.received(size)) {
-      throw new ConnectionError(ErrorCode.FlowControlError, "more than the connection's window");
+      throw new ConnectionError(
+        ErrorCode.FlowControlError,
+        "connection flow-control window exceeded",
+      );
     }
     const [from, to] = unpadded(flags, bytes, start, end);
     const isLast = (flags & Flag.EndStream) !== 0;
@@ -123,7 +126,8 @@ export class Streams implements StreamHost {
 
   wasReset(id: number, size: number): void {
     this.#checkBegun(id);
-    if (size !== 4) throw new ConnectionError(ErrorCode.FrameSizeError, "RST_STREAM of that size");
+    if (size !== 4)
+      throw new ConnectionError(ErrorCode.FrameSizeError, "invalid RST_STREAM frame size");
     const stream = this.#open.get(id);
     if (stream === undefined && this.#crossable > 0) this.#crossable--;
     else if (stream === undefined || isRapidReset(stream)) this.#patience.reset();
@@ -134,7 +138,7 @@ export class Streams implements StreamHost {
   widen(id: number, bytes: Buffer, start: number, end: number): void {
     if (id !== 0) this.#checkBegun(id);
     if (end - start !== 4) {
-      throw new ConnectionError(ErrorCode.FrameSizeError, "WINDOW_UPDATE of that size");
+      throw new ConnectionError(ErrorCode.FrameSizeError, "invalid WINDOW_UPDATE frame size");
     }
     const wider = bytes.readUInt32BE(start) & WINDOW_BYTES_MAX;
     if (id !== 0) {
@@ -144,10 +148,13 @@ export class Streams implements StreamHost {
       else if (!stream.addWindow(wider)) this.#check(stream, ErrorCode.FlowControlError);
       return;
     }
-    if (wider === 0) throw protocolError("a window that is wider by nothing");
+    if (wider === 0) throw protocolError("zero window increment");
     this.#window += wider;
     if (this.#window > WINDOW_BYTES_MAX) {
-      throw new ConnectionError(ErrorCode.FlowControlError, "the connection's window is too wide");
+      throw new ConnectionError(
+        ErrorCode.FlowControlError,
+        "connection flow-control window overflow",
+      );
     }
     this.sendWaiting();
   }
@@ -156,7 +163,7 @@ export class Streams implements StreamHost {
   widenAll(bytes: number): void {
     for (const stream of [...this.#open.values()]) {
       if (stream.addWindow(bytes)) continue;
-      throw new ConnectionError(ErrorCode.FlowControlError, "a stream's window is too wide");
+      throw new ConnectionError(ErrorCode.FlowControlError, "stream flow-control window overflow");
     }
   }
 
@@ -251,7 +258,7 @@ export class Streams implements StreamHost {
   #late(id: number, isLast: boolean): void {
     if (id > this.#last) return;
     if (!this.#cut.has(id)) {
-      throw new ConnectionError(ErrorCode.StreamClosed, `stream ${id} had ended`);
+      throw new ConnectionError(ErrorCode.StreamClosed, `stream ${id} is closed`);
     }
     if (isLast) this.#cut.delete(id);
   }
@@ -266,7 +273,7 @@ export class Streams implements StreamHost {
   /** Only HEADERS begin a stream, and only the client's numbers are in use. */
   #checkBegun(id: number): void {
     const hasBegun = id % 2 === 1 && (id <= this.#last || this.#isClosed);
-    if (!hasBegun) throw protocolError(`stream ${id} has not begun`);
+    if (!hasBegun) throw protocolError(`stream ${id} is idle`);
   }
 }
 

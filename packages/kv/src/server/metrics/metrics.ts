@@ -27,16 +27,28 @@ export async function metricsText(
   const { watchers, unsynced } = hub.size;
   const cluster = version.split(".").slice(0, 2).join(".");
   const families = [
-    gauge("etcd_server_version", "Version that clients are told.", [
+    gauge("etcd_server_version", "etcd version reported to clients.", [
       [{ server_version: version }, 1],
     ]),
     gauge("etcd_cluster_version", "Version of the cluster.", [[{ cluster_version: cluster }, 1]]),
     gauge("etcd_server_id", "The member's ID.", [
       [{ server_id: backend.memberId.toString(16) }, 1],
     ]),
-    gauge("etcd_server_has_leader", "1 while a leader is known.", one(leader === 0 ? 0 : 1)),
-    gauge("etcd_server_is_leader", "1 on the leader.", one(log.isLeader ? 1 : 0)),
-    gauge("etcd_server_is_learner", "1 on a member without a vote.", one(learner ? 1 : 0)),
+    gauge(
+      "etcd_server_has_leader",
+      "1 if a leader is known, otherwise 0.",
+      one(leader === 0 ? 0 : 1),
+    ),
+    gauge(
+      "etcd_server_is_leader",
+      "1 if this member is the leader, otherwise 0.",
+      one(log.isLeader ? 1 : 0),
+    ),
+    gauge(
+      "etcd_server_is_learner",
+      "1 if this member is a learner, otherwise 0.",
+      one(learner ? 1 : 0),
+    ),
     gauge(
       "etcd_server_proposals_committed_total",
       "Index of the newest committed entry.",
@@ -47,14 +59,18 @@ export async function metricsText(
       "Index of the newest applied entry.",
       one(applied),
     ),
-    gauge("etcd_server_quota_backend_bytes", "Bytes that may be kept.", one(limits.quotaBytes)),
-    gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes set aside for versions.", one(store.dbSize)),
+    gauge("etcd_server_quota_backend_bytes", "Storage quota in bytes.", one(limits.quotaBytes)),
+    gauge(
+      "etcd_mvcc_db_total_size_in_bytes",
+      "Bytes allocated for key versions.",
+      one(store.dbSize),
+    ),
     gauge(
       "etcd_mvcc_db_total_size_in_use_in_bytes",
-      "Bytes kept and in use.",
+      "Bytes of storage in use.",
       one(store.dbSizeInUse),
     ),
-    counter("etcd_mvcc_range_total", "Ranges answered.", one(ranges)),
+    counter("etcd_mvcc_range_total", "Range requests served.", one(ranges)),
     counter("etcd_mvcc_put_total", "Puts applied.", one(puts)),
     counter("etcd_mvcc_delete_total", "Deletions applied.", one(deletes)),
     counter("etcd_mvcc_txn_total", "Transactions of more than one operation.", one(txns)),
@@ -62,19 +78,19 @@ export async function metricsText(
     counter("etcd_debugging_lease_revoked_total", "Leases revoked.", one(leasesRevoked)),
     counter(
       "etcd_debugging_lease_renewed_total",
-      "Keep-alives of leases, which the leader sees.",
+      "Lease renewals handled as the leader.",
       one(lessor.renewals),
     ),
     counter(
       "etcd_debugging_server_lease_expired_total",
-      "Leases ended for their time had run out, by this member.",
+      "Expired leases revoked by this member.",
       one(lessor.expirations),
     ),
-    counter("etcd_server_health_success", "Checks of /health passed.", one(health.passed)),
-    counter("etcd_server_health_failures", "Checks of /health failed.", one(health.failed)),
-    gauge("etcd_debugging_mvcc_keys_total", "Keys that live.", one(keys)),
+    counter("etcd_server_health_success", "Successful /health checks.", one(health.passed)),
+    counter("etcd_server_health_failures", "Failed /health checks.", one(health.failed)),
+    gauge("etcd_debugging_mvcc_keys_total", "Number of keys.", one(keys)),
     gauge("etcd_debugging_mvcc_watcher_total", "Watchers.", one(watchers)),
-    gauge("etcd_debugging_mvcc_slow_watcher_total", "Watchers that are behind.", one(unsynced)),
+    gauge("etcd_debugging_mvcc_slow_watcher_total", "Number of slow watchers.", one(unsynced)),
     gauge("etcd_debugging_mvcc_current_revision", "Revision of the store.", one(store.revision)),
     gauge(
       "etcd_debugging_mvcc_compact_revision",
@@ -100,12 +116,12 @@ function peers({ log, memberId }: Backend, connected: readonly number[]): Family
   return [
     gauge(
       "etcd_network_known_peers",
-      "The other members.",
+      "Known peers.",
       byPeer(() => 1),
     ),
     gauge(
       "etcd_network_active_peers",
-      "1 for a member to which there is a connection.",
+      "1 for each connected peer.",
       byPeer((id) => (connected.includes(id) ? 1 : 0)),
     ),
   ];
@@ -117,23 +133,27 @@ function consensus(raft: RaftMeters, pending: number): Family[] {
   const byPeer = (label: string, counts: ReadonlyMap<string, number>): Sample[] =>
     Array.from(counts, ([peer, count]): Sample => [{ [label]: peer }, count]);
   return [
-    gauge("etcd_server_proposals_pending", "Proposals that wait to be committed.", one(pending)),
+    gauge("etcd_server_proposals_pending", "Proposals waiting to be committed.", one(pending)),
     total(
       "etcd_server_proposals_failed_total",
-      "Proposals that were not, or perhaps not, committed.",
+      "Proposals that failed or whose outcome is unknown.",
       "proposals_dropped",
       "proposals_uncertain",
     ),
-    total("etcd_server_leader_changes_seen_total", "Changes of the leader.", "leader_changes"),
+    total("etcd_server_leader_changes_seen_total", "Leader changes seen.", "leader_changes"),
     counter(
       "etcd_server_slow_apply_total",
       "Times that committed changes took more than 100 ms to apply.",
       one(raft.slowApplies),
     ),
-    total("etcd_server_slow_read_indexes_total", "Reads that were asked for again.", "reads_slow"),
+    total(
+      "etcd_server_slow_read_indexes_total",
+      "Read index requests that were retried.",
+      "reads_slow",
+    ),
     total(
       "etcd_server_read_indexes_failed_total",
-      "Reads that no quorum answered.",
+      "Read index requests that no quorum confirmed.",
       "reads_failed",
     ),
     total(
@@ -143,30 +163,32 @@ function consensus(raft: RaftMeters, pending: number): Family[] {
     ),
     counter(
       "etcd_network_peer_sent_bytes_total",
-      "Bytes to other members.",
+      "Bytes sent to peers.",
       byPeer("To", raft.byPeer("peer_sent_bytes")),
     ),
     counter(
       "etcd_network_peer_received_bytes_total",
-      "Bytes from other members.",
+      "Bytes received from peers.",
       byPeer("From", raft.byPeer("peer_received_bytes")),
     ),
     counter(
       "etcd_network_peer_sent_failures_total",
-      "Messages to other members that were not sent.",
+      "Messages to peers that could not be sent.",
       byPeer("To", raft.byPeer("messages_dropped")),
     ),
-    histogram("etcd_disk_wal_fsync_duration_seconds", "Syncs of the log to disk.", [
+    histogram("etcd_disk_wal_fsync_duration_seconds", "Duration of log syncs in seconds.", [
       [{}, raft.fsyncs],
     ]),
     gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the log.", one(raft.loggedBytes)),
     // Changes are durable with the log: there is no other commit.
-    histogram("etcd_disk_backend_commit_duration_seconds", "Syncs that made changes durable.", [
-      [{}, raft.fsyncs],
-    ]),
+    histogram(
+      "etcd_disk_backend_commit_duration_seconds",
+      "Duration of the syncs that commit changes, in seconds.",
+      [[{}, raft.fsyncs]],
+    ),
     histogram(
       "etcd_network_peer_round_trip_time_seconds",
-      "From a heartbeat to its answer.",
+      "Heartbeat round-trip time in seconds.",
       Array.from(raft.roundTrips, ([To, times]) => [{ To }, times] as const),
     ),
   ];

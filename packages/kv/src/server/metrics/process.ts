@@ -9,19 +9,19 @@ export function processMetrics(): Family[] {
   const open = openFiles().map((n) => [{}, n] as const);
   const most = one(openFilesMax());
   return [
-    gauge("process_resident_memory_bytes", "Resident memory.", one(rss)),
-    counter("process_cpu_seconds_total", "Processor time.", one((user + system) / 1e6)),
+    gauge("process_resident_memory_bytes", "Resident memory in bytes.", one(rss)),
+    counter("process_cpu_seconds_total", "CPU time in seconds.", one((user + system) / 1e6)),
     gauge(
       "process_start_time_seconds",
-      "When it started, since 1970.",
+      "Process start time in seconds since the Unix epoch.",
       one(performance.timeOrigin / 1000),
     ),
-    gauge("process_open_fds", "Open files and connections.", open),
-    gauge("process_max_fds", "How many it may have.", most),
+    gauge("process_open_fds", "Open file descriptors.", open),
+    gauge("process_max_fds", "Maximum number of open file descriptors.", most),
     // etcd has its own names for the same.
-    gauge("os_fd_used", "Open files and connections.", open),
-    gauge("os_fd_limit", "How many it may have.", most),
-    gauge("nodejs_heap_size_used_bytes", "Memory that JavaScript uses.", one(heapUsed)),
+    gauge("os_fd_used", "Open file descriptors.", open),
+    gauge("os_fd_limit", "Maximum number of open file descriptors.", most),
+    gauge("nodejs_heap_size_used_bytes", "JavaScript heap in use, in bytes.", one(heapUsed)),
   ];
 }
 

@@ -10,17 +10,17 @@ export function rpcMetrics(rpc: RpcCounts): Family[] {
   return [
     counter(
       "etcd_network_client_grpc_received_bytes_total",
-      "Bytes of clients' messages.",
+      "Bytes received from clients.",
       one(rpc.receivedBytes),
     ),
     counter(
       "etcd_network_client_grpc_sent_bytes_total",
-      "Bytes of messages to clients.",
+      "Bytes sent to clients.",
       one(rpc.sentBytes),
     ),
-    counter("grpc_server_started_total", "Calls that were begun.", started(rpc)),
-    histogram("grpc_server_handling_seconds", "How long calls took.", handling(rpc)),
-    counter("grpc_server_handled_total", "Calls that have ended, by status.", handled(rpc)),
+    counter("grpc_server_started_total", "RPCs started.", started(rpc)),
+    histogram("grpc_server_handling_seconds", "RPC duration in seconds.", handling(rpc)),
+    counter("grpc_server_handled_total", "RPCs completed, by status code.", handled(rpc)),
   ];
 }
 

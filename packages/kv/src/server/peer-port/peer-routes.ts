@@ -83,7 +83,7 @@ function memberJson({ id, name, peerUrls, clientUrls, learner }: StoreMemberInfo
 export function parseMembers(text: string): readonly StoreMemberInfo[] {
   // Within a JSON text a quote is written with a backslash: this is never part of a name.
   const parsed: unknown = JSON.parse(text.replace(/"id":\s*(\d+)/g, '"id":"$1"'));
-  if (!Array.isArray(parsed)) throw new TypeError("no list of members");
+  if (!Array.isArray(parsed)) throw new TypeError("expected a list of members");
   return parsed.map((one: Record<string, unknown>) => ({
     id: BigInt(String(one["id"])),
     name: typeof one["name"] === "string" ? one["name"] : "",

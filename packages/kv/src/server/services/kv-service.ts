@@ -217,7 +217,7 @@ async function gathered(
     for (const kv of chunk.kvs) kvs.push(kv);
     if (chunk.end !== null) return { revision: chunk.revision, result: { kvs, ...chunk.end } };
   }
-  throw new KvError("internal", "a range has no end");
+  throw new KvError("internal", "the range stream ended early");
 }
 
 function readsOnly({ success, failure }: TxnRequest): boolean {

@@ -5,7 +5,7 @@ import { toKvError } from "../backend.js";
 import { publicId } from "../member-record.js";
 
 /** What is said of a member whose log has no space left on its disk. */
-export const DISK_FULL = "the disk of the log is full";
+export const DISK_FULL = "the log disk is full";
 
 /** What a member tells of itself. */
 export interface MemberStatus {

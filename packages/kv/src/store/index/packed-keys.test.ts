@@ -130,7 +130,7 @@ describe("VersionLoader", () => {
     const add = (payload: Buffer) => () =>
       new VersionLoader(new Keyspace()).add({ payload, position: 0 }, -1);
     const whole = versions([["a", 2, 1]]);
-    expect(add(whole.subarray(0, 40))).toThrow(/cut off/);
+    expect(add(whole.subarray(0, 40))).toThrow(/truncated/);
     expect(add(whole.subarray(0, 44))).toThrow(/longer than its frame/);
     expect(add(versions([["", 2, 1]]))).toThrow(/no key/);
   });

@@ -121,7 +121,7 @@ export async function* readFrames(
     const last = pending.pop();
     if (last !== undefined) pending.push(new Uint8Array(last));
   }
-  if (bytes > 0) throw corrupt("it ends within a frame");
+  if (bytes > 0) throw corrupt("truncated frame");
 }
 
 /** An error that says what is wrong with a snapshot. */
@@ -132,7 +132,7 @@ export function corrupt(what: string): KvError {
 /** Of the frame that begins here, by its head. */
 function frameSize(bytes: Buffer): number {
   const length = bytes.readUInt32LE(4);
-  if (length > FRAME_MAX_BYTES) throw corrupt(`a frame claims ${length} bytes`);
+  if (length > FRAME_MAX_BYTES) throw corrupt(`invalid frame length ${length}`);
   return FRAME_HEAD + length;
 }
 

@@ -69,7 +69,7 @@ async function readInto(
   const pace = turns.pace();
   for await (const frame of readFrames(chunks)) {
     await pace();
-    if (isComplete) throw corrupt("something follows its end");
+    if (isComplete) throw corrupt("unexpected data after the end marker");
     if (header === undefined) header = readHeader(frame);
     else if (frame.type === FRAME.leases) readLeases(keyspace, frame.payload);
     else if (frame.type === FRAME.versions) {
@@ -83,7 +83,7 @@ async function readInto(
     else if (frame.type === FRAME.end) isComplete = readEnd(keyspace, frame);
     else throw corrupt(`a frame has the unknown type ${frame.type}`);
   }
-  if (header === undefined || !isComplete) throw corrupt("its end is missing");
+  if (header === undefined || !isComplete) throw corrupt("the end marker is missing");
   versions.finish();
   if (!(await turns.run(keyspace.finishLoad(header.revision, header.compactRevision)))) {
     throw corrupt("its history has gaps");
@@ -94,10 +94,10 @@ async function readInto(
 
 function readHeader({ type, payload }: Frame): Header {
   const isOurs = type === FRAME.header && payload.subarray(0, MAGIC.length).equals(MAGIC);
-  if (!isOurs) throw corrupt("it is not a snapshot of this store");
+  if (!isOurs) throw corrupt("unrecognized snapshot format");
   const version = payload.readUInt32LE(MAGIC.length);
   if (version < FORMAT_VERSION.plain || version > FORMAT_VERSION.withLimits)
-    throw corrupt(`its format is version ${version}`);
+    throw corrupt(`unsupported format version ${version}`);
   const at = MAGIC.length + 4;
   return {
     revision: payload.readDoubleLE(at),
@@ -119,7 +119,7 @@ function readLeases(keyspace: Keyspace, payload: Buffer): void {
 function readRecords(records: Uint8Array[], payload: Buffer): void {
   for (let at = 0; at < payload.length; ) {
     const end = at + 4 + (payload.length - at < 4 ? 0 : payload.readUInt32LE(at));
-    if (end > payload.length) throw corrupt("a record is cut off");
+    if (end > payload.length) throw corrupt("truncated record");
     records.push(payload.subarray(at + 4, end));
     at = end;
   }

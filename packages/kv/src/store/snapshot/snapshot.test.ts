@@ -59,12 +59,14 @@ describe("snapshot", () => {
 
   it("refuses what is cut off, doubled, foreign, or of a later format", async () => {
     const whole = await read(filled().store.snapshot());
-    expect(await refusal(cut(whole.subarray(0, 0), 1))).toMatch("its end is missing");
-    expect(await refusal(cut(whole.subarray(0, whole.length - 1), 9999))).toMatch("within a frame");
+    expect(await refusal(cut(whole.subarray(0, 0), 1))).toMatch("end marker is missing");
+    expect(await refusal(cut(whole.subarray(0, whole.length - 1), 9999))).toMatch(
+      "truncated frame",
+    );
     const endFrame = 8 + 24;
-    expect(await refusal(cut(whole.subarray(0, -endFrame), 9999))).toMatch("its end is missing");
-    expect(await refusal(cut(Buffer.concat([whole, whole]), 9999))).toMatch("follows its end");
-    expect(await refusal(cut(Buffer.alloc(100), 9999))).toMatch("not a snapshot");
+    expect(await refusal(cut(whole.subarray(0, -endFrame), 9999))).toMatch("end marker is missing");
+    expect(await refusal(cut(Buffer.concat([whole, whole]), 9999))).toMatch("after the end marker");
+    expect(await refusal(cut(Buffer.alloc(100), 9999))).toMatch("unrecognized snapshot format");
     const headerFrame = 8 + 11 + 4 + 32;
     const versionsAt = headerFrame + 8 + 16;
     const versionsSize = 8 + whole.readUInt32LE(versionsAt + 4);

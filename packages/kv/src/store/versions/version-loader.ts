@@ -53,7 +53,7 @@ export class VersionLoader {
     const frame = { bytes, words, file, position };
     const end = bytes.byteOffset + bytes.length;
     for (let at = bytes.byteOffset; at < end; ) {
-      if (at + VERSION_HEAD > end) throw corrupt("a version is cut off");
+      if (at + VERSION_HEAD > end) throw corrupt("truncated key version");
       const start = at + VERSION_HEAD;
       const keyLength = words[(at >>> 2) + LENGTHS]!;
       const valueLength = words[(at >>> 2) + LENGTHS + 1]!;

@@ -61,7 +61,7 @@ describe("the codec of configuration changes", () => {
     expect(decodeConfChange(Uint8Array.of(8, 7, ...bytes), ConfChange)).toEqual(change);
     const two = { ...change, changes: [...change.changes, ...change.changes] };
     for (const wrong of [two, { ...change, changes: [] }, { ...change, transition: 1 as const }]) {
-      expect(() => encodeConfChange(wrong, ConfChange)).toThrow(/older kind/);
+      expect(() => encodeConfChange(wrong, ConfChange)).toThrow(/V1 configuration change/);
     }
   });
 

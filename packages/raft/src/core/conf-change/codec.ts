@@ -70,7 +70,7 @@ function pushV1(out: number[], { changes, transition, context }: ConfChange): vo
   if (single === undefined || changes.length > 1 || transition !== ConfChangeTransition.Auto) {
     throw new RaftError(
       "invalid-config",
-      "a configuration change of the older kind holds one change and no transition",
+      "a V1 configuration change must have exactly one change and no transition",
     );
   }
   pushNumber(out, V1.type, single.type);
@@ -112,23 +112,23 @@ class Reader {
     let value = 0;
     for (let scale = 1; scale <= 2 ** 49; scale *= 0x80) {
       const byte = this.#bytes[this.#at++];
-      if (byte === undefined) malformed("it ends within a number");
+      if (byte === undefined) malformed("truncated varint");
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) {
-        if (!Number.isSafeInteger(value)) malformed("a number is over 2^53 - 1");
+        if (!Number.isSafeInteger(value)) malformed("a number exceeds 2^53 - 1");
         return value;
       }
     }
-    return malformed("a number is over 2^53 - 1");
+    return malformed("a number exceeds 2^53 - 1");
   }
 
   number(): number {
-    if (this.#wire !== VARINT) malformed(`field ${this.field} is no number`);
+    if (this.#wire !== VARINT) malformed(`field ${this.field} is not a number`);
     return this.varint();
   }
 
   bytes(): Uint8Array {
-    if (this.#wire !== BYTES) malformed(`field ${this.field} holds no bytes`);
+    if (this.#wire !== BYTES) malformed(`field ${this.field} is not a byte string`);
     return this.#take(this.varint());
   }
 
@@ -142,7 +142,7 @@ class Reader {
 
   #take(length: number): Uint8Array {
     const end = this.#at + length;
-    if (end > this.#bytes.length) malformed(`field ${this.field} is cut off`);
+    if (end > this.#bytes.length) malformed(`field ${this.field} is truncated`);
     const taken = this.#bytes.subarray(this.#at, end);
     this.#at = end;
     return taken;

@@ -92,7 +92,7 @@ function configurationOf(raft: Raft, { metadata }: Snapshot): Configuration {
   try {
     return restoreConfiguration(metadata.confState, raft.progressDefaults(metadata.index));
   } catch (error) {
-    const what = `the snapshot of index ${metadata.index} holds no configuration`;
+    const what = `the snapshot at index ${metadata.index} has no configuration`;
     throw new RaftError("invalid-message", what, { cause: error });
   }
 }

@@ -40,7 +40,7 @@ function checkSame(expected: ConfState, actual: ConfState): void {
   if (canonical(expected) === canonical(actual)) return;
   throw new RaftError(
     "invalid-config",
-    `configuration ${canonical(actual)} was made of ${canonical(expected)}`,
+    `restored configuration ${canonical(actual)} differs from ${canonical(expected)}`,
   );
 }
 

@@ -129,8 +129,7 @@ export class RaftLog {
       const last = this.lastIndex();
       throw new RaftError(
         "diverged",
-        `commit ${index} is beyond the last index ${last}: the log was lost, here or in part. Remove this ` +
-          "member from its cluster, and add it anew with an empty directory",
+        `commit ${index} is beyond the last index ${last}: this member lost all or part of its log. Remove it from the cluster and add it again with an empty directory`,
       );
     }
     this.committed = index;

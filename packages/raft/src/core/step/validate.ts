@@ -34,7 +34,7 @@ export function checkMessage(m: Message, self: number): void {
       checkEntries(m);
       return;
     case MessageType.Prop:
-      if (m.entries.length === 0) refuse(m, "proposes nothing");
+      if (m.entries.length === 0) refuse(m, "is a proposal without entries");
       for (const entry of m.entries) checkType(m, entry);
       return;
     case MessageType.Snap:
@@ -81,7 +81,8 @@ function checkEntries(m: Message): void {
   let { index, logTerm } = m;
   for (const entry of m.entries) {
     checkType(m, entry);
-    if (entry.index !== ++index) refuse(m, `has entry ${entry.index} in the place of ${index}`);
+    if (entry.index !== ++index)
+      refuse(m, `has entry ${entry.index} where entry ${index} was expected`);
     if (!isCount(entry.term) || entry.term < logTerm || entry.term > m.term) {
       refuse(m, `has entry ${index} of term ${entry.term} after one of ${logTerm}`);
     }
@@ -96,7 +97,7 @@ function checkType(m: Message, { type }: Entry): void {
 }
 
 function checkSnapshot(m: Message): void {
-  if (m.snapshot === null) refuse(m, "holds no snapshot");
+  if (m.snapshot === null) refuse(m, "has no snapshot");
   const { index, term } = m.snapshot.metadata;
   if (!isCount(index) || !isCount(term) || (m.term > 0 && term > m.term)) {
     refuse(m, `holds a snapshot of index ${index}, term ${term}`);

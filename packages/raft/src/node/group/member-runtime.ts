@@ -161,7 +161,8 @@ export class MemberRuntime<Command, Result> {
     await this.waits.until(() => this.driver.membership.confState.votersOutgoing.length === 0, {
       deadline: this.deadline(),
       signal,
-      expired: () => new RaftError("proposal-uncertain", "both configurations still count"),
+      expired: () =>
+        new RaftError("proposal-uncertain", "the group is still in a joint configuration"),
     });
   }
 
@@ -174,7 +175,10 @@ export class MemberRuntime<Command, Result> {
     });
     const best = others[0];
     if (best) return best[0];
-    throw new RaftError("invalid-config", "there is nobody to hand leadership to, or none to give");
+    throw new RaftError(
+      "invalid-config",
+      "this member is not the leader, or no other voter can take over",
+    );
   }
 
   setDiskFull(full: boolean): void {
@@ -194,7 +198,7 @@ export class MemberRuntime<Command, Result> {
         for (const state of states) this.reads.confirm(state, this.driver.applied);
       },
       proposed: (message) => {
-        this.queue.receive(message, this.#diskFull ? "it has no space left for its log" : null);
+        this.queue.receive(message, this.#diskFull ? "no space left for the log" : null);
       },
       changeLogged: (id) => this.queue.changeLogged(id),
       settled: (id, result) => this.proposals.settle(id, result),
@@ -209,7 +213,8 @@ export class MemberRuntime<Command, Result> {
         this.events.emit("members", this.driver.membership.list());
       },
       restored: (index, term) => {
-        const message = "this member was restored from a snapshot, which hides what became of it";
+        const message =
+          "outcome unknown: this member was restored from a snapshot while the proposal was pending";
         this.proposals.failAll("proposal-uncertain", message);
         this.events.emit("snapshot", { index, term, source: "received" });
       },
@@ -296,9 +301,13 @@ export class MemberRuntime<Command, Result> {
     if (this.#failure) return;
     this.#failure = RaftError.is(error)
       ? error
-      : new RaftError("storage-failed", `the member cannot go on: ${error.message}`, {
-          cause: error,
-        });
+      : new RaftError(
+          "storage-failed",
+          `the member stopped after a fatal error: ${error.message}`,
+          {
+            cause: error,
+          },
+        );
     this.#ticker.remove(this.#tick);
     this.#rejectAll(this.#failure);
     this.#opened?.reject(this.#failure);

@@ -34,7 +34,7 @@ export class MembershipCalls<Command, Result> {
     if (changes.length === 0) return;
     const steps = changes.map((change) => this.#stepOf(change));
     if (new Set(steps.map(({ nodeId }) => nodeId)).size < steps.length) {
-      throw new RaftError("invalid-config", "each member can be changed once only");
+      throw new RaftError("invalid-config", "each member may appear in only one change");
     }
     await this.#propose(steps, options);
     // Both configurations count until the second one is committed.

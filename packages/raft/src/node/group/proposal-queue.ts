@@ -19,7 +19,7 @@ import type { ProposalId, Proposals } from "./proposals.js";
 /** Bytes of proposals in one message to the core or the leader. */
 const BATCH_BYTES = 1024 * 1024;
 
-const OVERTAKEN = "another change of membership came before this one";
+const OVERTAKEN = "another membership change was applied first";
 
 /** What the queue needs of its member. */
 export interface ProposalPort {
@@ -82,7 +82,7 @@ export class ProposalQueue {
     }
     const { role, term } = this.#raw.basicStatus();
     const ours = role === Role.Leader && term === message.logTerm;
-    const why = ours ? refusal : `it does not lead in term ${message.logTerm}`;
+    const why = ours ? refusal : `the member is not the leader in term ${message.logTerm}`;
     const late = why === null ? message.entries.filter((entry) => this.#isOvertaken(entry)) : [];
     if (late.length > 0) this.#refuse(message.from, late.map(idOf), OVERTAKEN);
     const entries = message.entries.filter((entry) => !late.includes(entry));
@@ -113,7 +113,7 @@ export class ProposalQueue {
       this.#refuse(
         id.origin,
         [id],
-        "another change of membership is under way, or this one is not possible",
+        "another membership change is in progress, or this change is invalid",
       );
     }
   }
@@ -127,7 +127,7 @@ export class ProposalQueue {
     for (const queued of this.#queue.splice(0)) {
       const { leaderTerm, id, data } = queued;
       if (leaderTerm !== null && (!leads || (leaderTerm !== 0 && leaderTerm !== term))) {
-        this.#waiting.fail(id, dropped("this member is not the leader, or not in that term"));
+        this.#waiting.fail(id, dropped("this member is not the leader in the requested term"));
         continue;
       }
       if (leads && this.#isOvertaken(queued)) {

@@ -100,12 +100,15 @@ export class Proposals {
     const { count, bytes: most } = this.#bounds;
     if (this.#waiters.size >= count) {
       this.#metrics?.count("proposals_dropped", 1);
-      throw new RaftError("proposal-dropped", `maxPendingProposals, ${count}, are waiting`);
+      throw new RaftError(
+        "proposal-dropped",
+        `too many pending proposals: maxPendingProposals is ${count}`,
+      );
     }
     // One alone may be larger: it would never get in.
     if (this.#bytes > 0 && this.#bytes + bytes > most) {
       this.#metrics?.count("proposals_dropped", 1);
-      const message = `${this.#bytes} bytes are waiting, of maxPendingBytes, ${most}`;
+      const message = `too much pending data: ${this.#bytes} bytes, and maxPendingBytes is ${most}`;
       throw new RaftError("proposal-dropped", message);
     }
   }
@@ -132,7 +135,7 @@ export class Proposals {
       if (!signal) return;
       const abort = (): void => {
         const cause = { cause: signal.reason };
-        this.fail(id, new RaftError("proposal-uncertain", "the caller stopped waiting", cause));
+        this.fail(id, new RaftError("proposal-uncertain", "the call was aborted", cause));
       };
       signal.addEventListener("abort", abort, { once: true });
       waiter.release = () => signal.removeEventListener("abort", abort);
@@ -174,7 +177,7 @@ export class Proposals {
   expire(now: number): void {
     for (const [sequence, waiter] of this.#waiters) {
       if (waiter.deadline > now) return;
-      const message = "no answer in time: it may or may not take effect";
+      const message = "the proposal timed out; it may or may not take effect";
       this.#reject(sequence, new RaftError("proposal-uncertain", message));
     }
   }

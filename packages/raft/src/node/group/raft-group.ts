@@ -277,7 +277,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     this.#runtime.checkRunning();
     const { lastIndex } = driver.raw.status();
     const hasAll = (): boolean => {
-      if (!this.isLeader) throw new RaftError("unavailable", "this member does not lead");
+      if (!this.isLeader) throw new RaftError("unavailable", "this member is not the leader");
       const progress = driver.raw.status().progress.get(id);
       if (!progress) throw new RaftError("invalid-config", `there is no member ${id}`);
       return progress.match >= lastIndex;
@@ -285,7 +285,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     await waits.until(hasAll, {
       deadline: Number.POSITIVE_INFINITY,
       signal: options.signal,
-      expired: () => new RaftError("unavailable", `member ${id} is behind`),
+      expired: () => new RaftError("unavailable", `member ${id} has not caught up with the leader`),
     });
   }
 

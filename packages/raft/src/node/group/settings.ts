@@ -36,7 +36,7 @@ export function resolveSettings<Command, Result>(
   };
   for (const name of POSITIVE) {
     if (settings[name] > 0) continue;
-    throw new RaftError("invalid-config", `${name} must be over 0, not ${settings[name]}`);
+    throw new RaftError("invalid-config", `${name} must be greater than 0, not ${settings[name]}`);
   }
   return settings;
 }

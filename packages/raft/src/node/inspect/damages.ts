@@ -4,14 +4,14 @@ import type { SnapshotPoint, WalContent } from "../wal/types.js";
 import type { ReadSnapshot } from "./snapshot-files.js";
 import type { FolderDamage } from "./types.js";
 
-const CUT = "nothing: the member cuts it off at its next start; it was never acknowledged";
+const CUT =
+  "no action needed: the write was never acknowledged, and the member truncates it at its next start";
 const PASSED_OVER =
-  "nothing: the member goes on from its other snapshot and the log; its next snapshot replaces this one";
+  "no action needed: the member recovers from its other snapshot and the log, and its next snapshot replaces this one";
 const REFUSED =
-  "leave the folder as it is, and bring back a copy of all of it from before the damage; or, where " +
-  "a majority of the others is alive, remove this member and add a new one with an empty folder";
+  "do not edit the directory; restore all of it from a backup taken before the damage or, if the other members have a quorum, remove this member and add a new one with an empty directory";
 /** A member that began anew there would have forgotten its vote and what it acknowledged. */
-export const NO_LOG = "there are snapshots, but no log: it was lost";
+export const NO_LOG = "the directory has snapshots, but the log is missing";
 
 /** What was read of a folder. */
 interface Read {
@@ -65,7 +65,7 @@ function missing({ directory, snapshots }: Read, usable: readonly SnapshotPoint[
   const newest = usable[0];
   if (!newest || snapshots.some(({ report }) => samePoint(report, newest))) return [];
   const file = `${directory}/snapshots/${snapshotName(newest, WHOLE)}`;
-  const what = "the log knows of this snapshot, and it is not there";
+  const what = "the log refers to this snapshot, but the file is missing";
   return [{ file, offset: 0, index: newest.index, kind: "corrupt", what }];
 }
 

@@ -19,8 +19,8 @@ export async function findFolder(disk: Disk, directory: string): Promise<string>
   if (found.length === 1) return found[0]!;
   const message =
     found.length > 1
-      ? `${path} holds several members' folders: ${found.join(", ")}`
-      : `${path} is no member's folder: there is no log in it`;
+      ? `${path} contains several member directories: ${found.join(", ")}`
+      : `${path} is not a member directory: no log found`;
   throw new RaftError("invalid-config", message);
 }
 

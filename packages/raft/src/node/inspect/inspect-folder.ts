@@ -47,7 +47,7 @@ export async function readFolder(
   inUse: boolean,
 ): Promise<FolderReport> {
   if (await isReplacing(disk, directory)) {
-    const message = "making it a new cluster was cut off, and is finished at the next start";
+    const message = "forcing a new cluster was interrupted and will be completed at the next start";
     throw new RaftError("storage-failed", `${directory}: ${message}`);
   }
   const found: Damage[] = [];

@@ -75,7 +75,7 @@ export async function forceNewCluster(options: ForceNewClusterOptions): Promise<
   const { directory, clusterId, newClusterId } = options;
   const disk = options.disk ?? new NodeDisk();
   if (clusterId === newClusterId || newClusterId === "") {
-    throw new RaftError("invalid-config", "newClusterId must be another than clusterId");
+    throw new RaftError("invalid-config", "newClusterId must differ from clusterId");
   }
   const unlock = await lockFolder(disk, directory);
   try {
@@ -104,7 +104,7 @@ function checkFolder(report: FolderReport, expected: WalIdentity): void {
   if (clusterId === expected.clusterId && id === expected.id) return;
   const message =
     clusterId === null
-      ? `${directory} holds no log`
+      ? `${directory} contains no log`
       : `${directory} belongs to member ${id} of cluster "${clusterId}"`;
   throw new RaftError(clusterId === null ? "invalid-config" : "wrong-cluster", message);
 }
@@ -186,7 +186,7 @@ class Room {
 
   constructor(directory: string) {
     this.#ended = new Promise((_, reject) => {
-      const message = `${directory}: no space left for the new files beside the old ones`;
+      const message = `${directory}: no space left to write the new files while keeping the old ones`;
       this.end = () => reject(new RaftError("disk-full", message));
     });
     this.#ended.catch(() => {});

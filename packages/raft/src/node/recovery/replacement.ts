@@ -90,7 +90,7 @@ async function readPlan(disk: Disk, path: string): Promise<Plan> {
     await readAll(file, bytes, 0);
     return parsePlan(JSON.parse(new TextDecoder().decode(bytes)));
   } catch (cause) {
-    throw new RaftError("corrupt", `${path}: offset 0: it names no files`, { cause });
+    throw new RaftError("corrupt", `${path}: offset 0: invalid file list`, { cause });
   } finally {
     await file.close();
   }

@@ -49,7 +49,10 @@ export async function seedFolder(options: SeedFolderOptions): Promise<void> {
     for (const folder of ["log", "snapshots"]) {
       const names = (await namesIn(disk, `${directory}/${folder}`)) ?? [];
       if (names.length === 0) continue;
-      throw new RaftError("invalid-config", `${directory}/${folder}: there is a member's data`);
+      throw new RaftError(
+        "invalid-config",
+        `${directory}/${folder}: already contains a member's data`,
+      );
     }
     await stage(disk, options);
     await replaceFiles(disk, directory);

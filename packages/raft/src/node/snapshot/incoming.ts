@@ -92,7 +92,7 @@ export class IncomingSnapshot {
   async #alone<T>(work: () => Promise<T>): Promise<T> {
     this.#stop.signal.throwIfAborted();
     if (this.#busy) {
-      const message = "another snapshot is coming in";
+      const message = "another snapshot is being received";
       throw new RaftError("snapshot-temporarily-unavailable", message);
     }
     this.#busy = true;
@@ -117,7 +117,7 @@ export class IncomingSnapshot {
   async #resume(at: SnapshotPoint, from: number): Promise<PieceParser> {
     const parser = this.#has(at) ? await this.#inspect(at) : null;
     if (parser?.length !== from) {
-      const message = `${parser?.length ?? 0} bytes of the snapshot at ${at.index} are here, not ${from}`;
+      const message = `cannot resume at offset ${from}: ${parser?.length ?? 0} bytes of the snapshot at index ${at.index} have been received`;
       throw new RaftError("snapshot-temporarily-unavailable", message);
     }
     await this.#removeBut(at);

@@ -125,7 +125,7 @@ export class PieceParser {
   add(bytes: Uint8Array): Uint8Array[] {
     const whole: Uint8Array[] = [];
     for (let at = 0; at < bytes.length; ) {
-      if (this.#ended) throw this.#corrupt("bytes follow its end");
+      if (this.#ended) throw this.#corrupt("unexpected data after the end");
       if (this.#have === 0) this.#need = sizeAt(bytes, at);
       const part = bytes.subarray(at, at + this.#need - this.#have);
       this.#parts.push(part);
@@ -148,7 +148,7 @@ export class PieceParser {
   /** To be called where the bytes end. @throws RaftError `corrupt` unless the file ends there, too */
   finish(): void {
     if (this.#ended) return;
-    throw this.#corrupt(this.#have > PIECE_HEAD ? "it ends within a piece" : "it ends too early");
+    throw this.#corrupt(this.#have > PIECE_HEAD ? "truncated piece" : "the file is truncated");
   }
 
   /** All that was needed is here: a piece, or null after a piece's head or the end. */
@@ -158,10 +158,10 @@ export class PieceParser {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const length = view.getUint32(0, true);
     const crc = view.getUint32(4, true);
-    if (length > MAX_PIECE) throw this.#corrupt("a piece's length is impossible");
+    if (length > MAX_PIECE) throw this.#corrupt("invalid piece length");
     if (length === 0) {
-      if (this.#length === 0) throw this.#corrupt("it has no head");
-      if (crc !== this.#all) throw this.#corrupt("the checksum of the whole does not match");
+      if (this.#length === 0) throw this.#corrupt("the header is missing");
+      if (crc !== this.#all) throw this.#corrupt("the file checksum does not match");
       this.#ended = true;
     } else if (this.#need === PIECE_HEAD) {
       this.#need = PIECE_HEAD + padded(length);

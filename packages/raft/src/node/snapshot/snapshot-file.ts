@@ -53,7 +53,7 @@ export async function writeSnapshot(
 /** Reads the head. @throws RaftError `corrupt` */
 export async function readSnapshotHead(file: DiskFile, path: string): Promise<SnapshotHead> {
   for await (const piece of readPieces(file, path)) return parseSnapshotHead(piece, path);
-  throw snapshotDamaged(path, 0, "the snapshot has no head");
+  throw snapshotDamaged(path, 0, "the snapshot has no header");
 }
 
 /**
@@ -96,7 +96,7 @@ export async function readSnapshot(
   }
   try {
     const first = await pieces.next();
-    if (first.done) throw snapshotDamaged(path, 0, "the snapshot has no head");
+    if (first.done) throw snapshotDamaged(path, 0, "the snapshot has no header");
     const head = parseSnapshotHead(first.value, path);
     checkSnapshotHead(head, path, expected);
     places = new PiecePlaces(first.value.length);
@@ -131,7 +131,7 @@ export function parseSnapshotHead(piece: Uint8Array, path: string): SnapshotHead
   try {
     return parseHead(piece);
   } catch {
-    throw snapshotDamaged(path, 0, "not a snapshot of this version");
+    throw snapshotDamaged(path, 0, "unsupported snapshot version");
   }
 }
 
@@ -142,12 +142,16 @@ export function checkSnapshotHead(
   expected: SnapshotPoint & { readonly clusterId: string },
 ): void {
   if (clusterId !== expected.clusterId) {
-    const message = `${path} is of cluster "${clusterId}", not "${expected.clusterId}"`;
+    const message = `${path} belongs to cluster "${clusterId}", not "${expected.clusterId}"`;
     throw new RaftError("wrong-cluster", message);
   }
   const { index, term } = snapshot.metadata;
   if (index !== expected.index || term !== expected.term) {
-    throw snapshotDamaged(path, 0, `it holds the snapshot at index ${index} of term ${term}`);
+    throw snapshotDamaged(
+      path,
+      0,
+      `the file contains the snapshot at index ${index} of term ${term}`,
+    );
   }
 }
 

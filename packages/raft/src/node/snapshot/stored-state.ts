@@ -122,7 +122,7 @@ export class StoredStateFile implements StoredState {
   #pieceAt(position: number): { readonly bytes: Uint8Array; readonly from: number } {
     if (this.#closed) throw new RaftError("stopped", "the stored state was closed");
     const place = this.#options.places.find(position);
-    if (!place) throw new RangeError(`the stored state has no byte ${position}`);
+    if (!place) throw new RangeError(`offset ${position} is outside the stored state`);
     const { offset } = place;
     const bytes = this.#cache.get(offset) ?? this.#load(place);
     this.#use(offset, bytes);

@@ -10,7 +10,7 @@ import { type Disk, errorCode } from "../disk/disk.js";
 export async function lockFolder(disk: Disk, directory: string): Promise<() => Promise<void>> {
   const unlock = await tryLockFolder(disk, directory);
   if (unlock) return unlock;
-  throw new RaftError("storage-failed", `${directory}: another process has it open`);
+  throw new RaftError("storage-failed", `${directory}: locked by another process`);
 }
 
 /** As {@link lockFolder}, but null when another process has it. */

@@ -156,7 +156,7 @@ async function startEmpty(
     return { log, snapshots, memory, hardState, snapshot: null, marks: [] };
   }
   if (options.members.length === 0) {
-    throw new RaftError("invalid-config", "members is empty: give the first members, or join");
+    throw new RaftError("invalid-config", "members is empty; list the initial members or set join");
   }
   const entries = [...options.members].sort((a, b) => a.id - b.id).map(firstEntry);
   const hardState = { term: 1, vote: 0, commit: entries.length };
@@ -227,7 +227,7 @@ async function restoreNewest(
   throw new RaftError(
     "corrupt",
     `${directory}: the log begins after index ${content.base} and no snapshot reaches it: ` +
-      (damage instanceof Error ? damage.message : "there is none"),
+      (damage instanceof Error ? damage.message : "no snapshot found"),
     { cause: damage },
   );
 }

@@ -160,7 +160,7 @@ export class GrpcServer {
     for (const { clusterId, from, to } of envelopes) {
       if (clusterId === this.#options.clusterId && to === this.#options.id && from === peer.id)
         continue;
-      throw new RaftError("wrong-cluster", "an envelope for another cluster or member");
+      throw new RaftError("wrong-cluster", "the message is for another cluster or member");
     }
     onReceived(peer.id, envelopes, bytes.length);
     const unknown: number[] = [];

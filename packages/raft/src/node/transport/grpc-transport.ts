@@ -117,5 +117,8 @@ export class GrpcTransport implements Transport {
 
 function groupId(id: number): number {
   if (Number.isSafeInteger(id) && id >= 0) return id;
-  throw new RaftError("invalid-config", `a group is a safe integer from 0 on, not ${id}`);
+  throw new RaftError(
+    "invalid-config",
+    `a group ID must be a non-negative safe integer, not ${id}`,
+  );
 }

@@ -76,12 +76,11 @@ export function agree(
   if (theirs.clusterId !== ours.clusterId) {
     throw new RaftError(
       "wrong-cluster",
-      `member ${theirs.from} is of cluster "${theirs.clusterId}", ` +
-        `member ${ours.id} of cluster "${ours.clusterId}"`,
+      `member ${theirs.from} belongs to cluster "${theirs.clusterId}", but member ${ours.id} belongs to cluster "${ours.clusterId}"`,
     );
   }
   if (theirs.to !== ours.id) {
-    const message = `member ${theirs.from} looked for member ${theirs.to} and found member ${ours.id}`;
+    const message = `member ${theirs.from} expected member ${theirs.to} but reached member ${ours.id}`;
     throw new RaftError("wrong-cluster", message);
   }
   const { minVersion, maxVersion, features } = PROTOCOL;
@@ -89,8 +88,7 @@ export function agree(
   if (version < Math.max(theirs.minVersion, minVersion)) {
     throw new RaftError(
       "invalid-config",
-      `member ${theirs.from} speaks versions ${theirs.minVersion} to ${theirs.maxVersion} of the ` +
-        `wire, member ${ours.id} ${minVersion} to ${maxVersion}`,
+      `member ${theirs.from} supports protocol versions ${theirs.minVersion} to ${theirs.maxVersion}, but member ${ours.id} supports ${minVersion} to ${maxVersion}`,
     );
   }
   return { version, features: theirs.features & features };

@@ -101,7 +101,10 @@ class MemoryTransport implements Transport {
 
   constructor(id: NodeId, group: number, network: MemoryNetwork, clock: Clock) {
     if (!Number.isSafeInteger(group) || group < 0) {
-      throw new RaftError("invalid-config", `a group is a safe integer from 0 on, not ${group}`);
+      throw new RaftError(
+        "invalid-config",
+        `a group ID must be a non-negative safe integer, not ${group}`,
+      );
     }
     this.id = id;
     this.group = group;
@@ -194,7 +197,8 @@ class MemoryTransport implements Transport {
     const turn = (): Promise<void> => new Promise((resolve) => soon(this.#clock, resolve));
     const check = (): void => {
       const open = this.#network.route(message, this.group) === target;
-      if (!open || this.#handlers !== source) throw new RaftError("unavailable", "the way is cut");
+      if (!open || this.#handlers !== source)
+        throw new RaftError("unavailable", "the network is partitioned");
     };
     const chunks = async function* (): AsyncGenerator<Uint8Array> {
       for await (const chunk of source.openSnapshot(index, from)) {

@@ -116,12 +116,14 @@ export class PeerStream {
     if (code === status.FAILED_PRECONDITION) return new RaftError("wrong-cluster", details);
     const at = `the member at ${this.#options.address}`;
     if (code === status.UNAUTHENTICATED) {
-      return new RaftError("bad-certificate", `${at} refuses this one: ${details}`);
+      return new RaftError("bad-certificate", `${at} rejected this member: ${details}`);
     }
     // gRPC has a failed handshake among its reasons to be unavailable, and only in words.
     const [, why] =
       /Last error: Error(?: \[\w+\])?: (.*certificate.*?)\.? Resolution/.exec(details) ?? [];
-    return why === undefined ? null : new RaftError("bad-certificate", `${at} is refused: ${why}`);
+    return why === undefined
+      ? null
+      : new RaftError("bad-certificate", `${at} was rejected: ${why}`);
   }
 
   #hello(): Buffer {
@@ -147,7 +149,10 @@ export class PeerStream {
     const theirs = decodeHello(bytes);
     const agreement = agree(theirs, { clusterId, id });
     if (theirs.from === peer) return agreement;
-    throw new RaftError("wrong-cluster", `at ${address} is member ${theirs.from}, not ${peer}`);
+    throw new RaftError(
+      "wrong-cluster",
+      `the member at ${address} has ID ${theirs.from}, not ${peer}`,
+    );
   }
 
   /** Where it cannot be had, messages go over gRPC; where it breaks later, so does the whole. */

@@ -18,7 +18,7 @@ export function idOf(entry: Entry): ProposalId {
   if (entry.type === EntryType.Normal) return unwrapCommand(entry.data, entry.index).id;
   const { id } = decodeChangeContext(decodeConfChange(entry.data, entry.type).context);
   if (id) return id;
-  throw new RaftError("corrupt", "a membership change was proposed by nobody");
+  throw new RaftError("corrupt", "a membership change has no proposer");
 }
 
 /*

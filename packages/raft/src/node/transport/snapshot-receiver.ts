@@ -64,7 +64,7 @@ export class SnapshotReceiver {
     if (resumes) call.write(encodeHello(helloOf(clusterId, id, hello.from)));
     const { group, messages } = decodeEnvelope(Uint8Array.from(await next("the message")));
     const handlers = handlersOf(group);
-    if (!handlers) throw refusal(status.NOT_FOUND, `group ${group} is not here`);
+    if (!handlers) throw refusal(status.NOT_FOUND, `unknown group ${group}`);
     const message = snapshotMessage(messages);
     const incoming: Incoming = { from: hello.from, term: message.term, abort, ended };
     await this.#admit(group, incoming);
@@ -109,17 +109,17 @@ export class SnapshotReceiver {
   async #admit(group: number, incoming: Incoming): Promise<void> {
     const current = this.#incoming.get(group);
     if (!current && this.#incoming.size >= MAX_INCOMING) {
-      throw refusal(status.UNAVAILABLE, `not now: ${MAX_INCOMING} snapshots are coming in`);
+      throw refusal(status.UNAVAILABLE, `busy: ${MAX_INCOMING} snapshots are being received`);
     }
     if (current && current.from !== incoming.from && current.term >= incoming.term) {
-      throw refusal(status.UNAVAILABLE, "not now: another snapshot is coming in");
+      throw refusal(status.UNAVAILABLE, "busy: another snapshot is being received");
     }
     this.#incoming.set(group, incoming);
     if (!current) return;
-    current.abort(new RaftError("snapshot-out-of-date", "another snapshot took its place"));
+    current.abort(new RaftError("snapshot-out-of-date", "superseded by another snapshot"));
     await current.ended;
     if (this.#incoming.get(group) === incoming) return;
-    throw new RaftError("snapshot-out-of-date", "another snapshot took its place");
+    throw new RaftError("snapshot-out-of-date", "superseded by another snapshot");
   }
 }
 
@@ -138,9 +138,9 @@ async function* fileBytes(
   let due = from;
   for (;;) {
     const { offset, bytes, whole } = decodeChunk(await next("the end of the file"));
-    if (offset !== due) throw new TypeError(`offset ${offset} where ${due} was due`);
+    if (offset !== due) throw new TypeError(`received offset ${offset}, expected ${due}`);
     if (bytes.length === 0) return;
-    if (!whole && !want) throw new TypeError(`the chunk at ${offset} was damaged on its way`);
+    if (!whole && !want) throw new TypeError(`the chunk at ${offset} was damaged in transit`);
     if (whole) {
       due += bytes.length;
       yield bytes;

@@ -66,7 +66,9 @@ async function sendWanted(
       const wanted = decodeWanted(await answers.next());
       if (wanted === after) offset = after;
       else if (wanted !== offset || attempt === ATTEMPTS) {
-        throw new Error(`the peer wants the file from ${wanted} on after ${offset} to ${after}`);
+        throw new Error(
+          `the peer requested offset ${wanted} after bytes ${offset} to ${after} were sent`,
+        );
       }
     }
   }
@@ -137,7 +139,7 @@ class Answers {
     const bytes = this.#unread.shift();
     if (bytes) return bytes;
     this.check();
-    throw new Error("the peer says nothing");
+    throw new Error("the peer is not responding");
   }
 
   /** Resolves once the peer has stored it all, however long that takes. */

@@ -58,7 +58,7 @@ function envelopeFields(envelope: Envelope, version: number): unknown[] {
 function envelopeFromFields(value: unknown): Envelope {
   const fields = asArray(value, 6, "envelope");
   const group = asNumber(fields[2], "group");
-  if (group < 0) throw new TypeError(`group ${group} is no group`);
+  if (group < 0) throw new TypeError(`invalid group ID ${group}`);
   return {
     clusterId: asString(fields[1], "cluster id"),
     group,

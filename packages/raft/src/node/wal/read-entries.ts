@@ -18,7 +18,7 @@ export function readEntries(disk: Disk, stretch: Stretch, index: number): Entry[
   return offsets.map((offset, at) => {
     const frame = readFrame(bytes.subarray(0, length), offset - from, nonce);
     if (frame?.type !== FrameType.Entry || frame.index !== index + at) {
-      const what = `entry ${index + at}, which was written here, is damaged`;
+      const what = `entry ${index + at} is damaged`;
       throw damageError({ file: path, offset, index: index + at - 1, kind: "corrupt", what });
     }
     const { term, detail, payload } = frame;

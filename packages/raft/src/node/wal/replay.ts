@@ -144,7 +144,7 @@ export class WalReplay {
         const commit = findCommit(bytes, batch.at, head.nonce);
         const place = { begun: end, at: batch.at, commit };
         torn = newest && end > 0 && (commit < 0 || lacksSectors(bytes, place, head.nonce));
-        if (torn) this.#report("torn", path, end, "a batch was not written to its end");
+        if (torn) this.#report("torn", path, end, "incomplete batch");
         else this.#refuse(path, batch.at, commit, end);
         if (torn || commit < 0) break;
         end = this.#skip(bytes, commit, head.nonce);
@@ -199,9 +199,9 @@ export class WalReplay {
     const length = batch.at - begun;
     const wrong =
       commit.term !== length
-        ? `a batch of ${commit.term} bytes was written, ${length} are there`
+        ? `the batch should have ${commit.term} bytes but has ${length}`
         : commit.detail !== 0 && commit.detail !== batch.order
-          ? "frames of this batch are not those that were written, or not in their order"
+          ? "the frames of this batch were altered or reordered"
           : this.#batch !== 0 && commit.index !== this.#batch + 1
             ? `batch ${commit.index} follows batch ${this.#batch}`
             : null;
@@ -219,7 +219,7 @@ export class WalReplay {
   /** Returns what is wrong with it, or null. */
   #apply(frame: Frame, file: SegmentFile, at: number): string | null {
     if (!Number.isSafeInteger(frame.term) || !Number.isSafeInteger(frame.index)) {
-      return "a term or an index is impossible";
+      return "invalid term or index";
     }
     switch (frame.type) {
       case FrameType.Entry:
@@ -237,7 +237,7 @@ export class WalReplay {
   #setHardState({ term, index, payload }: Frame): string | null {
     if (payload.length < 8) return "a hard state has no vote";
     const vote = getUint64(new DataView(payload.buffer, payload.byteOffset, payload.length), 0);
-    if (!Number.isSafeInteger(vote)) return "a vote is impossible";
+    if (!Number.isSafeInteger(vote)) return "invalid vote";
     this.#hardState = { term, vote, commit: index };
     return null;
   }

@@ -22,7 +22,7 @@ const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
 /** What to do about files that an earlier release wrote. */
 export const OLDER_RELEASE: string =
-  "an older release wrote it, and it is not damaged; save a snapshot with that one, and restore it with this";
+  "written by an older release, not damaged; save a snapshot with that release and restore it with this one";
 
 /** A preallocated file of the log. */
 export interface Segment {
@@ -100,7 +100,7 @@ export function readHead(
   const frame = readFrame(bytes, 0, null);
   if (!frame || frame.type !== FrameType.Segment || frame.payload.length < 4) {
     const earlier = earlierVersion(bytes);
-    const what = earlier === null ? "the segment's head is damaged" : otherLayout(earlier);
+    const what = earlier === null ? "the segment header is damaged" : otherLayout(earlier);
     return { offset: 0, what };
   }
   const { payload } = frame;
@@ -112,9 +112,10 @@ export function readHead(
   const [id, named, size] = [getUint64(view, 8), getUint64(view, 16), getUint64(view, 24)];
   const { index: lastIndex, term: lastTerm } = frame;
   if (![id, named, size, lastIndex, lastTerm].every(Number.isSafeInteger)) {
-    return { offset: 0, what: "a number in the segment's head is impossible" };
+    return { offset: 0, what: "invalid number in the segment header" };
   }
-  if (named !== sequence) return { offset: 0, what: `this is segment ${named}, renamed` };
+  if (named !== sequence)
+    return { offset: 0, what: `the file was renamed: its header says segment ${named}` };
   if (size !== bytes.length) {
     return { offset: bytes.length, what: `the file has ${bytes.length} of ${size} bytes` };
   }
@@ -134,7 +135,9 @@ function earlierVersion(bytes: Uint8Array): number | null {
 
 function otherLayout(version: number): string {
   const what = `layout version ${version}; this program reads ${WAL_VERSION}`;
-  return version > WAL_VERSION ? `${what}: a newer release wrote it` : `${what}: ${OLDER_RELEASE}`;
+  return version > WAL_VERSION
+    ? `${what}: written by a newer release`
+    : `${what}: ${OLDER_RELEASE}`;
 }
 
 /** @throws RaftError `wrong-cluster` */

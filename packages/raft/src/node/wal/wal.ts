@@ -176,7 +176,7 @@ export class Wal implements DurableLog {
     if (stretch) return readEntries(this.#options.disk, stretch, low);
     throw new RaftError(
       "compacted",
-      `${this.#options.directory}: entry ${low} is not here any more`,
+      `${this.#options.directory}: entry ${low} is no longer available`,
     );
   }
 

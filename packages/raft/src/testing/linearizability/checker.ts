@@ -105,7 +105,8 @@ export function isLinearizable<State, Input, Output>(
   options: CheckOptions = {},
 ): boolean {
   const { result } = checkHistory(model, history, options);
-  if (result === "unknown") throw new RangeError("the history is too wide to be decided");
+  if (result === "unknown")
+    throw new RangeError("the history has too many concurrent operations to check");
   return result === "linearizable";
 }
 

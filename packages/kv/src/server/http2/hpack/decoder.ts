@@ -38,7 +38,7 @@ export class HpackDecoder {
         this.#insert(field);
         take(field);
       } else if (first & 0x20) {
-        if (!mayResize) throw new HpackError("the table's size changes within a block");
+        if (!mayResize) throw new HpackError("table size update in the middle of a header block");
         this.#resize(this.#integer(5));
         continue;
       } else take(this.#literal(4));
@@ -51,7 +51,7 @@ export class HpackDecoder {
       index <= STATIC_FIELDS.length
         ? STATIC_FIELDS[index - 1]
         : this.#table[index - STATIC_FIELDS.length - 1];
-    if (field === undefined) throw new HpackError(`no header has the index ${index}`);
+    if (field === undefined) throw new HpackError(`invalid header index ${index}`);
     return field;
   }
 
@@ -72,11 +72,11 @@ export class HpackDecoder {
       value += (byte & 0x7f) * scale;
       if (byte < 0x80) return value;
     }
-    throw new HpackError("a number is too large, or without end");
+    throw new HpackError("integer is too large or truncated");
   }
 
   #string(): string {
-    if (this.#at >= this.#end) throw new HpackError("a header is cut");
+    if (this.#at >= this.#end) throw new HpackError("truncated header");
     const isHuffman = ((this.#bytes[this.#at] as number) & 0x80) !== 0;
     const length = this.#integer(7);
     const start = this.#at;
@@ -94,7 +94,8 @@ export class HpackDecoder {
   }
 
   #resize(size: number): void {
-    if (size > TABLE_BYTES) throw new HpackError(`a table of ${size} bytes, of ${TABLE_BYTES}`);
+    if (size > TABLE_BYTES)
+      throw new HpackError(`table size ${size} exceeds the limit of ${TABLE_BYTES} bytes`);
     this.changes++;
     this.#maxSize = size;
     this.#evict();

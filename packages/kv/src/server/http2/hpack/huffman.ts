@@ -76,13 +76,13 @@ export function decodeHuffman(bytes: Uint8Array, start: number, end: number): st
         node = next;
         continue;
       }
-      if (~next === END_OF_STRING) throw new HpackError("a string's end is within it");
+      if (~next === END_OF_STRING) throw new HpackError("EOS symbol inside a Huffman string");
       scratch[length++] = ~next;
       node = 0;
       pending = 0;
       ones = true;
     }
   }
-  if (pending > PADDING_BITS_MAX || !ones) throw new HpackError("a string's padding is none");
+  if (pending > PADDING_BITS_MAX || !ones) throw new HpackError("invalid Huffman padding");
   return scratch.toString("latin1", 0, length);
 }
