@@ -107,10 +107,11 @@ describe.skipIf(!process.env["BENCH"])("benchmarks", { timeout: 900_000 }, () =>
       for (const [i, host] of plain.entries()) {
         await sh(
           host,
-          `ip netns add c; ip link add name br type bridge; ip link set br up
+          `ip netns add c; ip link add name sw0 type bridge; ip link set sw0 up
+          sysctl -qw net.bridge.bridge-nf-call-iptables=0 || true
           ip link add name vx type vxlan id 7 remote ${plain[1 - i].ip} dstport 4789 dev eth0
           ip link add name ve mtu 1450 type veth peer name eth0 mtu 1450 netns c
-          ip link set vx master br up; ip link set ve master br up
+          ip link set vx master sw0 up; ip link set ve master sw0 up
           ip -n c address add 192.168.9.${i + 1}/24 dev eth0; ip -n c link set eth0 up`,
         );
       }

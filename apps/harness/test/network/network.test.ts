@@ -52,15 +52,15 @@ describe.skipIf(!canRunNetworkCluster)("the container network of a manager and t
       // A kernel with WireGuard would otherwise choose it from the start.
       ...(name === "n1" ? ["--network-backend=vxlan"] : []),
     ];
-    cluster = await startNetworkCluster({ workers: 2, flags });
+    const prepare = ({ host }: NetworkMachine) =>
+      runOn(host, "ip", "route", "add", "10.210.7.0/24", "dev", "eth0");
+    cluster = await startNetworkCluster({ workers: 2, flags, prepare });
     [n1, n2, n3] = cluster.machines;
     await cluster.buildBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   it("leaves the hosts alone until a container needs it, and then avoids their networks", async () => {
-    await runOn(n1.host, "ip", "route", "add", "10.210.7.0/24", "dev", "eth0");
-    await n1.restartDaemon();
     await waitFor("all machines", async () => (await n1.api.network()).machines.length === 3);
     for (const machine of cluster.machines) expect(await footprint(machine)).toBeNull();
 
