@@ -35,7 +35,7 @@ export interface MachineNetworkOptions extends RecordTarget {
   readonly log: Logger;
 }
 
-/** A container to connect. Without networks it has outbound access only, and the cluster does not list it. */
+/** A container to connect. */
 export interface AttachRequest
   extends Partial<Pick<ContainerSection, "publishedPorts" | "links" | "instanceNames">> {
   readonly name: string;
@@ -158,7 +158,9 @@ export class MachineNetwork {
     this.#reserving = reserved.catch(() => undefined);
     try {
       const record = await reserved;
+      // Creating the namespace takes longest, so it starts first.
       const steps = [host.connect({ ...record, networks: [] }), kernel.sync()];
+      this.#wake();
       await Promise.allSettled(steps);
       await Promise.all(steps);
       return this.#prepared(host, record.address);
@@ -335,7 +337,7 @@ export class MachineNetwork {
     const links = [...(request.links ?? [])];
     const record = { address, networks, names, links, ports, healthy: false };
     this.#attachments.lastAddress = address;
-    this.#set(request.name, record);
+    this.#save(request.name, record);
     return record;
   }
 
@@ -352,13 +354,17 @@ export class MachineNetwork {
   }
 
   #set(unit: string, record: Records["attachment"] | undefined): void {
+    this.#save(unit, record);
+    this.#wake();
+  }
+
+  #save(unit: string, record: Records["attachment"] | undefined): void {
     try {
       this.#attachments.set(unit, record);
     } catch (error) {
       // A full disk must not stop containers. The next daemon falls back on the store's records.
       this.#options.log.warn({ reason: messageOf(error) }, "cannot save the attachments");
     }
-    this.#wake();
     this.#notify();
   }
 

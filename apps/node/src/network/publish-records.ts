@@ -44,7 +44,6 @@ export async function publishRecords(
       .map(keyOf)
       .map(deleteOp),
     ...[...attachments]
-      .filter(([unit, { networks }]) => networks.length > 0 || stored.has(unit))
       .filter(([unit, record]) => !isDeepStrictEqual(stored.get(unit), record))
       .map(([unit, record]) => putOp(keyOf(unit), encodeRecord("attachment", record))),
   ];

@@ -51,6 +51,7 @@ export function planFirewall(state: HostState): string {
   return [`add ${table}`, `flush ${table}`, `${table} {`, ...chains, "}", ""].join("\n");
 }
 
+/** These chains see every packet, so each starts with the rules that accept bulk traffic. */
 function filterChains(facts: Facts): string[] {
   const { range, subnet, gateway, local, peers } = facts;
   const sources = local.map(({ address }) => `"${vethName(address)}" . ${address}`);
@@ -58,21 +59,21 @@ function filterChains(facts: Facts): string[] {
   const endpoints = facts.backend === "vxlan" ? peers.map(({ endpoint }) => endpoint) : [];
   return [
     baseChain("sources", "filter hook prerouting priority raw", [
-      // route_localnet, which ports published on loopback need, would expose the host's loopback.
-      ...ifAny(sources, (set) => `iifname . ip saddr ${set} ip daddr != 127.0.0.0/8 accept`),
-      `iifname ${TUNNEL} ip saddr ${range} ip daddr ${subnet} ip saddr != ${subnet} accept`,
-      `iifname ${ANY_LINK} drop`,
+      `iifname ${ANY_LINK} goto own_sources`,
+      ...ifAny(endpoints, (set) => `${tunnel} ip saddr ${set} notrack accept`),
       `iif != "lo" ip saddr ${range} drop`,
       `iif != "lo" ip daddr ${range} drop`,
-      ...ifAny(endpoints, (set) => `${tunnel} ip saddr ${set} notrack accept`),
     ]),
-    baseChain("tunnel_out", "filter hook output priority raw", [
-      ...ifAny(endpoints, (set) => `${tunnel} ip daddr ${set} notrack`),
+    chain("own_sources", [
+      `iifname ${TUNNEL} ip saddr ${range} ip daddr ${subnet} ip saddr != ${subnet} accept`,
+      // route_localnet, which ports published on loopback need, would expose the host's loopback.
+      ...ifAny(sources, (set) => `iifname . ip saddr ${set} ip daddr != 127.0.0.0/8 accept`),
+      "drop",
     ]),
     // It runs before other firewalls, so that it answers probes even if they drop them.
     baseChain("input", "filter hook input priority filter - 10", [
-      `iifname ${ANY_LINK} goto to_host`,
       ...ifAny(endpoints, (set) => `${tunnel} ip saddr ${set} accept`),
+      `iifname ${ANY_LINK} goto to_host`,
       ...(endpoints.length > 0 ? [`${tunnel} ct direction reply accept`, `${tunnel} drop`] : []),
     ]),
     baseChain("forward", "filter hook forward priority filter - 10", [
@@ -85,8 +86,8 @@ function filterChains(facts: Facts): string[] {
       `oifname ${VETH} ct status dnat accept`,
       "drop",
     ]),
-    baseChain("output", "filter hook output priority filter - 10", [
-      `ip daddr ${serviceRange(range)} goto refuse`,
+    baseChain("outgoing", "filter hook output priority raw", [
+      ...ifAny(endpoints, (set) => `${tunnel} ip daddr ${set} notrack accept`),
       // While the DNS server restarts, a resolver retries after silence but gives up after a refusal.
       // Bit 240 is the destination port of the datagram that the ICMP message quotes.
       `ip saddr ${gateway} icmp type destination-unreachable @th,240,16 ${DNS_PORT} drop`,
@@ -95,7 +96,7 @@ function filterChains(facts: Facts): string[] {
 }
 
 function natChains({ range, subnet, gateway, local }: Facts): string[] {
-  const toServices = `ip daddr ${serviceRange(range)} goto services`;
+  const toServices = `ip daddr ${serviceRange(range)} jump services`;
   const toPublished = "fib daddr type local goto published";
   const dns = `ip daddr ${gateway} meta l4proto { tcp, udp } th dport 53`;
   const hairpins = local.map(({ address }) => `${address} . ${address}`);
@@ -105,7 +106,11 @@ function natChains({ range, subnet, gateway, local }: Facts): string[] {
       `${dns} dnat ip to ${gateway}:${DNS_PORT}`,
       `iifname != ${TUNNEL} ip daddr != 127.0.0.0/8 ${toPublished}`,
     ]),
-    baseChain("nat_output", "nat hook output priority -110", [toServices, toPublished]),
+    baseChain("nat_output", "nat hook output priority -110", [
+      toServices,
+      `ip daddr ${serviceRange(range)} goto refuse`,
+      toPublished,
+    ]),
     baseChain("nat_postrouting", "nat hook postrouting priority 90", [
       `ip saddr ${subnet} ip daddr != ${range} oif != "lo" masquerade`,
       ...ifAny(hairpins, (set) => `ip saddr . ip daddr ${set} snat ip to ${gateway}`),
