@@ -35,12 +35,6 @@ export function serviceAddress(
   return view.records.serviceAddress.get(`${network}/${alias}`)?.value.address;
 }
 
-/** Returns a machine's own address on the container network: the first of its subnet. */
-export function gatewayOf(view: NetworkView, machine: string): string | undefined {
-  const prefix = subnetPrefix(view, machine);
-  return prefix && `${prefix}1`;
-}
-
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
 export function networkRevision({ records }: NetworkView): string {
   const { networkSettings, subnet, networkPeer, attachment, serviceAddress } = records;
