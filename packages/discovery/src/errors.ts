@@ -1,8 +1,8 @@
-/** What can go wrong in discovery. */
+/** The codes of a {@link DiscoveryError}. */
 export type DiscoveryErrorCode =
   /** A service, domain, host, port, weight or TTL that cannot be published; nothing was written. */
   | "invalid-argument"
-  /** The store gave no answer in time, or an error; see `cause`. Worth trying again. */
+  /** The store timed out or returned an error; see `cause`. A retry may succeed. */
   | "store-unavailable"
   /** A registration's lease ran out or was revoked by someone else. */
   | "lease-lost"
@@ -10,15 +10,15 @@ export type DiscoveryErrorCode =
   | "unhealthy"
   /** A request was made to a service that has no endpoint. */
   | "no-endpoint"
-  /** Another process has the port. */
+  /** The port is in use. */
   | "address-in-use"
-  /** The system refuses to listen there: no such address, or no right to a low port. */
+  /** Listening failed, for example on a nonexistent address or a privileged port. */
   | "listen-failed";
 
 const BRAND = Symbol.for("@flotilla/discovery.DiscoveryError");
 
 /**
- * The one error class of `@flotilla/discovery`; tell cases apart by `code`.
+ * The error class of `@flotilla/discovery`. Use `code` to distinguish cases.
  *
  * @example
  * ```ts
@@ -28,7 +28,7 @@ const BRAND = Symbol.for("@flotilla/discovery.DiscoveryError");
  * ```
  */
 export class DiscoveryError extends Error {
-  /** Which case it is; `message` is for people and may change. */
+  /** Identifies the error. `message` is for humans and may change. */
   readonly code: DiscoveryErrorCode;
 
   constructor(code: DiscoveryErrorCode, message: string, options?: ErrorOptions) {

@@ -1,6 +1,6 @@
 /**
- * The store as discovery needs it: a structural port that `@flotilla/kv`'s in-process store and
- * its client both fulfil, and anything else of this shape.
+ * The store interface that discovery needs. It is structural: `@flotilla/kv`'s in-process store and
+ * its client both match it.
  */
 export interface KeyValue {
   range(

@@ -8,7 +8,7 @@ import { DiscoveryError } from "./errors.js";
  */
 const ROOT = "/skydns";
 
-/** The domain of services that name no other. */
+/** The domain used if none is specified. */
 export const DEFAULT_DOMAIN = "flotilla.local";
 
 /**
@@ -29,9 +29,9 @@ export function domainPrefix(domain: string): string {
 }
 
 /**
- * The prefix of all endpoints of a service; a dotted service is a deeper name.
+ * Returns the key prefix of a service's endpoints. Dots in the name add levels.
  *
- * @throws DiscoveryError "invalid-argument" for what is no DNS name (RFC 1035, section 2.3.1)
+ * @throws DiscoveryError "invalid-argument" if it is not a valid DNS name (RFC 1035 §2.3.1)
  *
  * @example
  * ```ts
@@ -43,9 +43,9 @@ export function servicePrefix(service: string, domain: string = DEFAULT_DOMAIN):
 }
 
 /**
- * The key of one endpoint.
+ * Returns the key of one endpoint.
  *
- * @throws DiscoveryError "invalid-argument" for what is no DNS name
+ * @throws DiscoveryError "invalid-argument" if the service or domain is not a valid DNS name
  *
  * @example
  * ```ts
@@ -57,8 +57,9 @@ export function instanceKey(service: string, id: string, domain: string = DEFAUL
 }
 
 /**
- * An endpoint's ID as one DNS label: as it is if it can be, else with what cannot stand in a label
- * as `-` and a hash that keeps different IDs apart (`web@1.service` → `web-1-service-8c6c2a1f`).
+ * Converts an endpoint ID to a DNS label. A valid label is returned unchanged. Otherwise invalid
+ * characters become `-`, and a hash keeps different IDs distinct (`web@1.service` →
+ * `web-1-service-8c6c2a1f`).
  *
  * @example
  * ```ts

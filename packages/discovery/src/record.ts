@@ -1,7 +1,7 @@
 import { isIPv6 } from "node:net";
 import type { KeyValue } from "./key-value.js";
 
-/** What an endpoint speaks: the `_tcp` or `_udp` of its SRV name. */
+/** An endpoint's transport protocol: the `_tcp` or `_udp` of its SRV name. */
 export type Protocol = "tcp" | "udp";
 
 /** Settings that a service publishes for its dependants, such as a connection string. Not secret. */
@@ -13,12 +13,12 @@ export interface Endpoint {
   readonly id: string;
   /** An IP address or a host name. */
   readonly host: string;
-  /** 0 when the record names none. */
+  /** 0 if the record has no port. */
   readonly port: number;
   readonly protocol: Protocol;
-  /** As SRV (RFC 2782): lower comes first. */
+  /** SRV priority (RFC 2782). Lower values are preferred. */
   readonly priority: number;
-  /** As SRV: the share among those of equal priority. */
+  /** SRV weight among endpoints of equal priority. */
   readonly weight: number;
   readonly text?: string;
   readonly config?: ServiceConfig;
@@ -26,14 +26,14 @@ export interface Endpoint {
 
 /** SkyDNS's service record, with its defaults applied. */
 export interface ServiceRecord {
-  /** Undefined where the writer gave no ID of its own: then it is the last part of the key. */
+  /** Undefined if the writer set no ID. The last part of the key is then the ID. */
   readonly id?: string;
   readonly host: string;
   readonly port: number;
   readonly protocol: Protocol;
   readonly priority: number;
   readonly weight: number;
-  /** Seconds, undefined when the record says nothing. */
+  /** TTL in seconds, if the record has one. */
   readonly ttl?: number;
   readonly text?: string;
   readonly config?: ServiceConfig;

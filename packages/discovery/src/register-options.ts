@@ -8,9 +8,9 @@ export const DEFAULT_TTL_SECONDS = 10;
 const TTL_SECONDS_MAX = 86_400;
 const TEXT_BYTES_MAX = 4_096;
 
-/** What to publish of an endpoint, and for how long without a sign of life. */
+/** Options of {@link register}. */
 export interface RegisterOptions {
-  /** A DNS label; dots make deeper names. */
+  /** A DNS label, or several separated by dots. */
   readonly service: string;
   /** Unique within the service; any text. */
   readonly id: string;
@@ -19,15 +19,15 @@ export interface RegisterOptions {
   readonly port: number;
   /** "tcp" by default. */
   readonly protocol?: Protocol;
-  /** SRV priority: lower comes first; 10 by default. */
+  /** SRV priority. Lower values are preferred; 10 by default. */
   readonly priority?: number;
-  /** SRV weight: the share among equals; 100 by default. */
+  /** SRV weight among endpoints of equal priority; 100 by default. */
   readonly weight?: number;
-  /** The endpoint is gone this long after its process died; 10 by default, renewed at a third. */
+  /** Lease TTL in seconds; 10 by default. The lease is renewed every third of this time. */
   readonly ttlSeconds?: number;
   /**
-   * How many labels, from the left, are left out of the name that SRV and PTR give: 0 by default. With 1 the ID
-   * tells endpoints apart in the store, and nowhere else.
+   * Number of leading labels to omit from the name in SRV and PTR answers; 0 by default. With 1,
+   * the ID appears only in the store.
    */
   readonly targetStrip?: number;
   /** Served as TXT; up to 4,096 bytes. */
@@ -37,16 +37,16 @@ export interface RegisterOptions {
   /** "flotilla.local" by default. */
   readonly domain?: string;
   /**
-   * Says whether the endpoint can be used, by rejecting when it cannot: asked before it is published, and with
-   * each renewal. An endpoint that fails, or takes longer than a third of the TTL, is taken back (`onLost`
-   * with "unhealthy") until it passes again.
+   * Health check, run before the endpoint is published and at each renewal. If it rejects or takes
+   * longer than a third of the TTL, the endpoint is withdrawn (`onLost` with "unhealthy") until it
+   * passes again.
    */
   readonly check?: (signal: AbortSignal) => Promise<unknown>;
-  /** The endpoint is in the store, for the first time or again. What it throws is ignored. */
+  /** Called each time the endpoint is published. Exceptions are ignored. */
   readonly onRegistered?: () => void;
-  /** The lease was lost or could not be renewed in time; registration goes on by itself. */
+  /** Called if the lease is lost or not renewed in time. Registration is retried automatically. */
   readonly onLost?: (reason: DiscoveryError) => void;
-  /** Deregisters. */
+  /** Aborting deregisters the endpoint. */
   readonly signal?: AbortSignal;
 }
 

@@ -9,14 +9,14 @@ import { codeOf, inTime, messageOf, withDeadline } from "./store/deadline.js";
 
 const CALL_TIMEOUT_MS = 5_000;
 
-/** An endpoint that is kept in the store until it is taken back. */
+/** An endpoint that stays in the store until it is deregistered. */
 export interface Registration extends AsyncDisposable {
   readonly key: string;
-  /** The endpoint is in the store, as far as this process can know. */
+  /** True if the endpoint is in the store, as far as this process knows. */
   readonly registered: boolean;
-  /** Why the last try to publish or renew it failed; undefined when it did not. */
+  /** The error of the last attempt to publish or renew, or undefined if it succeeded. */
   readonly problem: DiscoveryError | undefined;
-  /** Resolves when it is; rejects when it was deregistered before. */
+  /** Resolves once the endpoint is registered. Rejects if it is deregistered first. */
   ready(): Promise<void>;
   /**
    * Replaces the published configuration. Resolves once it is stored, or at once while the endpoint
@@ -24,17 +24,16 @@ export interface Registration extends AsyncDisposable {
    */
   setConfig(config: ServiceConfig): Promise<void>;
   /**
-   * Takes the endpoint back by revoking its lease. Never rejects: when the store is away it waits
-   * up to 5 s, and the lease ends by itself after its TTL.
+   * Removes the endpoint by revoking its lease. Never rejects. If the store is unavailable, it
+   * waits up to 5 s and leaves the lease to expire.
    */
   deregister(): Promise<void>;
 }
 
 /**
- * Publishes an endpoint under a lease of its own and keeps it there: renewed at a third of the TTL,
- * granted and written anew when the lease is lost, tried again with waits of 0.1 to 5 s while the
- * store is away. Resolves after the first try, whether the store was there or not (`registered` and
- * `problem` tell; `ready()` waits).
+ * Publishes an endpoint under its own lease and keeps it registered. A lost lease is replaced, and
+ * failed requests are retried with a backoff of 0.1 to 5 s. Resolves after the first attempt, even
+ * if it failed: check `registered` and `problem`, or await `ready()`.
  *
  * @throws DiscoveryError "invalid-argument", before anything is written.
  * @example

@@ -6,7 +6,7 @@ import { withDeadline } from "./store/deadline.js";
 
 const TIMEOUT_MS = 5_000;
 
-/** Where to look, and what gives it up. */
+/** Options of {@link resolve}. */
 export interface ResolveOptions {
   /** "flotilla.local" by default. */
   readonly domain?: string;
@@ -14,8 +14,8 @@ export interface ResolveOptions {
 }
 
 /**
- * The endpoints of a service now, by priority, then key: one read of the store. Those who ask again
- * and again use `watchService`.
+ * Reads a service's endpoints once, sorted by priority and then key. For repeated lookups, use
+ * `watchService`.
  *
  * @throws DiscoveryError "store-unavailable" after 5 s at the latest; "invalid-argument".
  *

@@ -4,7 +4,7 @@ import { type Endpoint, endpointsOf } from "./record.js";
 import { checkStore } from "./store/check-store.js";
 import { RecordCache } from "./store/record-cache.js";
 
-/** Where to look, and until when. */
+/** Options of {@link watchService}. */
 export interface WatchServiceOptions {
   readonly signal?: AbortSignal;
   /** "flotilla.local" by default. */
@@ -14,28 +14,27 @@ export interface WatchServiceOptions {
 /** All endpoints of a service at one moment. */
 export interface ServiceSnapshot {
   readonly service: string;
-  /** By priority, then key. */
+  /** Sorted by priority and then key. */
   readonly endpoints: readonly Endpoint[];
   /** The store's revision. */
   readonly revision: number;
-  /** True while the store is away: these are the last that it told. */
+  /** True while the store is unavailable and these are the last known endpoints. */
   readonly stale: boolean;
   /** How long ago the store last confirmed them, in milliseconds; 0 unless stale. */
   readonly ageMs: number;
 }
 
 /**
- * Follows a service: the endpoints as soon as the store tells them, then again whenever they change
- * or the store goes away or comes back (`stale`). Nothing is told twice. A reader that is slow gets
- * the newest state when it asks, never a queue of old ones. Ends when `signal` aborts or the loop is
- * left; it never throws for a store that is away.
+ * Yields a service's endpoints once they are loaded, and again whenever they or `stale` change. A
+ * slow consumer gets only the newest state. Iteration ends when `signal` aborts or the loop exits.
+ * It never throws because the store is unavailable.
  *
  * @throws DiscoveryError "invalid-argument" at once.
  * @example
  * ```ts
  * for await (const { endpoints, stale } of watchService(store, "web", { signal })) {
  *   balancer.use(endpoints);
- *   if (stale) log.warn("the store is away: going on with what is known");
+ *   if (stale) log.warn("store unavailable; using the last known endpoints");
  * }
  * ```
  */

@@ -15,29 +15,31 @@ const BODY_BYTES_MAX = 16 * 1024;
 const KEY_NOT_FOUND = 100;
 const KEY_EXISTS = 105;
 
-/** Where a discovery service listens. */
+/** Options of {@link startDiscoveryService}. */
 export interface DiscoveryServiceOptions {
   /** "127.0.0.1" by default. */
   readonly host?: string;
-  /** 0 (the default) is a free one. */
+  /** The default, 0, picks a free port. */
   readonly port?: number;
-  /** Told of each member that comes: `name=peer-url`, and how many of its cluster there are now. */
+  /** Called when a member registers, with its `name=peer-url` and its cluster's member count. */
   readonly onMember?: (member: string, count: number, size: number) => void;
 }
 
-/** A discovery service that runs. `close` (or `await using`) frees the port and forgets all tokens. */
+/**
+ * A running discovery service. `close` (or `await using`) frees the port and discards all tokens.
+ */
 export interface DiscoveryService extends AsyncDisposable {
-  /** `http://HOST:PORT`; `GET /new?size=3` there makes a token too. */
+  /** `http://HOST:PORT`. `GET /new?size=3` on this URL also creates a token. */
   readonly url: string;
-  /** The URL of a new token, for a cluster that begins with so many members. */
+  /** Creates a token for a cluster with this many initial members, and returns its URL. */
   createToken(size?: number): string;
   close(): Promise<void>;
 }
 
 /**
- * Where the first members of a cluster find each other when none knows the others' addresses: etcd's v2
- * discovery protocol, as discovery.etcd.io had it, for `flotillad --discovery`, `etcd --discovery` and every
- * etcd up to 3.5. It keeps tokens in memory, and is needed until all members have started once.
+ * Starts a server for etcd's v2 discovery protocol, through which the initial members of a cluster
+ * find each other. It works with `flotillad --discovery`, `etcd --discovery` and etcd up to 3.5.
+ * Tokens are kept in memory, so it must run until every member has started once.
  *
  * @throws DiscoveryError "address-in-use", "listen-failed"
  * @example

@@ -123,7 +123,7 @@ export function pointers(
   }));
 }
 
-/** The address that a name of a reverse zone stands for (RFC 1035, section 3.5; RFC 3596, section 2.5). */
+/** Returns the address that a reverse-zone name encodes (RFC 1035 §3.5, RFC 3596 §2.5). */
 export function addressOf(name: string): string | undefined {
   const [, reversed = "", family] = /^([0-9a-f.]+)\.(in-addr|ip6)\.arpa$/.exec(name) ?? [];
   const parts = reversed.split(".").reverse();

@@ -20,41 +20,43 @@ const IDLE_MS = 10_000;
 /** How long a start waits for the first list; after it the server answers SERVFAIL until it has one. */
 const FIRST_LIST_MS = 2_000;
 
-/** Where a DNS server listens, for which names, and its bounds. */
+/** Options of {@link startDnsServer}. */
 export interface DnsServerOptions {
   /** "127.0.0.1" by default. */
   readonly host?: string;
-  /** 0 (the default) is a free one, the same for UDP and TCP. */
+  /** The default, 0, picks a port that is free for both UDP and TCP. */
   readonly port?: number;
   /** "flotilla.local" by default, whose records are also served as "flotilla.internal". */
   readonly domain?: string;
   /**
-   * Resolvers that are asked for all other names, `IP` or `IP:PORT`, on behalf of clients with private addresses:
-   * then a machine needs no other resolver than this. Without them other names are refused.
+   * Upstream resolvers (`IP` or `IP:PORT`) for all other names. Only queries from private addresses
+   * are forwarded. Without this option, other names are refused.
    */
   readonly forward?: readonly string[];
-  /** How long resolvers may keep "there is none", in seconds; 5 by default. */
+  /** TTL of negative answers in seconds; 5 by default. */
   readonly negativeTtlSeconds?: number;
-  /** Open TCP connections; 128 by default, more are closed at once. */
+  /**
+   * Maximum number of open TCP connections; 128 by default. Further ones are closed immediately.
+   */
   readonly connectionsMax?: number;
-  /** A TCP connection that is silent for so long is closed; 10,000 by default. */
+  /** Idle timeout of TCP connections in milliseconds; 10,000 by default. */
   readonly idleMs?: number;
 }
 
-/** A DNS server that runs. `close` (or `await using`) frees the port and ends the watch. */
+/** A running DNS server. `close` (or `await using`) frees the port and stops the watch. */
 export interface DnsServer extends AsyncDisposable {
   readonly host: string;
   readonly port: number;
   readonly domain: string;
-  /** The store answers; while it does not, the last known records are served. */
+  /** False while the store is unavailable and the last known records are served. */
   readonly current: boolean;
   close(): Promise<void>;
 }
 
 /**
- * Serves the registered services as DNS over UDP and TCP: A, AAAA, SRV and TXT of
- * `web.flotilla.internal` or of one instance, with SkyDNS's layout and wildcards. Answers come from
- * memory, kept current by a watch; a query never asks the store.
+ * Serves the registered services over UDP and TCP, with SkyDNS's layout and wildcards. It answers
+ * A, AAAA, SRV and TXT queries for a service, such as `web.flotilla.internal`, or for one instance.
+ * Answers come from a cache that a watch keeps current; a query never reads the store.
  *
  * @throws DiscoveryError "address-in-use", "listen-failed", "invalid-argument"
  * @example

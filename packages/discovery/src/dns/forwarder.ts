@@ -42,7 +42,7 @@ interface Server {
   readonly demotedUntilMs: Record<"udp" | "tcp", number>;
 }
 
-/** Asks other resolvers what is not in the domain, one after the other until one answers. */
+/** Forwards queries to upstream resolvers, trying each in turn until one answers. */
 export class Forwarder {
   readonly #servers: readonly Server[];
   readonly #nowMs: () => number;
@@ -52,13 +52,16 @@ export class Forwarder {
    */
   readonly #asked = new Map<string, Promise<Buffer | undefined>>();
 
-  /** `1.1.1.1`, `10.0.0.9:5353`, `[fd00::1]:53`; throws "invalid-argument". */
+  /**
+   * Accepts addresses such as `1.1.1.1`, `10.0.0.9:5353` and `[fd00::1]:53`. Throws
+   * "invalid-argument" for anything else.
+   */
   constructor(servers: readonly string[], nowMs: () => number = () => performance.now()) {
     this.#servers = servers.map(parseServer);
     this.#nowMs = nowMs;
   }
 
-  /** Tells whether questions from this address are forwarded. */
+  /** Returns true if queries from this address are forwarded. */
   serves(client: string): boolean {
     if (this.#servers.length === 0) return false;
     const address = client.replace(/^::ffff:/, "");

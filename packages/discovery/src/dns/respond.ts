@@ -29,18 +29,18 @@ const UDP_BYTES_MIN = 512;
 const UDP_BYTES_MAX = 1_232;
 const TCP_BYTES_MAX = 65_535;
 
-/** What the server knows when a question comes. */
+/** The server state needed to answer a query. */
 export interface ResponderState {
-  /** Undefined until the store told the records once. */
+  /** Undefined until the records have been loaded from the store. */
   readonly zone: Zone | undefined;
-  /** The domain that the keys spell. */
+  /** The domain under which the keys are stored. */
   readonly domain: string;
   /** That domain and its aliases. */
   readonly domains: readonly string[];
   readonly stale: boolean;
   /** The store's revision: the serial of the zone. */
   readonly revision: number;
-  /** How long "there is none" holds, in seconds. */
+  /** TTL of negative answers in seconds. */
   readonly negativeTtl: number;
   /** The address of the server itself, for its NS record. */
   readonly address: string;
@@ -64,7 +64,7 @@ export function decodeQuery(message: Buffer): DecodedPacket | undefined {
   }
 }
 
-/** `rotation` turns the order of the answers, so that clients that take the first spread out. */
+/** Encodes a reply. `rotation` rotates the answers to spread out clients that use the first. */
 export function encodeReply(request: Request, reply: Reply, rotation = 0): Buffer {
   rotate(reply.answers, rotation);
   try {

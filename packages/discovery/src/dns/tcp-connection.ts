@@ -6,8 +6,8 @@ const LENGTH_BYTES = 2;
 const UNSENT_BYTES_MAX = 256 * 1024;
 
 /**
- * Answers the messages of one connection in order, the next once the last is answered. An unreadable message
- * ends the connection, and so does a client that asks without reading. Never rejects.
+ * Answers a connection's queries one at a time, in order. Closes the connection on a malformed
+ * message, or if the client does not read its answers. Never rejects.
  */
 export async function serveConnection(
   socket: Socket,

@@ -1,7 +1,7 @@
 import { isIP, isIPv6 } from "node:net";
 import type { CachedRecord } from "../store/record-cache.js";
 
-/** A record with the name that its key spells, as labels from the left: `["a", "web"]`. */
+/** A record with the name derived from its key, as labels from left to right: `["a", "web"]`. */
 export interface ZoneRecord {
   readonly labels: readonly string[];
   readonly record: CachedRecord;
@@ -16,16 +16,15 @@ interface Node {
 const RECORDS_MAX = 1_000;
 
 /**
- * The records below a domain as the tree that their keys are. A name stands for the record at it and
- * all below it, so that `web` answers with every instance of web; `*` or `any` stands for any one
- * label, as in SkyDNS.
+ * The tree of records under a domain. A name matches its own record and all records below it, so
+ * `web` returns every instance of that service. As in SkyDNS, `*` and `any` match one label.
  */
 export class Zone {
   readonly #root: Node = { children: new Map() };
   readonly #byAddress = new Map<string, ZoneRecord[]>();
   #reverseNames: ReadonlySet<string> | undefined;
 
-  /** `prefix` is the domain's own, with the slash at its end. */
+  /** `prefix` is the domain's key prefix, including the trailing slash. */
   constructor(prefix: string, records: Iterable<readonly [key: string, record: CachedRecord]>) {
     for (const [key, record] of records) {
       const path = key.slice(prefix.length).toLowerCase().split("/");
@@ -43,7 +42,7 @@ export class Zone {
     }
   }
 
-  /** The records with an address, for reverse questions. */
+  /** Returns the records with this address, for reverse lookups. */
   at(address: string): readonly ZoneRecord[] {
     return this.#byAddress.get(canonical(address)) ?? [];
   }

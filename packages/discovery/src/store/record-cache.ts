@@ -8,19 +8,17 @@ const LIST_TIMEOUT_MS = 10_000;
 const PROBE_EVERY_MS = 5_000;
 const PROBE_TIMEOUT_MS = 2_000;
 
-/** A record with what the store adds to it. */
+/** A record with its store metadata. */
 export interface CachedRecord extends ServiceRecord {
-  /** The key goes away by itself when its lease ends. */
+  /** True if the key is attached to a lease. */
   readonly leased: boolean;
 }
 
 /**
- * All records below a prefix, kept as the store has them: a list, then every change since, and a
- * new list when changes were missed (compaction) or the store was away. While it is away the last
- * known records stay, and `current` is false. Fresh objects replace changed records, so that two
- * states can be compared cheaply.
- *
- * The only thing that grows is the records themselves.
+ * A cache of all records under a prefix. It lists them, follows changes, and lists again after a
+ * compaction or an outage. During an outage it keeps the last known records, and `current` is
+ * false. Changed records are new objects, so states can be compared by identity. Memory grows only
+ * with the number of records.
  */
 export class RecordCache implements AsyncDisposable {
   readonly #store: KeyValue;
@@ -35,7 +33,7 @@ export class RecordCache implements AsyncDisposable {
   #current = false;
   #confirmedAt = Number.NEGATIVE_INFINITY;
 
-  /** `onChange` is told of changed records and of `current` turning, never twice for the same. */
+  /** `onChange` is called once for each change of the records or of `current`. */
   constructor(store: KeyValue, prefix: string, onChange: () => void) {
     this.#store = store;
     this.#prefix = prefix;
@@ -47,22 +45,22 @@ export class RecordCache implements AsyncDisposable {
     return this.#records;
   }
 
-  /** The store's revision that the records are of. */
+  /** The store revision that the records reflect. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** True once there was a first list. */
+  /** True once the first listing has completed. */
   get listed(): boolean {
     return this.#listed;
   }
 
-  /** The store answers: the records are what it has. */
+  /** True while the store is reachable and the records are up to date. */
   get current(): boolean {
     return this.#current;
   }
 
-  /** How long ago the store last said that the records are current; 0 while it does. */
+  /** Milliseconds since the store last confirmed the records; 0 while they are current. */
   get ageMs(): number {
     return this.#current ? 0 : performance.now() - this.#confirmedAt;
   }

@@ -9,8 +9,8 @@ const encoder = new TextEncoder();
 const HISTORY_MAX = 10_000;
 
 /**
- * A store in memory for tests of what builds on discovery: it can be taken away, hang, end leases,
- * compact, and counts what it is asked. Leases end when `expire` says so, never by time.
+ * An in-memory store for tests. It can simulate outages, hangs, lease expiry and compaction, and it
+ * counts calls. Leases expire only through `expire`.
  *
  * @example
  * ```ts
@@ -21,9 +21,9 @@ const HISTORY_MAX = 10_000;
  */
 export class MemoryStore implements KeyValue {
   #available = true;
-  /** Every call hangs, heeding no signal. */
+  /** If true, every call hangs and ignores its abort signal. */
   hanging = false;
-  /** Method → how often it was called. */
+  /** Number of calls per method. */
   readonly calls: Record<string, number> = {};
   readonly #pairs = new Map<string, Pair>();
   readonly #history: { readonly revision: number; readonly key: string; readonly batch: Batch }[] =
@@ -35,7 +35,7 @@ export class MemoryStore implements KeyValue {
   #lastLease = 0n;
   #brokenWatches = 0;
 
-  /** Every call fails while false; watches break when it turns so. */
+  /** While false, every call fails. Setting it to false also fails open watches. */
   get available(): boolean {
     return this.#available;
   }
@@ -45,7 +45,7 @@ export class MemoryStore implements KeyValue {
     if (!value) this.breakWatches();
   }
 
-  /** Leases that have not ended. */
+  /** The active leases. */
   get leases(): readonly bigint[] {
     return [...this.#leases.keys()];
   }
@@ -60,18 +60,18 @@ export class MemoryStore implements KeyValue {
     return JSON.parse(new TextDecoder().decode(this.#pairs.get(key)?.value));
   }
 
-  /** All watches fail now. */
+  /** Makes all open watches fail. */
   breakWatches(): void {
     this.#brokenWatches += 1;
     this.#wake();
   }
 
-  /** History up to now is gone: a watch from before fails. */
+  /** Discards the history, so that a watch from an earlier revision fails. */
   compact(): void {
     this.#compacted = this.#revision;
   }
 
-  /** As if the lease had run out. */
+  /** Expires a lease immediately. */
   expire(lease: bigint): void {
     this.#leases.delete(lease);
     for (const [key, pair] of this.#pairs) if (pair.lease === lease) this.#change("delete", key);

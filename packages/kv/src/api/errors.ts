@@ -16,7 +16,7 @@ export type StatusName =
   | "Internal";
 
 /**
- * etcd's errors: clients match the message strings, so these are to the letter those of
+ * etcd's errors. Clients match on the messages, so they are exactly those of
  * `api/v3rpc/rpctypes/error.go`.
  */
 export const KV_ERRORS = {
@@ -70,13 +70,13 @@ export const KV_ERRORS = {
   "unhealthy-cluster": ["Unavailable", "etcdserver: unhealthy cluster"],
   "not-capable": ["Unavailable", "etcdserver: not capable"],
   corrupt: ["DataLoss", "etcdserver: corrupt cluster"],
-  /** gRPC's health service, in the words of Go's. */
+  /** Returned by the gRPC health service, with the same text as in grpc-go. */
   "unknown-service": ["NotFound", "unknown service"],
   "session-expired": ["Unknown", "mutex: session is expired"],
   "not-elected": ["Unknown", "election: not leader"],
   "no-elected": ["Unknown", "election: no leader"],
   "leader-key-missing": ["Unknown", '"leader" field must be provided'],
-  /** The JSON gateway's, with what is wrong as its message. */
+  /** Returned by the JSON gateway. The message describes the problem. */
   "bad-json": ["InvalidArgument", "invalid JSON"],
   "root-user-missing": ["FailedPrecondition", "etcdserver: root user does not exist"],
   "root-role-missing": ["FailedPrecondition", "etcdserver: root user does not have root role"],
@@ -109,20 +109,20 @@ export const KV_ERRORS = {
     "InvalidArgument",
     "etcdserver: the hashed password is no bcrypt hash of a cost from 4 to 16",
   ],
-  /** What Go's bcrypt says. */
+  /** The same text as in Go's bcrypt. */
   "password-too-long": ["InvalidArgument", "bcrypt: password length exceeds 72 bytes"],
 } as const;
 
-/** Every case of a {@link KvError}: etcd's own, and five that it has no name for. */
+/** The codes of a {@link KvError}: etcd's errors, and five more. */
 export type KvErrorCode =
   | keyof typeof KV_ERRORS
-  /** The other side cannot be reached, or an address not be used; the message says which and why. */
+  /** A server is unreachable, or an address cannot be used. The message gives the cause. */
   | "unavailable"
   | "cancelled"
   | "internal"
-  /** What something was started or set with cannot be; the message names the option. */
+  /** An option is invalid. The message names it. */
   | "invalid-options"
-  /** A data directory or peer belongs to another cluster or member; the message names it and the mend. */
+  /** A data directory or peer belongs to another cluster or member. */
   | "wrong-cluster";
 
 const OTHER_STATUS = {
@@ -136,8 +136,8 @@ const OTHER_STATUS = {
 const BRAND = Symbol.for("@flotilla/kv.KvError");
 
 /**
- * The one error class of `@flotilla/kv`. `code` tells the case, `status` the gRPC status that goes
- * with it, `message` is etcd's own string.
+ * The error class of `@flotilla/kv`. `code` identifies the error, `status` is its gRPC status, and
+ * `message` is etcd's text where etcd has one.
  *
  * @example
  * ```ts
@@ -145,11 +145,11 @@ const BRAND = Symbol.for("@flotilla/kv.KvError");
  * ```
  */
 export class KvError extends Error {
-  /** Which case it is. */
+  /** Identifies the error. */
   readonly code: KvErrorCode;
-  /** The gRPC status by which it travels. */
+  /** The corresponding gRPC status. */
   readonly status: StatusName;
-  /** With `compacted`, where the store has told it: the first revision that can still be had. */
+  /** For `compacted`: the oldest available revision, if the store reported it. */
   readonly compactRevision: number | undefined;
 
   constructor(

@@ -1,15 +1,16 @@
 /**
- * etcd v3's requests and responses as plain values, free of any RPC library: the store, the
- * services, the codecs and the client all speak these. Revisions, versions and counts are numbers
- * (safe integers); lease IDs are bigint, for etcd hands out 63-bit ones. Keys and values are bytes.
- * Rules: etcd's `rpc.proto` and `kv.proto`.
+ * A key or value.
+ *
+ * The types in this module are etcd v3's requests and responses (`rpc.proto`, `kv.proto`) as plain
+ * values, independent of any RPC library. Revisions, versions and counts are numbers. Lease IDs are
+ * bigints, because etcd uses 63 bits.
  */
 
 export type Bytes = Uint8Array;
 /** 0n means no lease. */
 export type LeaseId = bigint;
 
-/** A key as one revision of the store has it (`mvccpb.KeyValue`). */
+/** A key and its value at one revision (`mvccpb.KeyValue`). */
 export interface KeyValuePair {
   readonly key: Bytes;
   readonly value: Bytes;
@@ -20,7 +21,7 @@ export interface KeyValuePair {
   readonly lease: LeaseId;
 }
 
-/** Who answered, and how far it was then (`etcdserverpb.ResponseHeader`). */
+/** Identifies the responding member and its revision (`etcdserverpb.ResponseHeader`). */
 export interface ResponseHeader {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -28,14 +29,14 @@ export interface ResponseHeader {
   readonly raftTerm: number;
 }
 
-/** What answers are sorted by; `create` and `mod` are the revisions of the key's creation and last change. */
+/** The field to sort by. `create` and `mod` are the revisions of creation and last change. */
 export type SortTarget = "key" | "version" | "create" | "mod" | "value";
-/** `none` is the order of keys. */
+/** `none` returns keys in key order. */
 export type SortOrder = "none" | "ascend" | "descend";
 
 /**
- * `rangeEnd` undefined: the one key. `rangeEnd` of one zero byte: all keys ≥ key. Otherwise the
- * half-open interval [key, rangeEnd). An empty `rangeEnd` is the same as undefined.
+ * Selects the half-open range [key, rangeEnd). If `rangeEnd` is undefined or empty, it selects one
+ * key. If `rangeEnd` is one zero byte, it selects all keys ≥ key.
  */
 export interface RangeRequest {
   readonly key: Bytes;
@@ -55,17 +56,17 @@ export interface RangeRequest {
   readonly maxCreateRevision?: number;
 }
 
-/** What a {@link RangeRequest} found, in its order. */
+/** The result of a {@link RangeRequest}. */
 export interface RangeResult {
   readonly kvs: readonly KeyValuePair[];
   readonly more: boolean;
-  /** Keys in the interval, whatever the limit and the revision filters. */
+  /** Number of keys in the range, ignoring the limit and the revision filters. */
   readonly count: number;
 }
 
 /**
- * Writes one key. `ignoreValue` and `ignoreLease` leave what the key has, and need it to be there (`key-not-found`);
- * `prevKv` asks for what it was before.
+ * Writes one key. `ignoreValue` and `ignoreLease` keep the current value or lease, and fail with
+ * `key-not-found` if the key does not exist. `prevKv` returns the previous pair.
  */
 export interface PutRequest {
   readonly key: Bytes;
@@ -76,25 +77,25 @@ export interface PutRequest {
   readonly ignoreLease?: boolean;
 }
 
-/** `prevKv` is null unless it was asked for and there was such a key. */
+/** `prevKv` is null unless it was requested and the key existed. */
 export interface PutResult {
   readonly prevKv: KeyValuePair | null;
 }
 
-/** Deletes the keys that a {@link RangeRequest} of the same `key` and `rangeEnd` finds; none is no error. */
+/** Deletes the keys selected as in a {@link RangeRequest}. An empty range is not an error. */
 export interface DeleteRangeRequest {
   readonly key: Bytes;
   readonly rangeEnd?: Bytes;
   readonly prevKv?: boolean;
 }
 
-/** How many keys were deleted, and with `prevKv` what they were. */
+/** The number of deleted keys and, with `prevKv`, their previous pairs. */
 export interface DeleteRangeResult {
   readonly deleted: number;
   readonly prevKvs: readonly KeyValuePair[];
 }
 
-/** How what the store has must stand to what a {@link Compare} gives. */
+/** The operator of a {@link Compare}, with the stored value on the left. */
 export type CompareResult = "equal" | "greater" | "less" | "not-equal";
 
 /** One condition of a transaction; with `rangeEnd` it must hold for every key of the interval. */
@@ -116,8 +117,8 @@ export type RequestOp =
   | { readonly type: "txn"; readonly request: TxnRequest };
 
 /**
- * Does `success` where all of `compare` hold, else `failure`: the whole branch at one revision, or nothing. Both are
- * checked before: no key is put twice, and there are at most `MemberOptions.maxTxnOps` operations.
+ * Atomically runs `success` if every comparison is true, and otherwise `failure`. Both branches are
+ * validated first: no key may be put twice, and `MemberOptions.maxTxnOps` limits their size.
  */
 export interface TxnRequest {
   readonly compare: readonly Compare[];
@@ -125,14 +126,14 @@ export interface TxnRequest {
   readonly failure: readonly RequestOp[];
 }
 
-/** What a {@link RequestOp} of the same type gave. */
+/** The result of the {@link RequestOp} of the same type. */
 export type ResponseOp =
   | { readonly type: "range"; readonly result: RangeResult }
   | { readonly type: "put"; readonly result: PutResult }
   | { readonly type: "delete"; readonly result: DeleteRangeResult }
   | { readonly type: "txn"; readonly result: TxnResult };
 
-/** Which branch ran, and what its operations gave, in their order. */
+/** The branch that ran, and the results of its operations in order. */
 export interface TxnResult {
   readonly succeeded: boolean;
   readonly responses: readonly ResponseOp[];
@@ -145,18 +146,18 @@ export interface WatchEvent {
   readonly prevKv: KeyValuePair | null;
 }
 
-/** What a {@link Permission} is for: ranges and watches, puts and deletes, or all of them. */
+/** Whether a {@link Permission} allows reads (ranges and watches), writes, or both. */
 export type PermissionType = "read" | "write" | "readwrite";
 
-/** What a role may do with an interval of keys. */
+/** A role's access to a key range. */
 export interface Permission {
   readonly type: PermissionType;
   readonly key: Bytes;
-  /** As in {@link RangeRequest}; empty: the one key. */
+  /** As in {@link RangeRequest}. Empty selects a single key. */
   readonly rangeEnd: Bytes;
 }
 
-/** A change of users, roles or of whether they count. Passwords come as hashes: the log holds none. */
+/** A change to users, roles or whether authentication is enabled. Passwords are already hashed. */
 export type AuthAction =
   | { readonly action: "enable" }
   | { readonly action: "disable" }
@@ -164,7 +165,7 @@ export type AuthAction =
   | {
       readonly action: "user-add";
       readonly user: string;
-      /** Empty: no password opens it, only a certificate. */
+      /** If empty, the user can authenticate only with a certificate. */
       readonly passwordHash: string;
     }
   | { readonly action: "user-delete"; readonly user: string }
@@ -181,7 +182,10 @@ export type AuthAction =
       readonly rangeEnd: Bytes;
     };
 
-/** `no-space`: a quota or disk is full, and nothing is taken that grows the store; `corrupt`: members differ, and no write is. */
+/**
+ * `no-space`: a quota or disk is full, and writes that grow the store are rejected. `corrupt`: the
+ * members' data differs, and all writes are rejected.
+ */
 export type AlarmType = "no-space" | "corrupt";
 
 /** An alarm that a member has raised. */
@@ -197,24 +201,24 @@ export interface AlarmAction {
   readonly alarm: AlarmType;
 }
 
-/** What the keys with one prefix may take, in whole numbers; what is absent or 0 is no limit. */
+/** Limits for the keys under a prefix, as integers. An absent or zero value means no limit. */
 export interface PrefixLimits {
-  /** Of keys and values as they are now: history counts for the whole store's quota only. */
+  /** Total size of the current keys and values. History counts only towards the store's quota. */
   readonly bytes?: number;
   readonly keys?: number;
-  /** Ranges, writes and new watches of nothing but these keys, of the clients of each member. */
+  /** Rate of ranges, writes and new watches that involve only these keys, counted per member. */
   readonly requestsPerSecond?: number;
-  /** Open at a time, of the clients of each member. */
+  /** Maximum number of open watches, counted per member. */
   readonly watches?: number;
 }
 
-/** The limits that a prefix has from now on; none without any number. */
+/** Replaces a prefix's limits. If no limit is set, they are removed. */
 export interface LimitChange {
   readonly prefix: Bytes;
   readonly limits: PrefixLimits;
 }
 
-/** A limited prefix with what it takes now. */
+/** A limited prefix with its current usage. */
 export interface PrefixUsage extends LimitChange {
   readonly bytes: number;
   readonly keys: number;
@@ -229,13 +233,13 @@ export interface StoreMemberInfo {
   readonly learner: boolean;
 }
 
-/** In whose name a command was proposed. */
+/** The identity under which a command was proposed. */
 export interface Author {
-  /** Empty: nobody who has told who they are. */
+  /** Empty for an unauthenticated client. */
   readonly user: string;
-  /** Revision of the users and roles by which that was so; an older one than the store's is refused. */
+  /** The auth revision at which the user was authenticated. An outdated one is rejected. */
   readonly revision: number;
-  /** The process that the store is embedded in: everything is permitted. */
+  /** True for the embedding process, which has full access. */
   readonly trusted: boolean;
 }
 
@@ -244,7 +248,7 @@ export type Command =
   | { readonly type: "authored"; readonly author: Author; readonly command: PlainCommand }
   | PlainCommand;
 
-/** A command by itself, whoever proposed it. */
+/** A command without its author. */
 export type PlainCommand =
   | { readonly type: "auth"; readonly change: AuthAction }
   | { readonly type: "alarm"; readonly change: AlarmAction }
@@ -258,25 +262,25 @@ export type PlainCommand =
   | { readonly type: "lease-revoke"; readonly id: LeaseId; readonly term?: number }
   | ({ readonly type: "lease-checkpoint" } & LeaseCheckpoint);
 
-/** What is left of leases by the clock of the leader of `term`, for the leaders after it. */
+/** Remaining lease TTLs as measured by the leader of `term`, for use by later leaders. */
 export interface LeaseCheckpoint {
   readonly term: number;
-  /** Seconds; 0 takes a checkpoint back: all of the TTL. */
+  /** TTLs are in seconds. 0 clears the checkpoint and restores the full TTL. */
   readonly leases: readonly { readonly id: LeaseId; readonly remaining: number }[];
 }
 
-/** What a {@link Command} of the same type gave, or the error for which it changed nothing. */
+/** The result of the {@link Command} of the same type, or the error that prevented any change. */
 export type CommandResult =
   | {
       readonly type: "alarm";
       readonly revision: number;
-      /** Those that the command has changed. */
+      /** The alarms that the command changed. */
       readonly alarms: readonly RaisedAlarm[];
     }
   | {
       readonly type: "auth";
       readonly revision: number;
-      /** Of `authenticate`: what the token is now, its place in the log included. */
+      /** For `authenticate`: the final token, including its log index. */
       readonly token: string;
     }
   | { readonly type: "put"; readonly revision: number; readonly result: PutResult }

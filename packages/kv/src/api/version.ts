@@ -1,6 +1,6 @@
 /**
- * The release of etcd that the server is like, as clients look for it: from 3.5.13 on Kubernetes trusts the
- * progress of watches, and lists from its cache.
+ * The etcd version reported to clients. From 3.5.13 on, Kubernetes trusts watch progress
+ * notifications and serves lists from its cache.
  */
 export const API_VERSION = "3.5.21";
 

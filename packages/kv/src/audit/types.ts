@@ -1,46 +1,49 @@
 import type { StatusName } from "../api/errors.js";
 
-/** One request of a client: who did what to which keys, when, from where, and how it ended. Never values. */
+/** One client request: its user, source, keys, time and outcome. It never contains values. */
 export interface AuditEntry {
-  /** When it ended: ISO 8601. */
+  /** Completion time in ISO 8601. */
   readonly time: string;
-  /** Empty for nobody who has told who they are. */
+  /** Empty for an unauthenticated client. */
   readonly user: string;
   /** `host:port`; empty for a Unix socket. */
   readonly from: string;
-  /** `KV.Put`. */
+  /** For example, `KV.Put`. */
   readonly method: string;
-  /** Of requests that name keys. */
+  /** Present if the request names keys. */
   readonly keys?: readonly AuditedKeys[];
-  /** Of the others: their fields but for secrets. */
+  /** For other requests: their fields, without secrets. */
   readonly request?: Readonly<Record<string, unknown>>;
   readonly outcome: StatusName | "OK";
-  /** Why it was refused. */
+  /** The error message, if the request failed. */
   readonly error?: string;
 }
 
-/** UTF-8 where the bytes are that, else with `\xNN`. */
+/** Keys as UTF-8 text, with `\xNN` escapes if they are not valid UTF-8. */
 export interface AuditedKeys {
   readonly key: string;
-  /** As in etcd's requests: absent for the one key. */
+  /** As in etcd's requests. Absent for a single key. */
   readonly rangeEnd?: string;
 }
 
-/** What is told of requests, and where to. */
+/** Selects the audited requests and the destination. */
 export interface AuditOptions {
-  /** A file of one JSON object a line, or whatever takes the entries: it must not throw, nor take long. */
+  /** A JSON Lines file, or a callback. The callback must be fast and must not throw. */
   readonly to: AuditFileOptions | ((entry: AuditEntry) => void);
-  /** "changes" (the default): of keys, leases, users, members, and logins. "all": ranges and watches too. */
+  /**
+   * "changes" (the default) records logins and changes to keys, leases, users and members. "all"
+   * also records ranges and watches.
+   */
   readonly level?: "changes" | "all";
-  /** Only requests for keys with one of these prefixes, and those that name no keys. */
+  /** Records only requests for keys under these prefixes, and requests without keys. */
   readonly prefixes?: readonly string[];
 }
 
-/** A file that is bounded: when it is full it becomes `FILE.1`, that `FILE.2`, and the oldest goes. */
+/** A rotated file. When full, it becomes `FILE.1`, that becomes `FILE.2`, and so on. */
 export interface AuditFileOptions {
   readonly file: string;
   /** 64 MiB by default. */
   readonly maxBytes?: number;
-  /** Full ones that are kept; 4 by default. */
+  /** Number of rotated files to keep; 4 by default. */
   readonly keep?: number;
 }

@@ -15,14 +15,14 @@ interface VerifiedToken {
   readonly expiresAt: number;
 }
 
-/** etcd's `--auth-token=jwt,…`. Keys are PEM, but for HMAC's, which are any bytes. */
+/** etcd's `--auth-token=jwt,…`. Keys are PEM, except for an HMAC secret, which is any bytes. */
 export interface JwtOptions {
   readonly signMethod: string;
-  /** Without it this member can only verify. */
+  /** Without a private key, this member can verify tokens but not issue them. */
   readonly privateKey?: Uint8Array;
-  /** That of the private key by default. */
+  /** Derived from the private key by default. */
   readonly publicKey?: Uint8Array;
-  /** 300 by default. */
+  /** Token lifetime in seconds; 300 by default. */
   readonly ttlSeconds?: number;
 }
 

@@ -58,11 +58,11 @@ const PERMISSION_TYPES: Readonly<Record<PermissionType, auth.Permission_Type>> =
 };
 const PERMISSION_NAMES = ["read", "write", "readwrite"] as const;
 
-/** A password, or a hash of one as bcrypt makes them (`$2b$…`), which etcd itself does not take. */
+/** A password or its bcrypt hash (`$2b$…`). etcd does not accept the hash. */
 export type PasswordOrHash = string | { readonly hash: string };
 
 /**
- * Users, roles, and whether they count: etcd's Auth service. Every method rejects with KvError.
+ * Manages users, roles and authentication through etcd's Auth service. Methods reject with KvError.
  *
  * @example
  * ```ts
@@ -80,22 +80,25 @@ export class AuthAdmin {
     this.#caller = caller;
   }
 
-  /** There must be a user root with the role root: `root-user-missing`, `root-role-missing`. */
+  /**
+   * Enables authentication. Rejects with `root-user-missing` or `root-role-missing` unless a user
+   * root has the role root.
+   */
   async enable(options?: CallOptions): Promise<void> {
     await this.#caller.write(ENABLE, {}, options);
   }
 
-  /** Everybody may do everything again; users and roles stay. */
+  /** Disables authentication. Users and roles are kept. */
   async disable(options?: CallOptions): Promise<void> {
     await this.#caller.write(DISABLE, {}, options);
   }
 
-  /** etcd knows this since 3.5; older ones answer `internal`, not implemented. */
+  /** Reports whether authentication is enabled. etcd before 3.5 rejects with `internal`. */
   async isEnabled(options?: CallOptions): Promise<boolean> {
     return (await this.#caller.read(STATUS, {}, options)).enabled;
   }
 
-  /** Without a password only a certificate opens it. */
+  /** Adds a user. A user without a password can authenticate only with a certificate. */
   async addUser(
     name: string,
     password: PasswordOrHash | null,
@@ -106,12 +109,12 @@ export class AuthAdmin {
     await this.#caller.write(USER_ADD, request, options);
   }
 
-  /** `user-not-found` where there is none. */
+  /** Deletes a user. Rejects with `user-not-found` if there is none. */
   async deleteUser(name: string, options?: CallOptions): Promise<void> {
     await this.#caller.write(USER_DELETE, { name }, options);
   }
 
-  /** The user's tokens end with the old password. */
+  /** Changes a password and invalidates the user's tokens. */
   async changePassword(
     name: string,
     password: PasswordOrHash,
@@ -120,7 +123,7 @@ export class AuthAdmin {
     await this.#caller.write(USER_PASSWORD, { name, ...fieldsOf(password) }, options);
   }
 
-  /** All names, sorted. */
+  /** Lists all user names, sorted. */
   async users(options?: CallOptions): Promise<readonly string[]> {
     return (await this.#caller.read(USER_LIST, {}, options)).users;
   }
@@ -130,32 +133,32 @@ export class AuthAdmin {
     return (await this.#caller.read(USER_GET, { name: user }, options)).roles;
   }
 
-  /** The user may do from now on what the role may. */
+  /** Grants a role to a user. */
   async grantRole(user: string, role: string, options?: CallOptions): Promise<void> {
     await this.#caller.write(USER_GRANT, { user, role }, options);
   }
 
-  /** `role-not-granted` where the user does not have it. */
+  /** Revokes a role. Rejects with `role-not-granted` if the user does not have it. */
   async revokeRole(user: string, role: string, options?: CallOptions): Promise<void> {
     await this.#caller.write(USER_REVOKE, { name: user, role }, options);
   }
 
-  /** A role that may do nothing yet; `root` may do everything. */
+  /** Adds a role without permissions. The role `root` always has full access. */
   async addRole(name: string, options?: CallOptions): Promise<void> {
     await this.#caller.write(ROLE_ADD, { name }, options);
   }
 
-  /** Takes it from all who have it. */
+  /** Deletes a role and revokes it from all users. */
   async deleteRole(role: string, options?: CallOptions): Promise<void> {
     await this.#caller.write(ROLE_DELETE, { role }, options);
   }
 
-  /** All names, sorted. */
+  /** Lists all role names, sorted. */
   async roles(options?: CallOptions): Promise<readonly string[]> {
     return (await this.#caller.read(ROLE_LIST, {}, options)).roles;
   }
 
-  /** What a role may do with which keys. */
+  /** Lists a role's permissions. */
   async permissionsOf(role: string, options?: CallOptions): Promise<readonly Permission[]> {
     const { perm } = await this.#caller.read(ROLE_GET, { role }, options);
     return perm.map(({ permType, key, rangeEnd }) => ({
@@ -165,7 +168,7 @@ export class AuthAdmin {
     }));
   }
 
-  /** For one key, those with a prefix, or an interval. */
+  /** Grants a role access to a key, prefix or range. */
   async grantPermission(
     role: string,
     type: PermissionType,
@@ -176,7 +179,7 @@ export class AuthAdmin {
     await this.#caller.write(ROLE_GRANT, { name: role, perm }, options);
   }
 
-  /** The key or interval must be one that was granted. */
+  /** Revokes a permission. The key or range must match one that was granted. */
   async revokePermission(
     role: string,
     key: BytesLike,

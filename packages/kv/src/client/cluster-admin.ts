@@ -12,7 +12,7 @@ const UPDATE = rpc("MemberUpdate", pb.MemberUpdateRequestSchema, pb.MemberUpdate
 const PROMOTE = rpc("MemberPromote", pb.MemberPromoteRequestSchema, pb.MemberPromoteResponseSchema);
 
 /**
- * Who belongs to the cluster: etcd's Cluster service. Every method rejects with KvError.
+ * Manages members through etcd's Cluster service. Methods reject with KvError.
  *
  * @example
  * ```ts
@@ -29,12 +29,12 @@ export class ClusterAdmin {
     this.#caller = caller;
   }
 
-  /** With `serializable` as one member knows it, even without a quorum. */
+  /** Lists the members. With `serializable`, one member responds even without a quorum. */
   async list(options?: CallOptions & { readonly serializable?: boolean }): Promise<Membership> {
     return await fetchMembers(this.#caller, options?.serializable !== true, options);
   }
 
-  /** One more voter, or a learner, which gets everything and counts for nothing. Start it afterwards. */
+  /** Adds a voter or a non-voting learner. Start the new member afterwards. */
   async add(
     peerUrls: readonly string[],
     options?: CallOptions & { readonly learner?: boolean },
@@ -45,17 +45,19 @@ export class ClusterAdmin {
     return memberOf(member as pb.Member);
   }
 
-  /** Takes a member out for good: its ID never comes back. `unhealthy-cluster` where the others would be too few. */
+  /**
+   * Removes a member permanently. Rejects with `unhealthy-cluster` if the rest would lack a quorum.
+   */
   async remove(id: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.write(REMOVE, { ID: id }, options);
   }
 
-  /** Changes where the other members reach it. */
+  /** Changes a member's peer URLs. */
   async update(id: bigint, peerUrls: readonly string[], options?: CallOptions): Promise<void> {
     await this.#caller.write(UPDATE, { ID: id, peerURLs: [...peerUrls] }, options);
   }
 
-  /** A learner that has caught up becomes a voter; `learner-not-ready` before. */
+  /** Makes a learner a voter. Rejects with `learner-not-ready` until it has caught up. */
   async promote(id: bigint, options?: CallOptions): Promise<void> {
     await this.#caller.write(PROMOTE, { ID: id }, options);
   }

@@ -60,30 +60,30 @@ import {
 } from "./requests.js";
 import type { EndpointHash, EndpointStatus, Membership } from "./status.js";
 
-/** How to reach a store. */
+/** Options of {@link connect}. */
 export interface ConnectOptions {
-  /** Client URLs (`http://host:port`, `etcd://host:port`) or `host:port`, of any of its members. */
+  /** Client URLs of any members: `http://host:port`, `etcd://host:port` or `host:port`. */
   readonly endpoints: readonly string[];
   /** Deadline of each call with all its attempts, in milliseconds; 5,000 by default. */
   readonly timeoutMs?: number;
   /** For `https` endpoints, and those without a scheme. */
   readonly tls?: ConnectionTls;
-  /** Logs in with the first call, and anew when the token has ended; calls do not notice. */
+  /** Logs in on the first call, and again transparently when the token expires. */
   readonly auth?: Credentials;
   /**
-   * Calls are refused (`no-leader`, so tried elsewhere) by a member that knows no leader, where it would
-   * otherwise serve what needs none or wait for one. Watches always ask for it.
+   * If true, a member without a leader rejects calls with `no-leader`, and the client tries
+   * another. Otherwise it serves the call or waits for a leader. Watches always require a leader.
    */
   readonly requireLeader?: boolean;
 }
 
-/** What a lease has left. */
+/** A lease's remaining time. */
 export interface LeaseLife {
   readonly id: LeaseId;
-  /** Seconds; −1 when there is no such lease (any more). */
+  /** Remaining seconds, or −1 if the lease does not exist. */
   readonly ttl: number;
   readonly grantedTtl: number;
-  /** Empty unless asked for. */
+  /** Empty unless requested. */
   readonly keys: readonly Uint8Array[];
 }
 
@@ -99,7 +99,7 @@ type WithRevision<T> = T & { readonly revision: number };
 const KEEP_ALIVE_MS = 400;
 
 /**
- * A store over the network: ours or etcd 3.4 and newer. See {@link connect}.
+ * A network client for this store or for etcd 3.4 and later. See {@link connect}.
  *
  * @example
  * ```ts
@@ -110,11 +110,11 @@ const KEEP_ALIVE_MS = 400;
 export class KeyValueClient implements KeyValue, AsyncDisposable {
   /** Users, roles and permissions. */
   readonly auth: AuthAdmin;
-  /** The members. */
+  /** Cluster membership. */
   readonly cluster: ClusterAdmin;
-  /** Snapshots, alarms, the leader's place. */
+  /** Snapshots, alarms and leadership transfer. */
   readonly maintenance: MaintenanceAdmin;
-  /** What the keys with one prefix may take. */
+  /** Per-prefix limits. */
   readonly limits: PrefixLimiter;
   readonly #caller: Caller;
   readonly #protobuf: ProtobufCaller;
@@ -144,8 +144,8 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
   }
 
   /**
-   * As `range`, part by part, for answers of any size: see {@link RangePart}. Not sorted but by key.
-   * From an etcd before 3.7 it reads pages at the first one's revision.
+   * Streams a range of any size in {@link RangePart}s, in key order. With etcd before 3.7, it reads
+   * pages at the revision of the first.
    */
   rangeStream(key: BytesLike, options: RangeStreamOptions = {}): AsyncIterable<RangePart> {
     return rangeStream(this.#caller, rangeRequest(key, options), options.signal);
@@ -221,7 +221,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     await this.#write("/etcdserverpb.Lease/LeaseRevoke", encode(writeLeaseId, id), options);
   }
 
-  /** What a lease has left, and with `keys` what hangs on it. */
+  /** Returns a lease's remaining TTL and, with `keys`, its attached keys. */
   async leaseTimeToLive(
     id: LeaseId,
     options?: CallOptions & { readonly keys?: boolean },
@@ -241,7 +241,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     return leases.map(({ ID }) => ID);
   }
 
-  /** Forgets history below `revision`; `physical` waits until it is gone. */
+  /** Discards the history before `revision`. With `physical`, waits until it has been removed. */
   async compact(
     revision: number,
     options?: CallOptions & { readonly physical?: boolean },
@@ -250,7 +250,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     await this.#write("/etcdserverpb.KV/Compact", encode(writeCompactionRequest, request), options);
   }
 
-  /** The members of the cluster; with `serializable` as one of them knows it, even without a quorum. */
+  /** Lists the members. With `serializable`, one member responds even without a quorum. */
   async members(options?: CallOptions & { readonly serializable?: boolean }): Promise<Membership> {
     return await this.cluster.list(options);
   }
@@ -267,7 +267,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     this.#caller.endpoints.replace(urls);
   }
 
-  /** Goes to all members of the cluster from now on, as they advertise themselves, and to no other. */
+  /** Replaces the endpoints with the client URLs that the cluster's members advertise. */
   async syncMembers(options?: CallOptions): Promise<readonly string[]> {
     const { members } = await this.cluster.list(options);
     const urls = members.filter(({ learner }) => !learner).flatMap(({ clientUrls }) => clientUrls);
@@ -275,17 +275,17 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     return this.endpoints;
   }
 
-  /** Of one of the client's endpoints. */
+  /** Returns the status of one endpoint. */
   async status(endpoint: string, options?: CallOptions): Promise<EndpointStatus> {
     return await this.maintenance.status(endpoint, options);
   }
 
-  /** HashKV of one of the endpoints; revision 0 is its newest. */
+  /** Returns etcd's HashKV of one endpoint. Revision 0 is the newest. */
   async hashKv(endpoint: string, revision = 0, options?: CallOptions): Promise<EndpointHash> {
     return await this.maintenance.hashKv(endpoint, revision, options);
   }
 
-  /** Ends every watch, and the connections. */
+  /** Closes all watches and connections. */
   async close(): Promise<void> {
     this.#caller.close();
   }
@@ -300,16 +300,16 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
 }
 
 /**
- * Connects to a store, ours or etcd's. It does not wait: connections are made with the first calls,
- * and made anew as long as the client is open.
+ * Creates a client for this store or etcd. It connects on the first call and reconnects until it is
+ * closed.
  *
- * - Calls go to the endpoints in turn; one that fails is passed over until it gives a sign of life, for which
- *   it is asked after 0.5 s, doubling to 10 s.
- * - Reads are repeated on another endpoint until the deadline, writes only when they certainly were
- *   not executed: a KvError of status `Unavailable` from a write means that it may have been.
- * - An endpoint that hangs (a stopped process keeps its connections) is noticed within a second by a
- *   probe before writes, within three by watches, and renewals of leases go on after 0.4 s.
- * - Watches go on after reconnecting, without gaps or doubles.
+ * - Calls use the endpoints round-robin. A failed endpoint is skipped until it responds to a probe,
+ *   sent after 0.5 s with backoff up to 10 s.
+ * - Reads are retried on another endpoint until the deadline. Writes are retried only if they
+ *   certainly were not executed. A write that fails with status `Unavailable` may have been.
+ * - A hung endpoint is detected within 1 s by a probe before writes, and within 3 s by watches.
+ *   Lease renewals fail over after 0.4 s.
+ * - Watches resume after a reconnect, without gaps or duplicates.
  *
  * @example
  * ```ts

@@ -5,19 +5,16 @@ import type { ChannelTls } from "./grpc-channel.js";
 /** Between two looks at the files, milliseconds. */
 const LOOK_MS = 1000;
 
-/**
- * How a client knows its servers and shows itself; all files are PEM and read anew when they change,
- * for the connections that are made from then on.
- */
+/** Client TLS settings. Files are PEM. Changes to them apply to new connections. */
 export interface ConnectionTls {
-  /** The authorities that servers' certificates must be signed by; those of the system by default. */
+  /** CA file for verifying servers. The system's CAs by default. */
   readonly caFile?: string;
-  /** The client's certificate, for servers that ask. With auth its common name can be the user. */
+  /** Client certificate. With authentication enabled, its common name can identify the user. */
   readonly certFile?: string;
   readonly keyFile?: string;
-  /** In the servers' certificates in place of the endpoint's host. */
+  /** The name to expect in server certificates, instead of the endpoint's host. */
   readonly serverName?: string;
-  /** Takes any certificate: encryption without knowing who is there. */
+  /** Skips certificate verification. Traffic is encrypted, but the server is not authenticated. */
   readonly insecureSkipVerify?: boolean;
 }
 

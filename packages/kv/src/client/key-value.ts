@@ -12,54 +12,57 @@ import type {
   WatchEvent,
 } from "../api/types.js";
 
-/** A key or value: a string stands for its UTF-8 bytes. */
+/** A key or value. Strings are encoded as UTF-8. */
 export type BytesLike = Bytes | string;
 
-/** Of every call: `signal` gives it up, which rejects with `cancelled`. A write may have been done all the same. */
+/**
+ * Options of every call. Aborting `signal` rejects with `cancelled`; a write may still take effect.
+ */
 export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-/** Which keys: one, those with a prefix, or a half-open interval. */
+/** Selects one key, a prefix or a half-open range. */
 export interface KeySelector {
   readonly prefix?: boolean;
   readonly rangeEnd?: BytesLike;
 }
 
-/** Which keys, of which revision, and in which order: see {@link RangeRequest}. */
+/** Selects the keys, revision and order of a read. See {@link RangeRequest}. */
 export interface RangeOptions
   extends CallOptions,
     KeySelector,
     Omit<RangeRequest, "key" | "rangeEnd"> {}
 
-/** What a written key hangs on, and whether to tell what it was. */
+/** Options of {@link KeyValue.put}. */
 export interface PutOptions extends CallOptions {
-  /** The key ends with it. Without one a key is taken off the lease that it was on. */
+  /** Attaches the key to this lease. If omitted, the key is detached from its current lease. */
   readonly lease?: LeaseId;
-  /** Leaves the key on its lease; `key-not-found` where there is no such key. */
+  /** Keeps the key's current lease. Rejects with `key-not-found` if the key does not exist. */
   readonly ignoreLease?: boolean;
   readonly prevKv?: boolean;
 }
 
-/** Which ID a lease gets, one that is free by default, and how exact its time is. */
+/** Options of {@link KeyValue.leaseGrant}. By default the store chooses the lease ID. */
 export interface LeaseGrantOptions extends CallOptions {
   readonly id?: LeaseId;
   /**
-   * The TTL is meant to the millisecond, from 50 ms on (`0.25` is 250 ms): an extension of this store.
-   * Rejects with `not-capable` on one that grants another, such as etcd; the lease is revoked then.
+   * Uses the TTL with millisecond precision (`0.25` is 250 ms; the minimum is 50 ms). This is an
+   * extension. If the store grants a different TTL, as etcd does, the lease is revoked and the call
+   * rejects with `not-capable`.
    */
   readonly exact?: boolean;
 }
 
-/** Which changes a watch tells, and from when on. */
+/** Options of {@link KeyValue.watch}. */
 export interface WatchOptions extends CallOptions, KeySelector {
   /**
-   * First revision to see; by default the next after the store has created the watch, which over the network is
-   * a moment later. To miss nothing begin after what was read: `startRevision: revision + 1`.
+   * First revision to deliver. By default, the watch starts when the store creates it, which is
+   * slightly after the call. To miss nothing after a read, pass its `revision + 1`.
    */
   readonly startRevision?: number;
   readonly prevKv?: boolean;
-  /** Ask for empty batches that tell the newest revision when nothing happens. */
+  /** Requests empty batches that report the current revision while there are no events. */
   readonly progressNotify?: boolean;
   readonly filters?: readonly ("no-put" | "no-delete")[];
   /**
@@ -70,14 +73,14 @@ export interface WatchOptions extends CallOptions, KeySelector {
   readonly resume?: boolean;
 }
 
-/** Everything of one or more whole revisions, in order; no revision is split over two batches. */
+/** The events of one or more revisions, in order. A revision is never split across batches. */
 export interface WatchBatch {
   /** All events up to this revision were delivered with this batch: resume from revision + 1. */
   readonly revision: number;
   readonly events: readonly WatchEvent[];
 }
 
-/** As {@link TxnRequest}; without `failure` nothing is done where a condition does not hold. */
+/** Like {@link TxnRequest}, but `failure` is optional. */
 export interface Transaction {
   readonly compare: readonly Compare[];
   readonly success: readonly RequestOp[];
@@ -85,46 +88,45 @@ export interface Transaction {
 }
 
 /**
- * The store as its users see it, in this process or over the network: both the embedded member's
- * `local` store and `kv/client` fulfil it, against our servers and etcd's alike. Every method
- * rejects with KvError. Writes are linearizable and durable once they resolve; reads are
- * linearizable unless `serializable` is asked for.
+ * The store interface, implemented by a member's `local` store and by the network client. Methods
+ * reject with KvError. Writes are linearizable, and durable once they resolve. Reads are
+ * linearizable unless `serializable` is set.
  */
 export interface KeyValue {
-  /** Aborts once this is closed, where it can be: nothing that was begun with it keeps a process alive then. */
+  /** Aborts when the store or client is closed, so that background work can stop. */
   readonly closing?: AbortSignal;
-  /** The keys that are selected, as of `revision`; `compacted` where that one is gone. */
+  /** Reads the selected keys at `revision`. Rejects with `compacted` if it was compacted. */
   range(
     key: BytesLike,
     options?: RangeOptions,
   ): Promise<RangeResult & { readonly revision: number }>;
-  /** The one key, or null. */
+  /** Reads one key. Resolves to null if it does not exist. */
   get(key: BytesLike, options?: CallOptions): Promise<KeyValuePair | null>;
-  /** Writes one key; resolves with the revision that it made. */
+  /** Writes one key and resolves with the new revision. */
   put(
     key: BytesLike,
     value: BytesLike,
     options?: PutOptions,
   ): Promise<PutResult & { readonly revision: number }>;
-  /** Deletes the keys that are selected; where there are none, `deleted` is 0 and no revision is made. */
+  /** Deletes the selected keys. If there are none, `deleted` is 0 and the revision is unchanged. */
   delete(
     key: BytesLike,
     options?: CallOptions & KeySelector & { readonly prevKv?: boolean },
   ): Promise<DeleteRangeResult & { readonly revision: number }>;
-  /** Several operations at one revision, or none, as conditions have it: `recipes` has a builder for it. */
+  /** Runs a conditional, atomic transaction. `@flotilla/kv/recipes` has a builder. */
   txn(
     transaction: Transaction,
     options?: CallOptions,
   ): Promise<TxnResult & { readonly revision: number }>;
   /**
-   * Ordered, without gaps or doubles; survives reconnects by resuming after the last batch. Ends
-   * when `signal` aborts; throws KvError `compacted` when the revision to resume from is gone, be it that the
-   * store has begun anew with nothing or from a snapshot: list again then.
+   * Yields changes in order, without gaps or duplicates, and resumes after reconnects. Ends when
+   * `signal` aborts. Throws KvError `compacted` if the revision to resume from is gone, including
+   * after the store was reset or restored; list the keys again in that case.
    */
   watch(key: BytesLike, options?: WatchOptions): AsyncIterable<WatchBatch>;
   /**
-   * TTL in seconds, to the next whole one; a store may raise it (etcd's minimum is 2 s with default
-   * timings) and tells what it granted. With `exact` it is neither rounded nor raised.
+   * Grants a lease and returns its actual TTL. The TTL in seconds is rounded up, and the store may
+   * raise it (etcd's default minimum is 2 s), unless `exact` is set.
    */
   leaseGrant(
     ttlSeconds: number,
@@ -132,6 +134,6 @@ export interface KeyValue {
   ): Promise<{ readonly id: LeaseId; readonly ttl: number }>;
   /** Renews once; resolves to the remaining seconds, or rejects with `lease-not-found`. */
   leaseKeepAlive(id: LeaseId, options?: CallOptions): Promise<number>;
-  /** Ends a lease, and deletes all keys on it; `lease-not-found` where it is gone. */
+  /** Revokes a lease and deletes its keys. Rejects with `lease-not-found` if it does not exist. */
   leaseRevoke(id: LeaseId, options?: CallOptions): Promise<void>;
 }

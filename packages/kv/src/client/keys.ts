@@ -17,8 +17,8 @@ export function toBytes(value: BytesLike): Bytes {
 const ALL: Bytes = Uint8Array.of(0);
 
 /**
- * The end of the interval that holds exactly the keys with a prefix. Where there is none (the
- * prefix is empty or all 0xff) it is one zero byte, which stands for the end of all keys.
+ * Returns the range end that selects exactly the keys with a prefix. For an empty or all-0xff
+ * prefix, this is one zero byte, which means no upper bound.
  *
  * @example
  * ```ts

@@ -5,7 +5,7 @@ import * as pb from "../gen/etcdserverpb/rpc_pb.js";
 import type { CallFailure } from "./call-failure.js";
 import type { GrpcChannel } from "./grpc-channel.js";
 
-/** Who a client says it is. */
+/** A client's login credentials. */
 export interface Credentials {
   readonly username: string;
   readonly password: string;

@@ -13,14 +13,14 @@ const MOVE_LEADER = rpc("MoveLeader", pb.MoveLeaderRequestSchema, pb.MoveLeaderR
 
 const ALARM_NAMES = ["none", "no-space", "corrupt"] as const;
 
-/** What a member has raised; writes, or everything, are refused until it is disarmed. */
+/** An alarm raised by a member. Affected requests are rejected until it is disarmed. */
 export interface Alarm {
   readonly memberId: bigint;
   readonly type: (typeof ALARM_NAMES)[number];
 }
 
 /**
- * The servers themselves: etcd's Maintenance service. Every method rejects with KvError.
+ * Client for etcd's Maintenance service. Methods reject with KvError.
  *
  * @example
  * ```ts
@@ -38,47 +38,50 @@ export class MaintenanceAdmin {
     this.#rpc = protobuf;
   }
 
-  /** How one server is, by its own account. */
+  /** Returns the status of one endpoint. */
   async status(endpoint: string, options?: CallOptions): Promise<EndpointStatus> {
     return await fetchStatus(this.#rpc, endpoint, options);
   }
 
-  /** Revision 0 is the newest. */
+  /** Returns etcd's HashKV of one endpoint. Revision 0 is the newest. */
   async hashKv(endpoint: string, revision = 0, options?: CallOptions): Promise<EndpointHash> {
     return await fetchHash(this.#rpc, endpoint, revision, options);
   }
 
-  /** All that are raised, of all members. */
+  /** Lists the active alarms of all members. */
   async alarms(options?: CallOptions): Promise<readonly Alarm[]> {
     const { GET } = pb.AlarmRequest_AlarmAction;
     const { alarms } = await this.#rpc.read(ALARM, { action: GET }, options);
     return alarms.map(({ memberID, alarm }) => ({ memberId: memberID, type: ALARM_NAMES[alarm] }));
   }
 
-  /** Takes back what was raised, once its cause is gone. */
+  /** Disarms alarms. Fix their cause first. */
   async disarm({ memberId, type }: Alarm, options?: CallOptions): Promise<void> {
     const action = pb.AlarmRequest_AlarmAction.DEACTIVATE;
     const alarm = ALARM_NAMES.indexOf(type);
     await this.#rpc.write(ALARM, { action, memberID: memberId, alarm }, options);
   }
 
-  /** Takes as long as the server needs, which is longer than other calls may take: seconds a GiB of an etcd. */
+  /**
+   * Defragments one server. On etcd this takes seconds per GiB, so the usual deadline does not
+   * apply.
+   */
   async defragment(endpoint: string, options?: CallOptions): Promise<void> {
     const nothing = Buffer.alloc(0);
     const answers = this.#caller.streamAt(endpoint, DEFRAGMENT, nothing, options?.signal);
     for await (const _ of answers);
   }
 
-  /** Asked of the endpoint that leads; `not-leader` of another. */
+  /** Transfers leadership. Rejects with `not-leader` unless the endpoint is the leader. */
   async moveLeader(endpoint: string, to: bigint, options?: CallOptions): Promise<void> {
     await this.#rpc.at(endpoint, MOVE_LEADER, { targetID: to }, options);
   }
 
   /**
-   * Saves one server's whole state to a file, which `etcdctl snapshot restore` reads where it is etcd's.
-   * The file is there when this resolves, verified and synced, or not at all.
+   * Saves one server's state to a file that `etcdctl snapshot restore` can read. The file appears
+   * only once it is verified and synced.
    *
-   * @throws KvError `corrupt` when the bytes do not have the SHA-256 that ends them
+   * @throws KvError `corrupt` if the data does not match its trailing SHA-256
    */
   async saveSnapshot(
     endpoint: string,

@@ -13,9 +13,9 @@ import type { BytesLike, KeySelector, KeyValue, Transaction, WatchBatch } from "
 import { prefixEnd, toBytes, toInterval } from "./keys.js";
 
 /**
- * The part of a store whose keys have a prefix, as a store of its own: what it is asked and what it
- * answers are keys without it. Leases are the whole store's. As etcd's `namespace` of clientv3: a key that is
- * the prefix and nothing more is not part of it.
+ * Presents the keys under a prefix as a separate store, like `namespace` in etcd's clientv3. The
+ * prefix is added to requests and removed from responses. Leases are shared with the whole store. A
+ * key equal to the prefix itself is not included.
  *
  * @example
  * ```ts

@@ -11,11 +11,12 @@ const SET = rpc("Set", pb.SetRequestSchema, pb.SetResponseSchema);
 const LIST = rpc("List", pb.ListRequestSchema, pb.ListResponseSchema);
 
 /**
- * What the keys with one prefix may take, so that no tenant takes the whole store. What would go beyond
- * is refused with status `ResourceExhausted`: `prefix-quota` for bytes and keys, on all members alike,
- * and `too-many-requests` for requests and watches, which each member counts of its own clients.
+ * Limits the keys under a prefix, so that one tenant cannot fill the store. A request over a limit
+ * fails with status `ResourceExhausted`. The code is `prefix-quota` for bytes and keys, which are
+ * replicated, and `too-many-requests` for requests and watches, which each member counts
+ * separately.
  *
- * An extension of this store: an etcd refuses it. With authentication only root may use it.
+ * etcd does not support this extension. With authentication enabled, only root may use it.
  *
  * @example
  * ```ts
@@ -24,12 +25,12 @@ const LIST = rpc("List", pb.ListRequestSchema, pb.ListResponseSchema);
  */
 export interface PrefixLimiter {
   /**
-   * In place of what the prefix had before. Limits below what is there already only stop growth. Rejects with
-   * KvError `invalid-options` for what is no whole number from 0 on.
+   * Replaces a prefix's limits. A limit below the current usage only prevents growth. Rejects with
+   * KvError `invalid-options` unless each limit is a non-negative integer.
    */
   set(prefix: BytesLike, limits: PrefixLimits, options?: CallOptions): Promise<void>;
   remove(prefix: BytesLike, options?: CallOptions): Promise<void>;
-  /** All that are limited, in order, each with what it takes now. */
+  /** Lists the limited prefixes in order, with their current usage. */
   list(options?: CallOptions): Promise<readonly PrefixUsage[]>;
 }
 

@@ -7,16 +7,16 @@ import { toBytes, toInterval } from "./keys.js";
 const PAGE_KEYS = 1000;
 const ZERO = Uint8Array.of(0);
 
-/** As a range's, but for what the pages need themselves. */
+/** Options of {@link rangeAll}. */
 export interface RangeAllOptions
   extends Omit<RangeOptions, "limit" | "sortOrder" | "sortTarget" | "countOnly"> {
-  /** Keys that are asked for at a time; 1,000 by default. */
+  /** Keys per request; 1,000 by default. */
   readonly pageKeys?: number;
 }
 
 /**
- * Every pair of an interval in the order of keys, all of one revision, page by page: neither side holds
- * more than a page. `compacted` when the revision is compacted away meanwhile.
+ * Yields every pair of a range in key order, at one revision, reading one page at a time. Throws
+ * `compacted` if that revision is compacted during the iteration.
  *
  * @example
  * ```ts

@@ -20,19 +20,19 @@ const PATH = "/etcdserverpb.KV/RangeStream";
 /** Keys of one page where the server has no streams. */
 const PAGE_KEYS = 1000;
 
-/** A range's options, but for those that would need all keys at once. */
+/** Range options, without those that need all keys at once. */
 export type RangeStreamOptions = Omit<RangeOptions, "sortOrder" | "sortTarget">;
 
-/** A part of a range's answer: keys in order, all parts of one revision. */
+/** One part of a streamed range. Keys are in order, and all parts have the same revision. */
 export interface RangePart {
   readonly kvs: readonly KeyValuePair[];
-  /** With the last part; null before it. */
+  /** Null except in the last part. */
   readonly end: {
-    /** The store's, that all parts are of. */
+    /** The store revision of all parts. */
     readonly revision: number;
-    /** Keys of the interval, whatever the limit. */
+    /** Number of keys in the range, ignoring the limit. */
     readonly count: number;
-    /** The limit cut it off. */
+    /** True if the limit truncated the result. */
     readonly more: boolean;
   } | null;
 }

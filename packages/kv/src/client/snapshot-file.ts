@@ -11,12 +11,12 @@ const PATH = "/etcdserverpb.Maintenance/Snapshot";
 /** The SHA-256 of all before it, at the end. */
 const DIGEST_BYTES = 32;
 
-/** A snapshot that was saved whole. */
+/** Describes a saved snapshot. */
 export interface SavedSnapshot {
   readonly file: string;
-  /** Of the file, its digest included. */
+  /** File size, including the checksum. */
   readonly bytes: number;
-  /** Of etcd's storage, where the server tells it (3.6 and newer); else empty. */
+  /** etcd's storage version if the server reports it (3.6 and later), otherwise empty. */
   readonly version: string;
 }
 

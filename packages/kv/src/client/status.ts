@@ -4,12 +4,12 @@ import type { CallOptions } from "./key-value.js";
 import { memberOf } from "./member-of.js";
 import { type ProtobufCaller, rpcOf } from "./protobuf-caller.js";
 
-/** What one server tells of itself. */
+/** The status reported by one server. */
 export interface EndpointStatus {
   readonly memberId: bigint;
   readonly clusterId: bigint;
   readonly version: string;
-  /** 0n while it knows none. */
+  /** 0n if no leader is known. */
   readonly leader: bigint;
   readonly revision: number;
   readonly dbSize: number;
@@ -26,7 +26,7 @@ export interface Membership {
   readonly members: readonly StoreMemberInfo[];
 }
 
-/** etcd's HashKV of one server: the same everywhere at the same revision. */
+/** etcd's HashKV of one server. Consistent members have the same hash at the same revision. */
 export interface EndpointHash {
   readonly hash: number;
   readonly compactRevision: number;

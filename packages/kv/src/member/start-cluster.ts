@@ -6,15 +6,15 @@ import type { MemberOptions, StoreMember } from "./types.js";
 /** Ports are found free and then taken: between the two somebody else may. */
 const TRIES = 3;
 
-/** Several members in one process. `stop` (or `await using`) leaves nothing behind. */
+/** Several members in one process. `stop` (or `await using`) releases all resources. */
 export interface StoreCluster extends AsyncDisposable {
   readonly members: readonly StoreMember[];
-  /** Of all members. */
+  /** The client URLs of all members. */
   readonly clientUrls: readonly string[];
   stop(): Promise<void>;
 }
 
-/** What all members of a {@link startCluster} have in common; the rest is each one's own. */
+/** Options shared by all members of a {@link startCluster}. */
 export type ClusterOptions = Omit<
   MemberOptions,
   | "name"
@@ -30,8 +30,8 @@ export type ClusterOptions = Omit<
 >;
 
 /**
- * A cluster for tests of what happens when members go: `size` members (`m1`, …) in this process, in
- * memory, on free loopback ports, with a leader when this resolves.
+ * Starts `size` in-memory members (`m1`, …) in this process, on free loopback ports, for testing
+ * failures. Resolves once a leader is elected.
  *
  * @example
  * ```ts

@@ -43,12 +43,12 @@ import type { MemberOptions, StoreMember } from "./types.js";
 const COMMAND_OVERHEAD_BYTES = 64 * 1024;
 
 /**
- * Starts a member of a store: alone, one of the first of a cluster, or one more of a running one.
- * Resolves when it serves, without waiting for a leader: `ready()` does.
+ * Starts a member: a single one, an initial member of a cluster, or one that joins a running
+ * cluster. Resolves once it is listening. Use `ready()` to wait for a leader.
  *
- * @throws KvError `invalid-options`; `wrong-cluster` and `corrupt` naming the file and the mend; `member-exists`
- * for one that its cluster knows as started, and whose data is lost;
- * `unavailable` naming the address in use or the folder that cannot be written
+ * @throws KvError `invalid-options`; `wrong-cluster` or `corrupt`, naming the file; `member-exists`
+ * if the member has started before and lost its data; `unavailable` if an address is in use or the
+ * directory is not writable
  *
  * @example
  * ```ts
@@ -89,8 +89,8 @@ export async function startMember(options: MemberOptions = {}): Promise<StoreMem
 }
 
 /**
- * A store for a test or a single process: {@link startMember} with its defaults, which are memory,
- * loopback and free ports, and already able to serve reads and writes when this resolves.
+ * Starts a single member and waits until it serves reads and writes. By default it is in memory and
+ * listens on free loopback ports. See {@link startMember}.
  *
  * @example
  * ```ts

@@ -9,165 +9,195 @@ import type { RestoreOptions } from "../restore/types.js";
 import type { ClientTls, PeerTls } from "../tls/types.js";
 
 /**
- * How to start one store member. All addresses are loopback with free ports unless told.
+ * Options of {@link startMember}. Addresses default to free loopback ports.
  *
- * As with etcd, `advertisePeerUrls` and all that tells of a cluster's beginning (`initialCluster`, its state,
- * `clusterToken`, `joinEndpoints`) count at the first start: from then on the member is who its directory says,
- * and its peer URLs are changed in its cluster (`etcdctl member update`).
+ * As in etcd, `advertisePeerUrls` and the bootstrap options (`initialCluster`,
+ * `initialClusterState`, `clusterToken`, `joinEndpoints`) apply only at the first start. After
+ * that, the data directory determines the member's identity. Change peer URLs with `etcdctl member
+ * update`.
  */
 export interface MemberOptions {
-  /** etcd's `--name`; "default". */
+  /** etcd's `--name`; "default" by default. */
   readonly name?: string;
-  /** A folder of this member alone; "memory" keeps nothing (the default). */
+  /** A directory used only by this member, or "memory" (the default), which persists nothing. */
   readonly storage?: { readonly directory: string } | "memory";
   /** `http(s)://host:port` or `unix(s)://path` URLs; port 0 picks a free one. */
   readonly listenClientUrls?: readonly string[];
   readonly advertiseClientUrls?: readonly string[];
-  /** More URLs for `/metrics`, `/health`, `/livez` and `/readyz` alone, which ask nobody for a certificate. */
+  /**
+   * Additional URLs that serve only `/metrics`, `/health`, `/livez` and `/readyz`, without
+   * requiring a client certificate.
+   */
   readonly listenMetricsUrls?: readonly string[];
   readonly listenPeerUrls?: readonly string[];
   readonly advertisePeerUrls?: readonly string[];
-  /** Name → peer URLs of all first members, this one included; alone by default. */
+  /** Peer URLs of all initial members by name, including this one. By default, only this member. */
   readonly initialCluster?: Readonly<Record<string, readonly string[]>>;
-  /** Tells new clusters apart that have the same URLs: their members refuse each other. */
+  /** Distinguishes clusters with the same URLs. Members with different tokens reject each other. */
   readonly clusterToken?: string;
-  /** The directory is of a cluster with another `clusterToken`, to which the member goes on to belong. */
+  /**
+   * Called if the directory was created with another `clusterToken`. The member stays in that
+   * cluster.
+   */
   readonly onOtherToken?: (message: string) => void;
   /** "existing" for a member that was added to a running cluster. */
   readonly initialClusterState?: "new" | "existing";
-  /** With "existing": client URLs of members that run, to learn the cluster from; their peer URLs without. */
+  /**
+   * With "existing": client URLs of running members from which to fetch the member list. By
+   * default, their peer URLs are used.
+   */
   readonly joinEndpoints?: readonly string[];
   /**
-   * etcd's `--force-new-cluster`, for the last member of a cluster whose majority is lost for good: it
-   * becomes the only one of a new cluster and keeps all its data. Done once, also where it stays set;
-   * refused (`invalid-options`) where another member still has a majority, and where there is damage.
+   * etcd's `--force-new-cluster`, for recovery from permanent quorum loss. The member keeps its
+   * data and becomes the only member of a new cluster. It takes effect once, even if it stays set.
+   * It fails with `invalid-options` if another member still has a quorum, and fails if the data is
+   * damaged.
    */
   readonly forceNewCluster?: boolean;
-  /** With `forceNewCluster`: what was done, before the member serves. */
+  /** Called with the result of `forceNewCluster`, before the member serves. */
   readonly onForced?: (forced: ForcedStore) => void;
   /**
-   * The first start begins with a snapshot: one of the first members of a new cluster, each started
-   * with the same file and `initialCluster`. Where the member has data already nothing is done, so it
-   * may stay set. Throws `corrupt` naming file and place.
+   * Restores a snapshot at the first start. Give every initial member the same file and
+   * `initialCluster`. It is ignored if the member already has data, so it may stay set. A damaged
+   * file fails with `corrupt`.
    */
   readonly restore?: RestoreOptions;
-  /** A peer of another cluster or version, or with a bad certificate, was refused, or refused this member; told at every attempt. */
+  /**
+   * Called each time a peer connection is rejected, in either direction, because of its cluster,
+   * version or certificate.
+   */
   readonly onPeerRefused?: (error: Error) => void;
   /** For the `https` and `unixs` URLs among `listenClientUrls`. */
   readonly clientTls?: ClientTls;
   /**
-   * For the `https` and `unixs` URLs among those of members. To switch TLS on while the cluster serves: give all
-   * members this, then one by one `member update` its peer URLs to https and start it again with these.
+   * TLS for `https` and `unixs` peer URLs. To enable it without downtime, set it on all members.
+   * Then, one member at a time, change the peer URLs to https with `member update` and restart.
    */
   readonly peerTls?: PeerTls;
-  /** How long certificates made by "auto" hold; 1. */
+  /** Validity of "auto" certificates in years; 1 by default. */
   readonly selfSignedYears?: number;
-  /**
-   * The release of etcd that clients are told this is ("3.5.21"): for those that look for another and would
-   * refuse to talk.
-   */
+  /** The etcd version reported to clients ("3.5.21"), for clients that require a specific one. */
   readonly apiVersion?: string;
-  /** What a login gets: a random token that lives five minutes beyond its last use, by default. */
+  /**
+   * The token type issued at login. By default, a random token that expires five minutes after its
+   * last use.
+   */
   readonly authTokens?: AuthTokens;
-  /** Of the passwords' hashes: one more doubles what a user's first login takes; 10 by default (100 ms), 4 for tests. */
+  /**
+   * bcrypt cost of password hashes; 10 by default, 4 for tests. Each step doubles the time of a
+   * user's first login.
+   */
   readonly bcryptCost?: number;
   readonly heartbeatMs?: number;
   readonly electionMs?: number;
   readonly snapshotCount?: number;
   /**
-   * How often the leader tells the others what is left of the longer leases (etcd's lease checkpoints), in
-   * milliseconds, so that a new leader goes on from there; 300,000 by default, 0 for never.
+   * Interval in milliseconds at which the leader checkpoints the remaining TTL of long leases, so
+   * that a new leader can resume from there; 300,000 by default. 0 disables it.
    */
   readonly leaseCheckpointMs?: number;
-  /** Log entries kept behind a snapshot for followers that lag; 5,000 by default. A follower behind them gets the snapshot. */
+  /**
+   * Log entries kept after a snapshot for slow followers; 5,000 by default. A follower that is
+   * further behind gets the snapshot.
+   */
   readonly snapshotCatchUpEntries?: number;
-  /** History is kept for so many revisions; all of it when absent, until somebody compacts. */
+  /** Number of revisions of history to keep. By default, history is kept until it is compacted. */
   readonly keepRevisions?: number;
-  /** History is kept for so many milliseconds, and up to a twentieth more; with `keepRevisions` what either wants. */
+  /**
+   * Milliseconds of history to keep, plus up to 5%. With `keepRevisions`, the longer one applies.
+   */
   readonly keepHistoryMs?: number;
-  /** The leader compares all members' data so often, and raises the CORRUPT alarm where they differ; never by default. */
+  /**
+   * Interval in milliseconds at which the leader compares the members' data and raises the CORRUPT
+   * alarm on a mismatch. Off by default.
+   */
   readonly corruptCheckMs?: number;
-  /** Silence after which a watch that wants it is told of progress, in milliseconds; 600,000 by default. */
+  /** Idle time in milliseconds before a requested progress notification; 600,000 by default. */
   readonly watchProgressMs?: number;
-  /** Learners that the cluster may have at a time; 1 by default. */
+  /** Maximum number of learners; 1 by default. */
   readonly maxLearners?: number;
   /** Serves etcd's v2 keys API at `/v2/keys`, from the v3 keys below `etcd-v2/`. Off by default. */
   readonly enableV2?: boolean;
   /** A learner serves all requests, as a follower does. Off by default, as in etcd. */
   readonly learnersServe?: boolean;
-  /** The leader promotes a learner as soon as it has started and has nearly all of the log; off by default. */
+  /** The leader promotes a learner once it has started and nearly caught up. Off by default. */
   readonly autoPromoteLearners?: boolean;
   /**
-   * Changes of membership after which too few members would have started or answer are refused, as with
-   * etcd's `--strict-reconfig-check`; on by default.
+   * Rejects membership changes that would leave too few started or reachable members for a quorum,
+   * like etcd's `--strict-reconfig-check`. On by default.
    */
   readonly strictReconfigCheck?: boolean;
-  /** 128 by default. */
+  /** Maximum number of operations in a transaction; 128 by default. */
   readonly maxTxnOps?: number;
-  /** 1.5 MiB by default. */
+  /** Maximum request size; 1.5 MiB by default. */
   readonly maxRequestBytes?: number;
-  /** Of keys, values and history, with what it takes to keep them; 2 GiB by default, `Infinity` for no bound. */
+  /**
+   * Quota for keys, values, history and their overhead; 2 GiB by default. `Infinity` disables it.
+   */
   readonly quotaBytes?: number;
   /**
-   * Bytes of keys and values that are kept in memory; 1 GiB by default. Of what is beyond, values of 64 bytes
-   * and more are read from the newest snapshot's file.
+   * Bytes of keys and values to keep in memory; 1 GiB by default. Beyond that, values of 64 bytes
+   * or more are read from the newest snapshot file.
    */
   readonly memoryBytes?: number;
-  /** Tells who did what to which keys, when, from where and with what outcome; off by default. */
+  /** Enables the audit log. Off by default. */
   readonly audit?: AuditOptions;
   /** Limits what each connection may do. Without one, all connections have full access, as in etcd. */
   readonly authorizer?: Authorizer;
-  /** Calls and streams that one connection may have open at a time; no bound by default. */
+  /** Maximum number of concurrent calls and streams per connection. Unlimited by default. */
   readonly maxConcurrentStreams?: number;
-  /** Finds clients that are gone, and keeps off those that ping too much. */
+  /** Detects dead clients and disconnects those that ping too often. */
   readonly clientKeepAlive?: ClientKeepAlive;
-  /** Origins (`https://host`) whose pages may use the JSON gateway, "*" for any; none by default. */
+  /** Origins (`https://host`) that may call the JSON gateway, or "*" for any. None by default. */
   readonly corsOrigins?: readonly string[];
-  /** Host names that HTTP without TLS answers to, against DNS rebinding; any by default. */
+  /** Host names accepted in HTTP requests without TLS, to prevent DNS rebinding. Any by default. */
   readonly hostWhitelist?: readonly string[];
 }
 
-/** HTTP/2 pings on connections of clients: etcd's `--grpc-keepalive-*`. All are 1 ms to 24 days. */
+/** HTTP/2 keep-alive settings, like etcd's `--grpc-keepalive-*`. Each is from 1 ms to 24 days. */
 export interface ClientKeepAlive {
-  /** A client that pings more often, three times with no answer in between, is cut off; 5,000. */
+  /**
+   * Minimum interval between a client's pings; 5,000 by default. Three faster pings without a
+   * response in between close the connection.
+   */
   readonly minTimeMs?: number;
-  /** Between two of the server's own pings; 7,200,000. */
+  /** Interval between the server's pings; 7,200,000 by default. */
   readonly intervalMs?: number;
-  /** A ping of the server's that is not answered for so long ends the connection; 20,000. */
+  /** Time to wait for a ping response before closing the connection; 20,000 by default. */
   readonly timeoutMs?: number;
 }
 
-/** What `forceNewCluster` did. */
+/** The result of `forceNewCluster`. */
 export interface ForcedStore {
-  /** False where it was done at an earlier start, and nothing was done now. */
+  /** False if an earlier start already forced the cluster. */
   readonly done: boolean;
-  /** The new cluster's. */
+  /** The ID of the new cluster. */
   readonly clusterId: bigint;
-  /** The members that were lost; those that come back are refused. */
+  /** The removed members. They are rejected if they return. */
   readonly removed: readonly StoreMemberInfo[];
-  /** Log entries that this member did not know to be committed, and that count now. */
+  /** Number of log entries that were not known to be committed and now count as committed. */
   readonly uncommitted: number;
 }
 
-/** Tokens of those who log in. */
+/** Selects the type of token issued at login. */
 export interface AuthTokens {
-  /** How long a simple token lives beyond its last use. */
+  /** Lifetime of a simple token in seconds after its last use. */
   readonly ttlSeconds?: number;
-  /** Signed tokens in place of simple ones; the same keys on each member. */
+  /** Issues JWTs instead of simple tokens. All members need the same keys. */
   readonly jwt?: JwtOptions;
 }
 
-/** A running store member. `stop` (or `await using`) leaves nothing behind but its directory. */
+/** A running member. `stop` (or `await using`) releases everything except its directory. */
 export interface StoreMember extends AsyncDisposable {
   readonly name: string;
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** As bound: `http://127.0.0.1:41234`. */
+  /** The bound client URLs, such as `http://127.0.0.1:41234`. */
   readonly clientUrls: readonly string[];
   readonly peerUrls: readonly string[];
   /** The store without a network hop; the same contract as the client. */
   readonly local: KeyValue;
-  /** What the keys with one prefix may take. */
+  /** Per-prefix limits. */
   readonly limits: PrefixLimiter;
   /** Lists and changes the cluster's members without a network hop. */
   readonly cluster: MemberAdmin;
@@ -184,11 +214,11 @@ export interface StoreMember extends AsyncDisposable {
   transferLeadership(id: bigint): Promise<void>;
   /** Resolves when a leader is known. */
   ready(options?: { readonly signal?: AbortSignal }): Promise<void>;
-  /** Rejects with the reason when the member can no longer go on (a failed fsync); the process should exit. */
+  /** Rejects after a fatal error, such as a failed fsync. The process should then exit. */
   readonly failed: Promise<never>;
   /**
-   * Resolves when the cluster has removed this member and it has heard of that. It never serves again, and a
-   * start from its directory is refused.
+   * Resolves when this member learns that it was removed from the cluster. It stops serving, and
+   * its directory cannot be started again.
    */
   readonly removed: Promise<void>;
   stop(): Promise<void>;
@@ -203,7 +233,7 @@ export interface MemberChanges {
   readonly remove?: readonly bigint[];
 }
 
-/** The store as this member has it. `dbSize` is in bytes; `leader` is 0n while it knows none. */
+/** This member's view of the store. `dbSize` is in bytes. `leader` is 0n if none is known. */
 export interface StoreStatus {
   readonly leader: bigint;
   readonly isLeader: boolean;
@@ -213,10 +243,12 @@ export interface StoreStatus {
   readonly revision: number;
   readonly dbSize: number;
   readonly members: readonly StoreMemberInfo[];
-  /** On the leader: itself and the members that answer and have nearly all of its log. Empty elsewhere. */
+  /**
+   * On the leader: itself and the responsive members that have nearly caught up. Otherwise empty.
+   */
   readonly inSync: readonly bigint[];
-  /** What is raised in the cluster, in order of members. */
+  /** The cluster's active alarms, ordered by member. */
   readonly alarms: readonly RaisedAlarm[];
-  /** This member's log has no space left on its disk: it writes nothing until it has. */
+  /** True while the log disk is full. The member cannot write until space is freed. */
   readonly diskFull: boolean;
 }

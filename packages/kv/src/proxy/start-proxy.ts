@@ -39,8 +39,8 @@ const SERVICES: readonly DescService[] = [
 const TIMEOUT_MS = 10_000;
 
 /**
- * etcd's gRPC proxy: passes everything on to the members of a cluster, ours or etcd's, in the name of
- * whoever asks, and lets watches of the same keys share one. It keeps nothing.
+ * Starts a stateless gRPC proxy for a cluster of this store or etcd. It forwards requests with each
+ * client's credentials and coalesces watches on the same keys.
  *
  * @throws KvError `invalid-options`; `unavailable` naming the address in use
  *

@@ -2,44 +2,52 @@ import type { ConnectionTls } from "../client/connection-tls.js";
 import type { ClientKeepAlive } from "../member/types.js";
 import type { ClientTls } from "../tls/types.js";
 
-/** How to start a proxy. */
+/** Options of {@link startProxy}. */
 export interface ProxyOptions {
   /** Client URLs of the cluster's members. */
   readonly endpoints: readonly string[];
-  /** How often the cluster is asked for its members, who then take the place of `endpoints`; never by default. */
+  /**
+   * Interval in milliseconds at which `endpoints` is refreshed from the member list. Off by
+   * default.
+   */
   readonly syncMembersMs?: number;
   /**
-   * For `https` endpoints. A certificate shown to them must have no common name: with
-   * `--client-cert-auth` all who ask the proxy would be that user.
+   * TLS for `https` endpoints. The client certificate must not have a common name, because with
+   * `--client-cert-auth` every client of the proxy would become that user.
    */
   readonly tls?: ConnectionTls;
   /** `http(s)://host:port` or `unix(s)://path`; a free port of loopback by default. */
   readonly listenUrl?: string;
-  /** Where `/health` and `/metrics` alone are served, without a certificate of who asks. */
+  /** URLs that serve only `/health` and `/metrics`, without requiring a client certificate. */
   readonly metricsUrls?: readonly string[];
   /** For `https` and `unixs` URLs to listen on. */
   readonly listenTls?: ClientTls;
-  /** How long a certificate made by "auto" holds; 1. */
+  /** Validity of "auto" certificates in years; 1 by default. */
   readonly selfSignedYears?: number;
-  /** Put in front of all keys: clients see only those below it, without it. */
+  /** A prefix added to all keys and hidden from clients. */
   readonly namespace?: string;
-  /** Told to clients as the only member, so that those who ask for the members stay with the proxy. */
+  /**
+   * Reported to clients as the only member, so that clients that sync endpoints keep using the
+   * proxy.
+   */
   readonly advertiseClientUrl?: string;
-  /** Has clients told of all proxies that are registered here, under a lease of the cluster. */
+  /**
+   * Registers the proxy under a lease, and reports all registered proxies to clients as members.
+   */
   readonly resolver?: { readonly prefix: string; readonly ttlSeconds: number };
-  /** Calls and streams that one connection may have open at a time; no bound by default. */
+  /** Maximum number of concurrent calls and streams per connection. Unlimited by default. */
   readonly maxConcurrentStreams?: number;
-  /** Finds clients that are gone, and keeps off those that ping too much. */
+  /** Detects dead clients and disconnects those that ping too often. */
   readonly clientKeepAlive?: ClientKeepAlive;
-  /** 1.5 MiB by default. */
+  /** Maximum request size; 1.5 MiB by default. */
   readonly maxRequestBytes?: number;
 }
 
-/** A proxy that serves. */
+/** A running proxy. */
 export interface StoreProxy extends AsyncDisposable {
-  /** As bound. */
+  /** The bound URL. */
   readonly url: string;
-  /** As bound. */
+  /** The bound metrics URLs. */
   readonly metricsUrls: readonly string[];
   stop(): Promise<void>;
 }

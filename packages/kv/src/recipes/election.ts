@@ -6,7 +6,7 @@ import type { SessionOptions } from "./session.js";
 import { put, transaction } from "./transaction.js";
 
 /**
- * Leadership that was won, until `lost` aborts or it is resigned. Use {@link campaign}.
+ * Leadership won by {@link campaign}. It lasts until `lost` aborts or it is resigned.
  *
  * @example
  * ```ts
@@ -14,7 +14,7 @@ import { put, transaction } from "./transaction.js";
  * ```
  */
 export class Leadership extends Holding implements AsyncDisposable {
-  /** Changes what the leader says of itself; false when it leads no more. */
+  /** Updates the leader's value. Resolves to false if leadership was lost. */
   async proclaim(value: BytesLike, options?: CallOptions): Promise<boolean> {
     const { lease } = this.session;
     const { succeeded } = await transaction(this.kv)
@@ -24,7 +24,7 @@ export class Leadership extends Holding implements AsyncDisposable {
     return succeeded;
   }
 
-  /** Lets the next one lead. */
+  /** Gives up leadership to the next candidate. */
   async resign(): Promise<void> {
     await this.giveUp();
   }
@@ -35,10 +35,10 @@ export class Leadership extends Holding implements AsyncDisposable {
 }
 
 /**
- * Stands for election and waits until it is won: at most one candidate has the oldest key. With
- * `etcdctl elect` and etcd's Go clients of the same name it is one election.
+ * Joins an election and waits to win it. The candidate with the oldest key leads. It is compatible
+ * with `etcdctl elect` and etcd's Go client.
  *
- * @throws the signal's reason; KvError. Nothing is left behind then.
+ * @throws KvError or the signal's reason, after withdrawing the candidate
  *
  * @example
  * ```ts
@@ -56,7 +56,7 @@ export async function campaign(
 }
 
 /**
- * Who leads now, or null.
+ * Returns the current leader, or null.
  *
  * @example
  * ```ts
@@ -73,8 +73,8 @@ export async function leaderOf(
 }
 
 /**
- * Every leader and proclamation from now on, the present one first; null while nobody leads. A
- * leader that came and went between two looks may be left out. Ends when `signal` aborts.
+ * Yields the current leader and then each change of leader or value, with null while there is no
+ * leader. A short-lived leader may be skipped. Ends when `signal` aborts.
  *
  * @example
  * ```ts

@@ -12,7 +12,7 @@ import type { SessionOptions } from "./session.js";
  * ```
  */
 export class Lock extends Holding implements AsyncDisposable {
-  /** Lets the next one have it. */
+  /** Releases the lock to the next waiter. */
   async release(): Promise<void> {
     await this.giveUp();
   }
@@ -23,10 +23,9 @@ export class Lock extends Holding implements AsyncDisposable {
 }
 
 /**
- * Waits for a lock; those who wait get it in the order in which they came. `etcdctl lock` with the
- * same name takes part.
+ * Acquires a lock. Waiters get it in arrival order. It is compatible with `etcdctl lock`.
  *
- * @throws the signal's reason; KvError. Nothing is left behind then.
+ * @throws KvError or the signal's reason, after leaving the queue
  *
  * @example
  * ```ts

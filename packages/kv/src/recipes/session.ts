@@ -8,29 +8,31 @@ const RENEWALS_PER_TTL = 3;
 /** Shortest pause between attempts, milliseconds. */
 const MIN_PAUSE_MS = 100;
 
-/** How long a session outlives its process, and what gives up the wait for it. */
+/** Options of {@link openSession}. */
 export interface SessionOptions extends CallOptions {
-  /** Seconds that the lease outlives its last renewal; 10 by default. A store may raise it. */
+  /** Lease TTL in seconds; 10 by default. The store may raise it. */
   readonly ttl?: number;
 }
 
 /**
- * A lease that is kept alive, and that tells when it is lost: `lost` aborts before the store can
- * have let the lease end, because its time is counted from when the last answered renewal was
- * *sent*. What the lease protects must stop then (a process that stood still, by SIGSTOP or a
- * paused machine, learns of it late: writes need the fencing of {@link Lock.guard} besides).
+ * A lease that is kept alive. `lost` aborts before the store can expire the lease, because the TTL
+ * is counted from when the last acknowledged renewal was sent. Stop the protected work then. A
+ * paused process notices the loss late, so also fence writes with {@link Lock.guard}.
  *
  * @example
  * ```ts
  * await using session = await openSession(kv, { ttl: 10 });
  * await kv.put("services/web/1", "10.0.0.7:8080", { lease: session.lease });
- * session.lost.addEventListener("abort", () => registerAnew());
+ * session.lost.addEventListener("abort", () => registerAgain());
  * ```
  */
 export class Session implements AsyncDisposable {
-  /** Put keys on it, and they go when the session does. */
+  /** Keys attached to this lease are deleted when the session ends. */
   readonly lease: LeaseId;
-  /** Aborts with a KvError `lease-not-found` once the lease is or may be gone; never by `close`. */
+  /**
+   * Aborts with KvError `lease-not-found` once the lease is or may be gone. `close` does not abort
+   * it.
+   */
   readonly lost: AbortSignal;
   readonly #kv: KeyValue;
   readonly #lost = new AbortController();
@@ -40,7 +42,7 @@ export class Session implements AsyncDisposable {
   #renewal: NodeJS.Timeout | undefined;
   #renewing: Promise<void> = Promise.resolve();
 
-  /** Use {@link openSession}. `sentAt` is when the lease was asked for, by `performance.now()`. */
+  /** Use {@link openSession}. `sentAt` is the `performance.now()` of the lease request. */
   constructor(kv: KeyValue, lease: LeaseId, ttl: number, sentAt: number) {
     this.#kv = kv;
     this.lease = lease;
@@ -51,7 +53,7 @@ export class Session implements AsyncDisposable {
     this.#renewed(sentAt);
   }
 
-  /** Ends the lease, and with it all keys on it. Its loss is no error. */
+  /** Revokes the lease and deletes its keys. An already lost lease is not an error. */
   async close(): Promise<void> {
     if (this.#closed.signal.aborted) return;
     this.#stop();
@@ -133,9 +135,9 @@ function isGone(error: unknown): boolean {
 }
 
 /**
- * Takes a lease and keeps it alive until it is closed or lost.
+ * Grants a lease and keeps it alive until it is closed or lost.
  *
- * @throws KvError when the lease cannot be had
+ * @throws KvError if the lease cannot be granted
  *
  * @example
  * ```ts

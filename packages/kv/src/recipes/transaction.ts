@@ -26,37 +26,37 @@ export class Condition {
     this.#key = toBytes(key);
   }
 
-  /** There is no such key. */
+  /** True if the key does not exist. */
   absent(): Compare {
     return this.createdAt(0);
   }
 
-  /** There is such a key. */
+  /** True if the key exists. */
   exists(): Compare {
     return this.#number("create", "not-equal", 0);
   }
 
-  /** It was created at this revision, and not deleted since. */
+  /** True if the key was created at this revision and not deleted since. */
   createdAt(revision: number): Compare {
     return this.#number("create", "equal", revision);
   }
 
-  /** It was last changed at this revision. */
+  /** True if the key was last modified at this revision. */
   unchangedSince(revision: number): Compare {
     return this.#number("mod", "equal", revision);
   }
 
-  /** Puts since its creation. */
+  /** Compares the number of puts since the key's creation. */
   version(result: CompareResult, version: number): Compare {
     return this.#number("version", result, version);
   }
 
-  /** False for a key that is not there. */
+  /** Compares the value. False if the key does not exist. */
   value(result: CompareResult, value: BytesLike): Compare {
     return { key: this.#key, target: "value", result, value: toBytes(value) };
   }
 
-  /** The lease that it is on; 0n for none. */
+  /** Compares the key's lease ID, which is 0n without a lease. */
   lease(result: CompareResult, lease: LeaseId): Compare {
     return { key: this.#key, target: "lease", result, lease };
   }
@@ -78,7 +78,7 @@ export function condition(key: BytesLike): Condition {
   return new Condition(key);
 }
 
-/** An operation of a transaction, and what it gives: `T` is one of the results of `ResponseOp`. */
+/** A transaction operation with result type `T`, one of the results of `ResponseOp`. */
 export interface Operation<T extends ResponseOp["type"] = ResponseOp["type"]> {
   readonly op: RequestOp & { readonly type: T };
 }
@@ -133,14 +133,14 @@ export function remove(
   return { op: { type: "delete", request } };
 }
 
-/** The results of operations, in their order, each of its own type. */
+/** The tuple of result types for a list of operations. */
 export type ResultsOf<Operations extends readonly Operation[]> = {
   readonly [Index in keyof Operations]: Operations[Index] extends Operation<infer T>
     ? Extract<ResponseOp, { type: T }>["result"]
     : never;
 };
 
-/** What a transaction did: which branch ran, and what its operations gave. */
+/** The branch that ran, and the results of its operations. */
 export type Outcome<Then extends readonly Operation[], Else extends readonly Operation[]> =
   | {
       readonly succeeded: true;
@@ -154,7 +154,7 @@ export type Outcome<Then extends readonly Operation[], Else extends readonly Ope
     };
 
 /**
- * A transaction in the making; each method gives a new one. See {@link transaction}.
+ * An immutable transaction builder. Each method returns a new one. See {@link transaction}.
  *
  * @example
  * ```ts
@@ -185,14 +185,14 @@ export class TransactionBuilder<
     return new TransactionBuilder(this.#kv, compare, this.#then, this.#otherwise);
   }
 
-  /** What is done when all conditions hold. */
+  /** Sets the operations to run if all conditions are true. */
   do<const Operations extends readonly Operation[]>(
     ...operations: Operations
   ): TransactionBuilder<Operations, Else> {
     return new TransactionBuilder(this.#kv, this.#compare, operations, this.#otherwise);
   }
 
-  /** What is done when one does not. */
+  /** Sets the operations to run if any condition is false. */
   otherwise<const Operations extends readonly Operation[]>(
     ...operations: Operations
   ): TransactionBuilder<Then, Operations> {
@@ -200,7 +200,7 @@ export class TransactionBuilder<
   }
 
   /**
-   * All of one branch happens at one revision, or nothing.
+   * Runs one branch atomically, at one revision.
    *
    * @throws KvError as `KeyValue.txn`: `duplicate-key`, `too-many-ops`, `no-space`, …
    */
@@ -220,7 +220,7 @@ export class TransactionBuilder<
 }
 
 /**
- * Begins a transaction whose results are typed after its operations.
+ * Starts a transaction whose result types are inferred from its operations.
  *
  * @example
  * ```ts
@@ -229,7 +229,7 @@ export class TransactionBuilder<
  *   .do(put("config", next))
  *   .otherwise(range("config"))
  *   .commit();
- * if (!outcome.succeeded) console.log("someone else was first:", outcome.results[0].kvs[0]);
+ * if (!outcome.succeeded) console.log("the key has changed:", outcome.results[0].kvs[0]);
  * ```
  */
 export function transaction(kv: KeyValue): TransactionBuilder {

@@ -5,23 +5,23 @@ import { invalid, resolveOptions } from "../member/options.js";
 import type { MemberOptions } from "../member/types.js";
 import type { RestoreOptions } from "./types.js";
 
-/** For which member of which new cluster a snapshot is restored. */
+/** Options of {@link restoreSnapshot}. */
 export interface RestoreSnapshotOptions
   extends RestoreOptions,
     Pick<MemberOptions, "name" | "initialCluster" | "clusterToken" | "advertisePeerUrls"> {
-  /** The member's directory; refused where there is something in it already. */
+  /** The member's data directory. It must be empty or absent. */
   readonly directory: string;
-  /** Where its log lies, to which a link in `directory` leads; refused as that is. */
+  /** A separate log directory, linked from `directory`. It must be empty or absent. */
   readonly logDirectory?: string;
 }
 
 /**
- * Makes the directory of a member out of a snapshot, to be started with the same name,
- * `initialCluster` and token: what `etcdctl snapshot restore` is for etcd. Done on each first member of
- * the new cluster, with the same file. A crash leaves something that is finished by
- * {@link startMember} with the option `restore`, or can be removed.
+ * Creates a member's data directory from a snapshot, like `etcdctl snapshot restore`. Run it on
+ * every initial member with the same file, then start each with the same name, `initialCluster` and
+ * token. After a crash, remove the directory or finish with the `restore` option of
+ * {@link startMember}.
  *
- * @throws KvError `corrupt` naming file and place, `invalid-options`, `unavailable`
+ * @throws KvError `corrupt` (with file and offset), `invalid-options` or `unavailable`
  *
  * @example
  * ```ts

@@ -58,12 +58,12 @@ async function isSeeded(
 }
 
 /**
- * What `etcdctl snapshot restore` has made for etcd in a folder, to begin a member with by the option
- * `restore`; null where there is nothing of it. {@link startMember} finds it by itself, but for a log that
- * was put into `logDirectory`, by `--wal-dir`.
+ * Returns the `restore` option for a directory created by `etcdctl snapshot restore`, or null if it
+ * is not one. {@link startMember} detects such a directory itself, unless the log was placed in
+ * `logDirectory` with `--wal-dir`.
  *
- * @throws KvError `invalid-options` for the folder of an etcd that has run, as what it has logged and not
- * stored yet would be lost, and for one without its log.
+ * @throws KvError `invalid-options` if the log is missing, or if etcd has already run there,
+ * because writes that are only in its log would be lost
  *
  * @example
  * ```ts

@@ -6,9 +6,9 @@ import { decodeRevision } from "../etcd-file/revision-key.js";
 import type { SnapshotStatus } from "./types.js";
 
 /**
- * Reads all of a snapshot's file and tells what is in it, as `etcdctl snapshot status` does.
+ * Reads a whole snapshot file and describes it, like `etcdctl snapshot status`.
  *
- * @throws KvError `corrupt` naming file and place, `unavailable` for a file that cannot be read
+ * @throws KvError `corrupt` (with file and offset), or `unavailable` if the file cannot be read
  *
  * @example
  * ```ts

@@ -1,37 +1,36 @@
 import type { StoreMemberInfo } from "../api/types.js";
 
-/** For whom `etcdctl snapshot restore` has made a directory. */
+/** The cluster recorded in a directory created by `etcdctl snapshot restore`. */
 export interface RestoredCluster {
-  /** The member whose directory it is. */
+  /** The member that owns the directory. */
   readonly memberId: bigint;
-  /** All first members. */
+  /** All initial members. */
   readonly members: readonly Pick<StoreMemberInfo, "id" | "peerUrls">[];
 }
 
-/** What a member's first start begins with, instead of nothing. */
+/** The snapshot to restore at a member's first start. */
 export interface RestoreOptions {
   /**
-   * A snapshot: one of this store's or of an etcd's 3.4 or 3.5 (`etcdctl snapshot save`), or a copy of
-   * an etcd's database file.
+   * Path to a snapshot of this store or of etcd 3.4 or 3.5, or to a copy of etcd's database file.
    */
   readonly from: string;
-  /** Takes a file without its SHA-256 at the end too, as a copied database is. */
+  /** Accepts a file without a trailing SHA-256, such as a copied database. */
   readonly skipHashCheck?: boolean;
   /**
-   * Revisions go on so much higher than the snapshot's, and all before count as compacted: whoever
-   * has seen what was written after the snapshot sees no revision twice, and is told `compacted`.
+   * Raises the revision by this amount and marks all earlier ones as compacted. Clients that saw
+   * writes after the snapshot then get `compacted` instead of seeing a revision twice.
    */
   readonly bumpRevision?: number;
-  /** Who the member is and who the others are, in place of `initialCluster`: `etcdDatabase` tells it. */
+  /** The member's identity and peers, as returned by `etcdDatabase`. Overrides `initialCluster`. */
   readonly cluster?: RestoredCluster;
 }
 
-/** What a snapshot's file holds. */
+/** Describes a snapshot file. */
 export interface SnapshotStatus {
   /** CRC-32C of all names, keys and values, as `etcdctl snapshot status` computes it. */
   readonly hash: number;
   readonly revision: number;
-  /** Entries of all buckets. */
+  /** Number of entries in all buckets. */
   readonly totalKey: number;
   readonly totalSize: number;
 }

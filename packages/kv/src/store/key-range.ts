@@ -1,8 +1,8 @@
 import type { Bytes } from "../api/types.js";
 
 /**
- * Inside the store a key is a string of one character a byte (latin1): V8 keeps it at a byte a
- * character, compares it bytewise about five times as fast as `Buffer.compare`, and hashes it for maps.
+ * A key as a latin1 string with one character per byte. V8 stores such strings compactly, compares
+ * them quickly and can use them as map keys.
  */
 export type Key = string;
 

@@ -3,32 +3,32 @@ import { isLocalTarget } from "./message.js";
 import { NONE, type NodeId, type Storage } from "./types.js";
 
 /**
- * How ReadIndex finds out that the leader still is one.
+ * How a leader confirms its leadership for ReadIndex.
  *
- * - `safe`: a quorum confirms it. Reads that wait share a round of heartbeats.
- * - `lease`: no round while a quorum has promised to elect nobody else (see `Lease`); otherwise as
- *   `safe`. It trusts the members' clocks: their ticks may differ in length by 5 %, and a leader
- *   must not stand still while others go on. Restarted members vote after an election timeout.
- * - `lease-based`: etcd's. A leader never asks, so that with the best of clocks reads can be stale:
- *   after a restart, a transfer, a forced election, or between two checks of the quorum.
+ * - `safe`: a quorum confirms it. Concurrent reads share a round of heartbeats.
+ * - `lease`: skips the round while the leader holds a lease from a quorum. Tick lengths may differ
+ *   by at most 5%, and the leader must not stall while others run. Restarted members vote only
+ *   after an election timeout.
+ * - `lease-based`: etcd's mode, which never confirms. Even with perfect clocks, reads can be stale
+ *   after a restart, a transfer or a forced election, or between quorum checks.
  */
 export type ReadOnlyMode = "safe" | "lease" | "lease-based";
 
-/** How one member takes part. The core keeps no clock: a tick is whatever time the driver gives it. */
+/** Configuration of one member. The core has no clock; the driver decides how long a tick is. */
 export interface Config {
-  /** This member; never reused after its data was lost. */
+  /** This member's ID. Never reuse it after the member has lost its data. */
   readonly id: NodeId;
   /** Ticks without a leader before an election; ten times `heartbeatTick` is a good start. */
   readonly electionTick: number;
   /** Ticks between a leader's heartbeats; less than `electionTick`. */
   readonly heartbeatTick: number;
-  /** The log so far; read, never written by the core. */
+  /** The persisted log. The core only reads it. */
   readonly storage: Storage;
   /** On a restart: the last index that the application has applied and kept. */
   readonly applied?: number;
   /** Storage work goes out as messages and is acknowledged by messages; see {@link RawNode.ready}. */
   readonly asyncStorageWrites?: boolean;
-  /** Bytes of entries in one append; 0 for one entry each. Default 1 MiB. */
+  /** Maximum bytes of entries per append; 0 sends one entry at a time. Default 1 MiB. */
   readonly maxSizePerMsg?: number;
   /** Bytes of entries handed out to apply and not reported as applied. Default `maxSizePerMsg`. */
   readonly maxCommittedSizePerReady?: number;
@@ -36,9 +36,12 @@ export interface Config {
   readonly maxUncommittedSize?: number;
   /** Appends in flight to one member. Default 256. */
   readonly maxInflightMsgs?: number;
-  /** Bytes of data in flight to one member, softly; at least `maxSizePerMsg`. Default 64 MiB. */
+  /** Soft limit on bytes in flight to one member; at least `maxSizePerMsg`. Default 64 MiB. */
   readonly maxInflightBytes?: number;
-  /** A leader that hears from no quorum within an election timeout steps down; votes are refused while one leads. */
+  /**
+   * A leader steps down if it hears from no quorum within an election timeout, and members with an
+   * active leader reject votes.
+   */
   readonly checkQuorum?: boolean;
   /** Asks whether an election could be won before raising the term (dissertation, section 9.6). */
   readonly preVote?: boolean;
@@ -46,25 +49,23 @@ export interface Config {
   readonly readOnly?: ReadOnlyMode;
   /** A follower drops proposals instead of sending them to the leader. */
   readonly disableProposalForwarding?: boolean;
-  /** Takes configuration changes into the log without checking them against the active one. */
+  /** Appends configuration changes without validating them against the active configuration. */
   readonly disableConfChangeValidation?: boolean;
   /**
-   * A leader that is removed or made a learner steps down at once. The others may not know yet
-   * that its removal is committed, while it and whoever is removed with it know and stand for
-   * election no more, even if only they have the longest log: so of one or two voters, or together
-   * with other voters, remove it only after leadership was handed over.
+   * A leader steps down as soon as it is removed or demoted. Removed members never campaign again,
+   * even if only they have the longest log and the others do not yet know that the removal is
+   * committed. Transfer leadership first if the group has one or two voters, or if other voters are
+   * removed too.
    */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * Who should lead, all else being equal: a voter refuses a candidate whose log is no further than
-   * its own and whose priority is lower. A preference, not a rule: a member with a longer log, one
-   * that leadership is transferred to, and a leader in office stay what they are. The price is
-   * liveness: a member of high priority that can answer votes but not win them (its messages are
-   * lost one way, or it stalls) holds up the election of others. Default 0 for every member, which
-   * is Raft as it was; may be negative. See {@link RawNode.setPriority}.
+   * Election priority; 0 by default, and may be negative. A voter rejects a candidate with a lower
+   * priority unless the candidate's log is more up to date. It does not affect transfers or a
+   * current leader. It can reduce liveness: a high-priority member that can reject votes but not
+   * win them delays the election of others. See {@link RawNode.setPriority}.
    */
   readonly priority?: number;
-  /** A random integer in [0, n): spreads the election timeouts. Seed it, and runs repeat. */
+  /** Returns a random integer in [0, n) for election timeouts. Seed it for reproducible runs. */
   readonly random: (n: number) => number;
 }
 

@@ -1,12 +1,12 @@
-/** What can go wrong, for both the core and the driver. */
+/** The codes of a {@link RaftError}, from both the core and the driver. */
 export type RaftErrorCode =
-  /** The entries asked for were compacted away. */
+  /** The entries were compacted. */
   | "compacted"
-  /** The entries asked for are not there yet. */
+  /** The entries are not available yet. */
   | "unavailable"
   | "snapshot-out-of-date"
   | "snapshot-temporarily-unavailable"
-  /** The proposal was refused before it entered any log: no leader, a transfer under way, quota. Safe to retry. */
+  /** The proposal did not take effect and never will. Safe to retry. */
   | "proposal-dropped"
   /** The proposal may or may not take effect: leadership changed or time ran out. Not safe to retry blindly. */
   | "proposal-uncertain"
@@ -15,28 +15,28 @@ export type RaftErrorCode =
   | "step-local-message"
   | "step-peer-not-found"
   | "invalid-config"
-  /** A peer sent what no member that follows the protocol sends. Nothing was done; drop it. */
+  /** A peer's message violates the protocol. It had no effect; drop it. */
   | "invalid-message"
   /**
    * A peer's message contradicts what is committed here: this member's log or the peer's was lost
-   * or mixed up with another group's. Nothing was done; stop the member, and look into it.
+   * or mixed up with another group's. It had no effect; stop the member and investigate.
    */
   | "diverged"
-  /** The data on disk is damaged where no crash can have done it. The message names file, offset and index. */
+  /** The data on disk has damage that a crash cannot explain. The message names file, offset and index. */
   | "corrupt"
   /** A write or fsync failed: the log is poisoned and the process must stop. */
   | "storage-failed"
   | "disk-full"
   /** The data directory or peer belongs to another cluster or member. */
   | "wrong-cluster"
-  /** A peer does not take this member's certificate, or this member not the peer's. */
+  /** This member's or a peer's certificate was rejected. */
   | "bad-certificate"
   | "stopped";
 
 const BRAND = Symbol.for("@flotilla/raft.RaftError");
 
 /**
- * The one error class of `@flotilla/raft`; tell cases apart by `code`.
+ * The error class of `@flotilla/raft`. Use `code` to distinguish cases.
  *
  * @example
  * ```ts
@@ -46,7 +46,7 @@ const BRAND = Symbol.for("@flotilla/raft.RaftError");
  * ```
  */
 export class RaftError extends Error {
-  /** Which case it is; `message` is for people and may change. */
+  /** Identifies the error. `message` is for humans and may change. */
   readonly code: RaftErrorCode;
 
   constructor(code: RaftErrorCode, message: string, options?: ErrorOptions) {

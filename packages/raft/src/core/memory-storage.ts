@@ -18,10 +18,10 @@ const EMPTY_SNAPSHOT: Snapshot = Object.freeze({
 });
 
 /**
- * A {@link Storage} in memory: the log of a simulated member, or the window that a driver keeps
- * over a log on disk. Entries after the last compaction are kept; it grows until `compact`.
+ * An in-memory {@link Storage}, for a simulated member or as a driver's window over a log on disk.
+ * It grows until `compact` is called.
  *
- * A new group starts from a snapshot that names its first voters, the same on each of them.
+ * Start every member of a new group from the same snapshot, which lists the initial voters.
  *
  * @example
  * ```ts
@@ -43,7 +43,7 @@ export class MemoryStorage implements Storage {
   readonly #entries: EntrySequence;
   #compactedTerm = 0;
 
-  /** `entries`: where they are kept, where that is not in memory alone. */
+  /** `entries` replaces the default in-memory container, for example to read from disk. */
   constructor(entries: EntrySequence = new EntryWindow(1)) {
     this.#entries = entries;
   }
@@ -93,8 +93,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Replaces everything with a snapshot; the log is empty afterwards.
-   * Throws `snapshot-out-of-date` when it is not newer than the one at hand.
+   * Replaces the whole log with a snapshot. Throws `snapshot-out-of-date` unless it is newer than
+   * the current one.
    */
   applySnapshot(snapshot: Snapshot): void {
     const { index, term } = snapshot.metadata;
@@ -108,8 +108,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Notes that the application's state at `index` is `data`, with the configuration as of then.
-   * Nothing is compacted. Throws `snapshot-out-of-date` when there is a newer one.
+   * Records `data` and the configuration as the snapshot at `index`, without compacting. Throws
+   * `snapshot-out-of-date` if a newer snapshot exists.
    */
   createSnapshot(index: number, confState: ConfState, data: Uint8Array): Snapshot {
     const current = this.#snapshot.metadata.index;
@@ -134,8 +134,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Appends entries, replacing those from the first one's index on. Entries that were compacted
-   * away are skipped; a gap is a fault of the caller.
+   * Appends entries, replacing the log from the first entry's index. Compacted entries are skipped.
+   * The entries must not leave a gap.
    */
   append(entries: readonly Entry[]): void {
     const first = entries[0];

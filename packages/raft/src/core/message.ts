@@ -34,7 +34,7 @@ export function draft(type: MessageType, to: NodeId): MessageDraft {
   };
 }
 
-/** The fields of a message that say nothing; to be spread into one that a codec decodes. */
+/** Default values of all message fields, for a codec to spread into a decoded message. */
 export const emptyMessage: Message = Object.freeze(draft(MessageType.Hup, NONE));
 
 /**

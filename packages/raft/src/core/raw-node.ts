@@ -41,13 +41,13 @@ import {
 const NO_READ_STATES: readonly ReadState[] = Object.freeze([]);
 
 /**
- * One member of a Raft group, as a pure state machine: it is told what happens (`tick`, `step`,
- * `propose`) and tells what must be done (`ready`). It does no I/O, starts no timer and keeps no
- * clock, so that equal calls give equal results. Behaviour follows etcd-io/raft.
+ * One Raft member as a pure state machine, following etcd-io/raft. `tick`, `step` and `propose` are
+ * its inputs, and `ready` is its output. It does no I/O and has no timers or clock, so equal calls
+ * give equal results.
  *
- * The application loops: while `hasReady()`, take `ready()`, make `hardState`, `entries` and
- * `snapshot` durable, only then send `messages`, apply `committedEntries` (configuration changes
- * among them by `applyConfChange`), and call `advance()`. Calls are not reentrant.
+ * While `hasReady()` is true, call `ready()` and persist its `hardState`, `entries` and `snapshot`.
+ * Then send `messages`, apply `committedEntries` (configuration changes with `applyConfChange`) and
+ * call `advance()`. Calls are not reentrant.
  *
  * @example
  * ```ts
@@ -72,7 +72,7 @@ export class RawNode {
   /** What the last Ready promised to itself, in the order to be delivered. */
   #stepsOnAdvance: Message[] = [];
 
-  /** Starts from what storage holds. Throws `invalid-config`. */
+  /** Starts from the contents of storage. Throws `invalid-config`. */
   constructor(config: Config) {
     const raft = new Raft(resolveConfig(config));
     this.#raft = raft;
@@ -82,7 +82,7 @@ export class RawNode {
     this.#previousHardState = this.#hardState();
   }
 
-  /** Time passes: `electionTick` and `heartbeatTick` count these calls. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#raft);
   }
@@ -95,14 +95,14 @@ export class RawNode {
     this.#raft.priority = priority;
   }
 
-  /** Stands for election now; nothing happens when this member leads or may not. */
+  /** Starts an election. Does nothing if this member is the leader or is not eligible. */
   campaign(): void {
     step(this.#raft, draft(MessageType.Hup, NONE));
   }
 
   /**
-   * Proposes data for the log, here or (by forwarding) at the leader. Committed entries show
-   * whether it got in. The bytes must not be changed afterwards. Throws `proposal-dropped`.
+   * Proposes data, forwarding it to the leader if necessary. Only the committed entries show
+   * whether it succeeded. Do not modify the bytes afterwards. Throws `proposal-dropped`.
    */
   propose(data: Uint8Array): void {
     const message = draft(MessageType.Prop, NONE);
@@ -112,10 +112,9 @@ export class RawNode {
   }
 
   /**
-   * Proposes a change of membership. One that does not fit the active configuration, or comes
-   * while another may be pending, takes its place in the log as an empty entry. `entryType` is
-   * for groups that also hold changes of the older kind. Throws `proposal-dropped`, and
-   * `invalid-config` for what the older kind cannot hold.
+   * Proposes a membership change. If it is invalid or another may be pending, an empty entry is
+   * appended instead. `entryType` selects the V1 encoding. Throws `proposal-dropped`, or
+   * `invalid-config` if V1 cannot represent the change.
    */
   proposeConfChange(
     change: ConfChange,
@@ -128,22 +127,24 @@ export class RawNode {
   }
 
   /**
-   * To be called for each committed configuration change, in its place among the entries; returns
-   * the configuration to keep with the next snapshot. Give the entry's `index`: a snapshot may
-   * have come in since the entry was handed out, and a change that it holds already is then left
-   * out. Throws `invalid-config` when it does not fit (possible only with
-   * `disableConfChangeValidation`).
+   * Applies a committed configuration change and returns the configuration for the next snapshot.
+   * Call it in log order. Pass the entry's `index`, so that the change is skipped if a newly
+   * received snapshot includes it. Throws `invalid-config` for an invalid change, which is possible
+   * only with `disableConfChangeValidation`.
    */
   applyConfChange(change: ConfChange, index: number = Number.POSITIVE_INFINITY): ConfState {
     return applyConfChange(this.#raft, change, index);
   }
 
   /**
-   * Takes a message of another member or of a storage thread. The caller has made sure that it is
-   * of whom it says. Throws, without having done anything, `step-local-message` for types that do
-   * not come by network, `step-peer-not-found` for answers of strangers, `invalid-message` for
-   * what no correct member sends, `diverged` where the group and this member's log cannot both be
-   * right, and `proposal-dropped` for a forwarded proposal that is dropped here.
+   * Processes a message from a peer or a storage thread. The caller must have verified the sender.
+   * It throws without side effects in these cases:
+   *
+   * - `step-local-message`: the type must not arrive over the network.
+   * - `step-peer-not-found`: a response came from a non-member.
+   * - `invalid-message`: the message violates the protocol.
+   * - `diverged`: the message contradicts this member's log.
+   * - `proposal-dropped`: a forwarded proposal was rejected.
    */
   step(message: Message): void {
     const { type, from } = message;
@@ -159,7 +160,7 @@ export class RawNode {
     step(this.#raft, message);
   }
 
-  /** True when `ready` has something to say. */
+  /** Returns true if `ready` has work. */
   hasReady(): boolean {
     const raft = this.#raft;
     return (
@@ -176,10 +177,9 @@ export class RawNode {
   }
 
   /**
-   * The work to be done now; it must be done, and once. Without `asyncStorageWrites` call
-   * `advance` before the next one. With it, storage work is also among the messages: those to
-   * `LOCAL_APPEND_THREAD` and `LOCAL_APPLY_THREAD` are done in order, and then their `responses`
-   * are delivered (to this member by `step`).
+   * Returns the pending work, which must be done exactly once. Without `asyncStorageWrites`, call
+   * `advance` before the next call. With it, process the messages to `LOCAL_APPEND_THREAD` and
+   * `LOCAL_APPLY_THREAD` in order, then deliver their `responses` (local ones with `step`).
    */
   ready(): Ready {
     if (this.#stepsOnAdvance.length > 0) fail("ready was called twice without advance");
@@ -250,7 +250,10 @@ export class RawNode {
     }
   }
 
-  /** The last Ready is done: durable, sent and applied. Not with `asyncStorageWrites`. */
+  /**
+   * Reports that the last Ready was persisted, sent and applied. Not used with
+   * `asyncStorageWrites`.
+   */
   advance(): void {
     if (this.#async) fail("advance was called with asyncStorageWrites");
     const steps = this.#stepsOnAdvance;
@@ -258,7 +261,7 @@ export class RawNode {
     for (const message of steps) step(this.#raft, message);
   }
 
-  /** Everything about this member; allocates for each other one while it leads. */
+  /** Returns the full status. On a leader, it allocates an object per member. */
   status(): Status {
     return statusOf(this.#raft);
   }
@@ -276,14 +279,14 @@ export class RawNode {
     return this.#raft.log.term(index);
   }
 
-  /** The transport could not deliver to `id`: the leader goes back to probing it. */
+  /** Reports a failed delivery to `id`. The leader goes back to probing that member. */
   reportUnreachable(id: NodeId): void {
     const message = draft(MessageType.Unreachable, NONE);
     message.from = id;
     step(this.#raft, message);
   }
 
-  /** The transport is done with the snapshot for `id`, or gave up on it. Must follow each sent one. */
+  /** Reports the outcome of sending a snapshot to `id`. Required after every snapshot message. */
   reportSnapshot(id: NodeId, ok: boolean): void {
     const message = draft(MessageType.SnapStatus, NONE);
     message.from = id;
@@ -291,7 +294,7 @@ export class RawNode {
     step(this.#raft, message);
   }
 
-  /** Asks the leader to hand over to `id`; proposals are dropped until that is done or has failed. */
+  /** Requests a leadership transfer to `id`. Proposals are dropped until it completes or fails. */
   transferLeader(id: NodeId): void {
     const message = draft(MessageType.TransferLeader, NONE);
     message.from = id;
@@ -299,17 +302,17 @@ export class RawNode {
   }
 
   /**
-   * A follower forgets its leader, so that it grants votes before its election timeout (for a
-   * member that knows the leader gone). Nothing happens on leaders and with lease-based reads.
+   * Makes a follower forget a leader that is known to be gone, so that it grants votes before its
+   * election timeout. Does nothing on a leader or with lease-based reads.
    */
   forgetLeader(): void {
     step(this.#raft, draft(MessageType.ForgetLeader, NONE));
   }
 
   /**
-   * Asks for a linearizable read: a Ready will bring a `ReadState` with this context, and once its
-   * index is applied the read may be served. Without a leader, or when messages are lost, it never
-   * does: ask again after a while.
+   * Requests a linearizable read. A later Ready has a `ReadState` with this context; serve the read
+   * once its index is applied. Without a leader, or if messages are lost, none arrives, so retry
+   * after a timeout.
    */
   readIndex(context: Uint8Array): void {
     const message = draft(MessageType.ReadIndex, NONE);
@@ -319,8 +322,8 @@ export class RawNode {
   }
 
   /**
-   * Replaces the drawn election timeout, in ticks, until the role or term changes next. For tests
-   * that need one certain member to stand first.
+   * Overrides the randomized election timeout, in ticks, until the next change of role or term. For
+   * tests that need a specific member to campaign first.
    */
   setElectionTimeout(ticks: number): void {
     this.#raft.randomizedElectionTimeout = ticks;

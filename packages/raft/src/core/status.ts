@@ -2,26 +2,26 @@ import type { Raft } from "./raft.js";
 import type { Progress, ProgressState } from "./tracker/progress.js";
 import { type ConfState, type NodeId, Role } from "./types.js";
 
-/** What a leader knows of a member; see {@link Progress}. */
+/** A leader's view of one member's replication. See {@link Progress}. */
 export interface MemberProgress {
   /** The log is known to match up to here. */
   readonly match: number;
   /** The next entry to send. */
   readonly next: number;
   readonly state: ProgressState;
-  /** Index of the snapshot on its way, or 0. */
+  /** Index of the snapshot being sent, or 0. */
   readonly pendingSnapshot: number;
   /** Heard from since the last quorum check. */
   readonly recentActive: boolean;
   /** No appends are sent for now. */
   readonly paused: boolean;
   readonly isLearner: boolean;
-  /** Appends sent and not acknowledged, and whether they are as many as allowed. */
+  /** Number of unacknowledged appends, and whether the window is full. */
   readonly inflight: number;
   readonly inflightFull: boolean;
 }
 
-/** What is cheap to tell, for every turn of a loop. */
+/** The part of the status that is cheap enough to read on every loop iteration. */
 export interface BasicStatus {
   readonly id: NodeId;
   readonly term: number;
@@ -30,7 +30,7 @@ export interface BasicStatus {
   readonly applied: number;
   readonly lead: NodeId;
   readonly role: Role;
-  /** With reads under a lease: this leader answers reads at once, since nobody else can lead. */
+  /** True if this leader holds a read lease and can serve reads immediately. */
   readonly holdsLease: boolean;
 }
 
@@ -38,7 +38,7 @@ export interface BasicStatus {
 export interface Status extends BasicStatus {
   readonly firstIndex: number;
   readonly lastIndex: number;
-  /** To whom leadership is being handed over, or `NONE`. */
+  /** The target of the current leadership transfer, or `NONE`. */
   readonly leadTransferee: NodeId;
   /** Bytes of data in the leader's uncommitted entries, as the quota counts them. */
   readonly uncommittedSize: number;

@@ -4,17 +4,17 @@
  * are numbers, asserted to be safe integers.
  */
 
-/** A member's identity, a safe integer ≥ 1. {@link NONE} stands for "nobody". */
+/** A member ID: a safe integer ≥ 1, or {@link NONE}. */
 export type NodeId = number;
 
-/** No member: the leader of a member that knows none. */
+/** The ID that means no member, such as when no leader is known. */
 export const NONE: NodeId = 0;
 
-/** What an entry of the log holds. */
+/** The kind of a log entry. */
 export const EntryType = { Normal: 0, ConfChange: 1, ConfChangeV2: 2 } as const;
 export type EntryType = (typeof EntryType)[keyof typeof EntryType];
 
-/** One place of the replicated log. `data` of length 0 is the leader's mark of a new term. */
+/** A log entry. Empty `data` marks the start of a leader's term. */
 export interface Entry {
   readonly term: number;
   readonly index: number;
@@ -22,14 +22,14 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What a member must not forget: its term, its vote in it, and how far it knows the log committed. */
+/** The state that a member must persist: its term, vote and commit index. */
 export interface HardState {
   readonly term: number;
   readonly vote: NodeId;
   readonly commit: number;
 }
 
-/** Who votes, who learns. `votersOutgoing` is non-empty only inside a joint configuration. */
+/** The voters and learners. `votersOutgoing` is non-empty only in a joint configuration. */
 export interface ConfState {
   readonly voters: readonly NodeId[];
   readonly learners: readonly NodeId[];
@@ -38,22 +38,24 @@ export interface ConfState {
   readonly autoLeave: boolean;
 }
 
-/** Which state a snapshot holds: that after the entry `index` of `term`, with the members as of then. */
+/** The index and term of a snapshot's last entry, and the membership at that point. */
 export interface SnapshotMetadata {
   readonly confState: ConfState;
   readonly index: number;
   readonly term: number;
 }
 
-/** The state at `metadata.index`. `data` is the application's; the driver keeps it on disk and puts a reference here. */
+/**
+ * The state at `metadata.index`. `data` is opaque to the core; the driver uses a file reference.
+ */
 export interface Snapshot {
   readonly metadata: SnapshotMetadata;
   readonly data: Uint8Array;
 }
 
 /**
- * What a message is for, by etcd-io/raft's names and numbers (`raftpb.MessageType`). `Hup`, `Beat`, `CheckQuorum`,
- * `Unreachable` and `SnapStatus` stay within a member; those of storage go between the core and its driver.
+ * Message types, with the names and numbers of `raftpb.MessageType`. `Hup`, `Beat`, `CheckQuorum`,
+ * `Unreachable` and `SnapStatus` are local. Storage messages go between the core and its driver.
  */
 export const MessageType = {
   Hup: 0,
@@ -107,11 +109,13 @@ export interface Message {
   readonly context: Uint8Array | null;
   /** Only on Vote and PreVote: the candidate's `Config.priority`. */
   readonly priority: number;
-  /** Only on storage messages: what to deliver once the work is durable or applied. */
+  /** Only on storage messages: the messages to deliver once the work is durable or applied. */
   readonly responses: readonly Message[];
 }
 
-/** What becomes of one member (`raftpb.ConfChangeType`). `UpdateNode` changes only what the application keeps of it. */
+/**
+ * The change to one member (`raftpb.ConfChangeType`). `UpdateNode` changes only application data.
+ */
 export const ConfChangeType = {
   AddNode: 0,
   RemoveNode: 1,
@@ -127,29 +131,32 @@ export interface ConfChangeSingle {
 }
 
 /**
- * How a change takes effect: `Auto` goes through a joint configuration (section 4.3 of the Raft dissertation) only
- * for several steps at once; `JointImplicit` always does. Both leave it by themselves; `JointExplicit` stays in it
- * until an empty change is proposed.
+ * How a change uses joint consensus (Raft dissertation §4.3). `Auto` uses it only for several steps
+ * at once, and `JointImplicit` always. Both leave the joint configuration automatically.
+ * `JointExplicit` stays in it until an empty change is proposed.
  */
 export const ConfChangeTransition = { Auto: 0, JointImplicit: 1, JointExplicit: 2 } as const;
 export type ConfChangeTransition = (typeof ConfChangeTransition)[keyof typeof ConfChangeTransition];
 
-/** A change of membership; `context` is the application's (addresses, names). Empty `changes` leaves a joint configuration. */
+/**
+ * A membership change. `context` is application data, such as addresses. An empty `changes` list
+ * leaves a joint configuration.
+ */
 export interface ConfChange {
   readonly transition: ConfChangeTransition;
   readonly changes: readonly ConfChangeSingle[];
   readonly context: Uint8Array;
 }
 
-/** What a member need not remember: who leads, and its own role. For whoever routes requests. */
+/** The current leader and this member's role. It need not be persisted. */
 export interface SoftState {
   readonly lead: NodeId;
   readonly role: Role;
 }
 
 /**
- * A member's part in its term. A `PreCandidate` asks whether it would win before it disturbs anybody (section 9.6
- * of the Raft dissertation).
+ * A member's role. A `PreCandidate` checks that it could win before raising the term (Raft
+ * dissertation §9.6).
  */
 export const Role = { Follower: 0, Candidate: 1, Leader: 2, PreCandidate: 3 } as const;
 export type Role = (typeof Role)[keyof typeof Role];
@@ -160,15 +167,12 @@ export interface ReadState {
   readonly context: Uint8Array;
 }
 
-/**
- * What the application must do now: persist, send, apply. See `RawNode.ready`.
- * Null where nothing changed.
- */
+/** The work to persist, send and apply. Unchanged state is null. See `RawNode.ready`. */
 export interface Ready {
   readonly softState: SoftState | null;
   readonly hardState: HardState | null;
   readonly readStates: readonly ReadState[];
-  /** To be made durable before `messages` to others than the leader's appends leave. */
+  /** Entries to persist before sending `messages`, except for a leader's appends. */
   readonly entries: readonly Entry[];
   readonly snapshot: Snapshot | null;
   readonly committedEntries: readonly Entry[];
@@ -177,9 +181,9 @@ export interface Ready {
   readonly mustSync: boolean;
 }
 
-/** The log as the application keeps it: read synchronously from memory; errors are thrown as `RaftError`. */
+/** The core's synchronous, read-only view of the log. Methods throw `RaftError`. */
 export interface Storage {
-  /** What a member starts from; all zero and empty for a new one. */
+  /** Returns the persisted state, which is zero and empty for a new member. */
   initialState(): { hardState: HardState; confState: ConfState };
   /** Entries of [low, high), at least one, at most `maxBytes` of data. Throws `compacted` or `unavailable`. */
   entries(low: number, high: number, maxBytes: number): Entry[];
@@ -190,8 +194,9 @@ export interface Storage {
   /** Index of the newest entry, or of the snapshot where there is none after it. */
   lastIndex(): number;
   /**
-   * The newest snapshot, to be sent to member `to`; it should name `to`, which ignores it otherwise.
-   * Throws `snapshot-temporarily-unavailable`: the core asks again with the next heartbeat.
+   * Returns the newest snapshot for member `to`, which ignores it unless the configuration includes
+   * `to`. If this throws `snapshot-temporarily-unavailable`, the core retries after the next
+   * heartbeat.
    */
   snapshot(to: NodeId): Snapshot;
 }

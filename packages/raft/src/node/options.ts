@@ -3,69 +3,69 @@ import type { Disk } from "./disk/disk.js";
 import type { RaftMetrics } from "./metrics/types.js";
 import type { Clock, Codec, Member, StateMachine, Transport } from "./types.js";
 
-/** How to start one member of a group. */
+/** Options of `RaftGroup.open`. */
 export interface RaftGroupOptions<Command, Result> {
   readonly id: NodeId;
-  /** Compared with the data directory's and every peer's: a mismatch is refused (`wrong-cluster`). */
+  /** Must match the data directory and every peer. A mismatch is rejected with `wrong-cluster`. */
   readonly clusterId: string;
-  /** The first members, the same list on each. Used only when the storage is empty and `join` is false. */
+  /**
+   * The initial members, identical on each. Used only if the storage is empty and `join` is false.
+   */
   readonly members: readonly Member[];
   /** True for a member that was added to a running group: it starts empty and learns from the leader. */
   readonly join?: boolean;
-  /**
-   * A folder of this member alone, or "memory" (nothing survives; tests and embedding).
-   */
+  /** A directory used only by this member, or "memory", which persists nothing. */
   readonly storage: DirectoryStorage | "memory";
   readonly transport: Transport;
   readonly stateMachine: StateMachine<Command, Result>;
   readonly codec: Codec<Command>;
-  /** Milliseconds a tick; 100 by default. */
+  /** Tick length in milliseconds; 100 by default. */
   readonly tickMs?: number;
-  /** Ticks without a leader before an election; 10 by default, each election drawn from [n, 2n). */
+  /** Election timeout in ticks, randomized within [n, 2n); 10 by default. */
   readonly electionTicks?: number;
   /** Ticks between heartbeats; 1 by default. */
   readonly heartbeatTicks?: number;
   /**
-   * Who should lead, all else being equal; 0 by default, may be negative. A voter refuses a candidate
-   * whose log is no further than its own and whose priority is lower.
+   * Election priority; 0 by default, and may be negative. A voter rejects a candidate with a lower
+   * priority unless the candidate's log is more up to date.
    */
   readonly priority?: number;
   /**
-   * A snapshot is taken after so many applied entries; 50,000 by default. Where the last one was over
-   * 64 MiB, after up to four times as many, and as many bytes.
+   * Number of applied entries that triggers a snapshot; 50,000 by default. If the last snapshot
+   * exceeded 64 MiB, this and `snapshotBytes` are scaled by up to four.
    */
   readonly snapshotEntries?: number;
-  /**
-   * Entries kept behind a snapshot for slow followers, of `snapshotBytes` at most; 5,000 by default.
-   */
+  /** Entries kept after a snapshot for slow followers, up to `snapshotBytes`; 5,000 by default. */
   readonly keepEntries?: number;
   /**
    * Bytes of the log's newest entries that are kept in memory; 64 MiB by default. Older ones are read
    * from the disk when a member that lags needs them.
    */
   readonly logMemoryBytes?: number;
-  /** Bytes of proposals accepted and not yet committed; 64 MiB by default, beyond it `proposal-dropped`. */
+  /**
+   * Maximum bytes of uncommitted proposals; 64 MiB by default. More fail with `proposal-dropped`.
+   */
   readonly maxUncommittedBytes?: number;
-  /** A snapshot is also taken after so many bytes of applied entries; 256 MiB by default. */
+  /** Bytes of applied entries that trigger a snapshot; 256 MiB by default. */
   readonly snapshotBytes?: number;
-  /** Bytes of one command at most, beyond it `proposal-dropped`; 16 MiB by default. */
+  /** Maximum command size; 16 MiB by default. Larger ones fail with `proposal-dropped`. */
   readonly maxCommandBytes?: number;
-  /** Proposals waiting for their result at most, beyond it `proposal-dropped`; 100,000 by default. */
+  /** Maximum number of pending proposals; 100,000 by default. More fail with `proposal-dropped`. */
   readonly maxPendingProposals?: number;
   /**
-   * Bytes of the proposals that wait for their result at most, beyond it `proposal-dropped`; 128 MiB by
-   * default. One larger command is taken while nothing else waits.
+   * Maximum bytes of pending proposals; 128 MiB by default. More fail with `proposal-dropped`, but
+   * one larger command is accepted if nothing else is pending.
    */
   readonly maxPendingBytes?: number;
   /**
-   * Milliseconds after which a proposal without an answer ends as `proposal-uncertain`, and a read
-   * as `read-unavailable`; 5,000 and two election timeouts by default.
+   * Timeout in milliseconds, after which a proposal fails with `proposal-uncertain` and a read with
+   * `read-unavailable`. By default, 5,000 plus two election timeouts.
    */
   readonly requestTimeoutMs?: number;
-  /** Takes what is measured; nothing is where it is absent. Give it to the transport as well. */
+  /** Receives metrics. Pass the same object to the transport. */
   readonly metrics?: RaftMetrics;
   readonly clock?: Clock;
-  /** Uniform in [0, 1); the randomness of elections. */
+  /** Returns a uniform random number in [0, 1), for election timeouts. */
   readonly random?: () => number;
 }
 
@@ -74,17 +74,19 @@ export interface DirectoryStorage {
   readonly directory: string;
   /** The real disk by default; tests put a {@link MemoryDisk} here. */
   readonly disk?: Disk;
-  /** Bytes of a full-grown segment of the log; 32 MiB by default, the first ones are smaller. */
+  /**
+   * Maximum size of a log segment; 32 MiB by default. Segments start at 1 MiB and grow fourfold.
+   */
   readonly segmentBytes?: number;
 }
 
-/** What a group tells while it runs. */
+/** The events of a running group. */
 export interface RaftGroupEvents {
   leader: [leader: NodeId, term: number];
   members: [members: readonly Member[]];
-  /** A snapshot is durable here, and the log before it is given up: this member's own, or the leader's. */
+  /** A local or received snapshot became durable, and the log before it was compacted. */
   snapshot: [snapshot: SnapshotEvent];
-  /** The group cannot go on (a failed fsync, corruption found); the process should exit. */
+  /** The member stopped after a failed fsync or corruption. The process should exit. */
   fatal: [error: Error];
 }
 
@@ -107,30 +109,29 @@ export type MemberChange =
   | { readonly type: "demote"; readonly id: NodeId }
   | { readonly type: "remove"; readonly id: NodeId };
 
-/** How to make one proposal. */
+/** Options of `RaftGroup.propose`. */
 export interface ProposeOptions {
-  /** Ends the wait with `proposal-uncertain`: what was proposed cannot be taken back. */
+  /** Aborts the wait with `proposal-uncertain`. The proposal itself cannot be withdrawn. */
   readonly signal?: AbortSignal;
   /**
-   * Only if this member is the leader now: the proposal is appended under its term or refused with
-   * `proposal-dropped`, never forwarded. For work that only the leader may start, such as revoking
-   * leases.
+   * Rejects with `proposal-dropped` instead of forwarding if this member is not the leader. Use it
+   * for leader-only work, such as revoking leases.
    */
   readonly onlyAsLeader?: boolean;
   /** With `onlyAsLeader`: only if the leader's term is still this one. */
   readonly term?: number;
 }
 
-/** How to wait for something. */
+/** Options of calls that wait. */
 export interface WaitOptions {
   readonly signal?: AbortSignal;
 }
 
-/** How to make a change of membership. */
+/** Options of membership changes. */
 export interface MembershipOptions extends WaitOptions {
   /**
-   * `status().applied` of when the change was decided on: where members have changed since, it is refused with
-   * `proposal-dropped`.
+   * The `status().applied` on which the change was based. If the membership has changed since, the
+   * call rejects with `proposal-dropped`.
    */
   readonly asOf?: number;
 }

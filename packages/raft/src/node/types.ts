@@ -1,7 +1,7 @@
 import type { MemberProgress } from "../core/status.js";
 import type { ConfState, Message, NodeId, Role } from "../core/types.js";
 
-/** A member as the group knows it. `address` is what the transport dials, `context` the application's. */
+/** A group member. The transport dials `address`; `context` is application data. */
 export interface Member {
   readonly id: NodeId;
   readonly address: string;
@@ -17,54 +17,57 @@ export interface AppliedEntry<Command> {
 }
 
 /**
- * The state in a snapshot file, for a state machine that does not keep all of it in memory. It outlives the
- * file's name: newer snapshots take nothing from it.
+ * Random access to a snapshot's state, for a state machine that does not keep everything in memory.
+ * It stays readable after newer snapshots replace the file.
  */
 export interface StoredState {
   /**
-   * Bytes [position, position + length) of all that the snapshot's chunks held together, read without
-   * leaving the thread and checked. They are not to be written to.
+   * Synchronously reads and verifies bytes [position, position + length) of the concatenated
+   * chunks. Do not modify the result.
    *
-   * @throws RaftError `corrupt`, `storage-failed` (the group has ended by it, too), `stopped` once it is closed
+   * @throws RaftError `corrupt` or `storage-failed`, which also stop the group; `stopped` after
+   * `close`
    */
   read(position: number, length: number): Uint8Array;
   /**
-   * Fetches what `read` of the same bytes would have to wait for, without holding up the thread; null where
-   * that is nothing. Never rejects: `read` tells what is wrong. Only the first 16 MiB of a longer stretch.
+   * Loads up to 16 MiB of a range in the background, so that `read` does not block. Returns null if
+   * there is nothing to load. Never rejects; `read` reports errors.
    */
   prefetch(position: number, length: number): Promise<void> | null;
-  /** Gives the file up: only then does the disk have its space back. The group's end closes it, too. */
+  /** Closes the file, which allows its disk space to be freed. Closing the group also closes it. */
   close(): void;
 }
 
-/** Opens the state of a snapshot to be read again; the caller closes it. */
+/** Opens a snapshot's state for random access. The caller must close it. */
 export type OpenStoredState = () => Promise<StoredState>;
 
-/** The state of one moment, as chunks. */
+/** A point-in-time state, as chunks. */
 export interface StateChunks extends AsyncIterable<Uint8Array> {
   /** Called once all of them are durable in a snapshot file. */
   stored?(open: OpenStoredState): Promise<void>;
 }
 
 /**
- * What is replicated. `apply` is synchronous and must be deterministic: the same entries give
- * the same state and results on every member.
+ * The replicated state machine. `apply` is synchronous and must be deterministic: the same entries
+ * must give the same state and results on every member.
  */
 export interface StateMachine<Command, Result> {
-  /** Applies entries in order; returns one result an entry (ignored where the command is null). */
+  /**
+   * Applies entries in order and returns one result per entry. Results of null commands are
+   * ignored.
+   */
   apply(entries: readonly AppliedEntry<Command>[]): readonly Result[];
   /**
-   * The state as of the last applied entry, as chunks. The view is fixed when this is called,
-   * while later `apply` calls go on; at most one snapshot is taken at a time.
-   * One that is not read to its end is given up by its iterator's `return`.
+   * Returns the state as of the last applied entry, as chunks. The view must stay fixed while later
+   * `apply` calls continue. At most one snapshot runs at a time. An abandoned snapshot's iterator
+   * is closed with `return`.
    */
   snapshot(): StateChunks;
   /**
-   * Replaces the whole state. The chunks are the state machine's own: nobody writes to them any more. When
-   * it rejects, or when `chunks` ends by an error, the old state must not be
-   * used any more; at a start it is then called again, with an older snapshot where there is one.
-   * `open` gives what the chunks held so far once more, then and later. Who has called it keeps no chunk:
-   * each is good only until the next is asked for.
+   * Replaces the whole state. If this rejects or `chunks` fails, the old state must not be used; at
+   * startup, it is called again with an older snapshot if there is one. The state machine may keep
+   * the chunks, unless it calls `open` for random access to them. In that case each chunk is valid
+   * only until the next is requested.
    */
   restore(
     chunks: AsyncIterable<Uint8Array>,
@@ -73,7 +76,7 @@ export interface StateMachine<Command, Result> {
   ): Promise<void>;
 }
 
-/** Bytes on the log for a command. */
+/** Converts commands to and from their bytes in the log. */
 export interface Codec<Command> {
   encode(command: Command): Uint8Array;
   decode(bytes: Uint8Array): Command;
@@ -85,51 +88,53 @@ export interface Clock {
   now(): number;
   setTimeout(callback: () => void, ms: number): unknown;
   clearTimeout(handle: unknown): void;
-  /** Runs `callback` once the sockets were read again; Node's own `setImmediate` where it is absent. */
+  /** Runs `callback` after the next I/O poll. Node's `setImmediate` by default. */
   setImmediate?(callback: () => void): unknown;
 }
 
 /**
- * Carries messages between members. Messages may be lost or late, and all but proposals (`Prop`)
- * doubled: a proposal that comes twice is applied twice. A full queue drops and reports.
+ * Carries messages between members. It may lose or delay any message, and duplicate any except
+ * proposals (`Prop`), which would be applied twice. If a queue is full, it drops the message and
+ * reports that.
  */
 export interface Transport extends AsyncDisposable {
   /**
-   * Takes its address, before the group touches its folder: a second process that is started by
-   * mistake ends here.
+   * Binds the listen address before the group opens its directory, so that a duplicate process
+   * fails early.
    */
   bind?(): Promise<void>;
   /** Starts delivering. */
   start(handlers: TransportHandlers): Promise<void>;
-  /** The other members from now on, and where to dial each. */
+  /** Replaces the set of peers and their addresses. */
   setPeers(peers: readonly Pick<Member, "id" | "address">[]): void;
   /** Queues messages for their `to`; never blocks. */
   send(messages: readonly Message[]): void;
 }
 
-/** What a transport tells its group, and asks it for. */
+/** The callbacks through which a transport talks to its group. */
 export interface TransportHandlers {
   /** A batch from one peer. */
   receive(messages: readonly Message[]): void;
-  /** Messages to this member were lost: the leader sends it one at a time until it answers. */
+  /** Reports lost messages to a member. The leader then sends one at a time until it responds. */
   unreachable(id: NodeId): void;
   /**
-   * The member's process has ended: its connections broke, and its machine says that nobody listens there.
-   * Silence is no such sign. A leader is replaced at once then, not after an election timeout.
+   * Reports that a member's process has exited: its connections closed and its host refuses new
+   * ones. A timeout is not enough. If it was the leader, it is replaced without waiting for an
+   * election timeout.
    */
   ended?(id: NodeId): void;
-  /** The end of sending a snapshot to `id`. */
+  /** Reports the outcome of sending a snapshot to `id`. */
   snapshotSent(id: NodeId, ok: boolean): void;
-  /** Bytes of the snapshot file at `index` from `from` on (0 where absent), read while it is sent. */
+  /** Streams the snapshot file at `index`, starting at offset `from` (0 by default). */
   openSnapshot(index: number, from?: number): AsyncIterable<Uint8Array>;
   /**
-   * Bytes of the snapshot at `index` that an earlier, broken transfer left here, durable and checked.
-   * Absent where transfers always begin anew.
+   * Returns the number of durable, verified bytes that an interrupted transfer left of the snapshot
+   * at `index`. If absent, transfers always restart.
    */
   snapshotLength?(index: number, term: number): Promise<number>;
   /**
-   * Stores an incoming snapshot's bytes durably, the first of them at `from` (0 where absent, else
-   * what `snapshotLength` told); resolves before its message is received.
+   * Durably stores an incoming snapshot, starting at offset `from` (0, or the result of
+   * `snapshotLength`). It must resolve before the snapshot's message is delivered.
    */
   storeSnapshot(
     index: number,
@@ -139,7 +144,7 @@ export interface TransportHandlers {
   ): Promise<void>;
 }
 
-/** A member as it is now; indexes are places in the log. */
+/** A member's current status. */
 export interface GroupStatus {
   readonly id: NodeId;
   readonly clusterId: string;
@@ -152,14 +157,14 @@ export interface GroupStatus {
   readonly firstIndex: number;
   readonly snapshotIndex: number;
   readonly confState: ConfState;
-  /** Proposals and reads of this member that wait for their result, and the proposals' bytes. */
+  /** This member's pending proposals and reads, and the size of those proposals. */
   readonly pendingProposals?: number;
   readonly pendingBytes?: number;
   readonly pendingReads?: number;
-  /** True while this member has no room for more log and refuses proposals. */
+  /** True while the log disk is full and this member rejects proposals. */
   readonly diskFull?: boolean;
-  /** Why the last snapshot could not be taken; null when it could. */
+  /** The error of the last snapshot attempt, or null if it succeeded. */
   readonly snapshotError?: Error | null;
-  /** What the leader knows of each member; empty on others. */
+  /** Each member's replication progress. Empty unless this member is the leader. */
   readonly progress?: ReadonlyMap<NodeId, MemberProgress>;
 }

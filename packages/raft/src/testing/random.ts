@@ -67,7 +67,7 @@ export class Random {
     return picked as T;
   }
 
-  /** A generator of its own, so that one component's draws do not shift another's. */
+  /** Returns an independent generator, so that one component's draws do not affect another's. */
   fork(): Random {
     return new Random(this.#next());
   }

@@ -2,9 +2,9 @@ import { InvariantViolation } from "./invariants/violation.js";
 import type { FaultRates, Scenario } from "./scenario/scenario.js";
 import { type SimulationOptions, scenarioOf, simulate } from "./simulation.js";
 
-/** How long {@link shrink} may look for a smaller run. */
+/** Options of {@link shrink}. */
 export interface ShrinkOptions {
-  /** Runs until the smallest found so far is returned. Default 400. */
+  /** Maximum number of runs before the smallest failure so far is returned. Default 400. */
   readonly maxRuns?: number;
 }
 
@@ -54,8 +54,8 @@ const SIMPLER: readonly ((scenario: Scenario) => Scenario)[] = [
 ];
 
 /**
- * Makes a failing run smaller while it fails with the same invariant: less time, fewer members,
- * fewer kinds of faults, and of those left fewer that strike. Null when it does not fail.
+ * Minimizes a failing run's duration, members and faults while it still violates the same
+ * invariant. Returns null if the run does not fail.
  *
  * @example
  * ```ts

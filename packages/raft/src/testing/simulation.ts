@@ -19,22 +19,22 @@ export interface SimulationOptions {
    * `upgradeEvery` moves them one by one to the next. This package's own by default.
    */
   readonly builds?: readonly CoreBuild[];
-  /** Gets a line for each event; see {@link TraceEvent}. Equal seeds give equal lines. */
+  /** Receives one line per event; see {@link TraceEvent}. Equal seeds give equal lines. */
   readonly trace?: (line: string) => void;
 }
 
-/** What a run did. */
+/** Statistics of a run. */
 export interface SimulationReport {
   readonly seed: number;
   readonly virtualSeconds: number;
   readonly events: number;
   readonly messages: number;
   readonly lostMessages: number;
-  /** Faults that came, those included that were left out by `Scenario.onlyFaults`. */
+  /** Number of scheduled faults, including those skipped by `Scenario.onlyFaults`. */
   readonly faults: number;
   /**
-   * Client operations: answered; those whose result stayed unknown; and those that nobody took, for
-   * want of a leader.
+   * Client operations that completed, had an unknown outcome, or were rejected for lack of a
+   * leader.
    */
   readonly operations: number;
   readonly unknownOperations: number;
@@ -42,14 +42,12 @@ export interface SimulationReport {
   readonly lastCommitted: number;
   readonly lastTerm: number;
   /**
-   * The group ended without a leader in the one way that is no fault: a removal was committed,
-   * those who know are removed by it, and the members that remain have not learned of it and still
-   * need a vote of one whose log is longer. Configurations count when they are applied (as in
-   * etcd), so this can happen when a leader crashes just after removing half of the voters.
+   * True if the run ended without progress in one of two states that etcd-io/raft can also reach.
    *
-   * Or, without `preVote` and `checkQuorum`, it ended with a learner that is deaf to its leader: a
-   * member that was removed and did not know it stood for election until the learner's term was
-   * ahead, and neither of the two ever tells the other.
+   * - A leader crashed just after removing half of the voters. Only the removed members know that
+   *   the change is committed, and the rest still need a vote from one with a longer log.
+   * - Without `preVote` and `checkQuorum`, a member that missed its removal raised a learner's term
+   *   above the leader's, so the learner ignores the leader.
    */
   readonly stuck: boolean;
 }
@@ -63,12 +61,11 @@ const HOLD_BACK_SECONDS = 5;
 const HELD_BACK_EVERY_MS = 1_000;
 
 /**
- * Runs a group of simulated members through crashes, partitions, lost and doubled messages, slow,
- * failing, full and rotting disks, stalls, upgrades and changes of membership, checks the invariants
- * of Raft at every event, then heals everything and waits until the group agrees and serves.
- * Deterministic: the seed is the run.
+ * Runs a deterministic simulation with crashes, partitions, message faults, disk faults, stalls,
+ * upgrades and membership changes. It checks Raft's invariants after every event. Finally it heals
+ * all faults and waits until the group converges and serves requests.
  *
- * Throws an {@link InvariantViolation}, or whatever the core itself threw.
+ * Throws an {@link InvariantViolation}, or any error from the core.
  *
  * @example
  * ```ts

@@ -1,18 +1,18 @@
 import type { NodeId } from "../core/types.js";
 
 /**
- * What a trace line tells of an event, after its time and its member:
+ * The event described by a trace line, after its time and member:
  *
  * | line | when |
  * | --- | --- |
  * | `start version=V` | a member starts; V counts the builds |
  * | `stop` | it crashes or is stopped |
  * | `refuse` | it does not start, because its disk is damaged |
- * | `lose` | its data is gone for good |
- * | `join id=N` | a new member comes in its place |
+ * | `lose` | its data is permanently lost |
+ * | `join id=N` | a new member replaces it |
  * | `role is=R term=T` | it becomes follower, candidate, leader or pre-candidate |
  * | `apply index=I term=T` | its state machine applies an entry |
- * | `configure index=I voters=A,B learners=C outgoing=D` | a configuration counts for it from there |
+ * | `configure index=I voters=A,B learners=C outgoing=D` | a configuration takes effect |
  * | `send to=N type=T term=T index=I log=L commit=C entries=E reject=R` | a message leaves it |
  * | `lost from=N type=T` | a message to it is lost |
  * | `fault number=N kind=K` | a fault of the schedule strikes (no member) |

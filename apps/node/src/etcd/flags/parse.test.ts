@@ -141,8 +141,8 @@ describe("a member's options", () => {
   test.each([
     [["--initial-cluster=b=http://h:1"], `couldn't find local name "default"`],
     [["--initial-cluster=nonsense"], '"nonsense" is not of the form name=url'],
-    [["--cert-file=a"], "-cert-file and -key-file go together"],
-    [["--auto-tls", "--tls-min-version=TLS1.3"], "to choose give -cert-file"],
+    [["--cert-file=a"], "-cert-file and -key-file must be given together"],
+    [["--auto-tls", "--tls-min-version=TLS1.3"], "use -cert-file to restrict them"],
     [["--peer-cert-file=a", "--peer-key-file=b"], "-peer-trusted-ca-file"],
     [["--listen-client-urls=http://0.0.0.0:2379"], "needs -advertise-client-urls"],
     [["--listen-client-urls=h:1"], "is not of the form http://host:port"],

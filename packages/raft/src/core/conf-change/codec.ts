@@ -21,7 +21,7 @@ const SINGLE = { type: 1, nodeId: 2 } as const;
 /** Fields of `raftpb.ConfChange`, the older kind: one change, at once. */
 const V1 = { type: 2, nodeId: 3, context: 4 } as const;
 
-/** Which of the two encodings an entry's type calls for. */
+/** The entry type, which selects the V1 or V2 encoding. */
 export type ConfChangeEntryType = typeof EntryType.ConfChange | typeof EntryType.ConfChangeV2;
 
 function pushVarint(out: number[], value: number): void {
@@ -45,9 +45,9 @@ function pushBytes(out: number[], field: number, bytes: ArrayLike<number>): void
 }
 
 /**
- * The data of an entry that changes the configuration, as etcd's raft writes it: protobuf's
- * `raftpb.ConfChangeV2`, or for entries of the older kind `raftpb.ConfChange`, which holds one
- * change and no transition (else `invalid-config` is thrown).
+ * Encodes a configuration change as etcd-io/raft does: as `raftpb.ConfChangeV2`, or as
+ * `raftpb.ConfChange` for a V1 entry. V1 allows exactly one change and no transition; otherwise it
+ * throws `invalid-config`.
  *
  * @example
  * ```ts
@@ -171,8 +171,8 @@ function decodeSingle(bytes: Uint8Array): ConfChangeSingle {
 }
 
 /**
- * Reads what {@link encodeConfChange} or etcd's raft wrote into an entry of this type; no bytes
- * leave a joint configuration. Throws `invalid-config` on anything else. The context is a view of
+ * Decodes an entry written by {@link encodeConfChange} or etcd-io/raft. Empty data means leaving a
+ * joint configuration. Throws `invalid-config` for malformed data. The context is a view of
  * `bytes`.
  *
  * @example

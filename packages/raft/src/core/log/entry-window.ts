@@ -8,9 +8,9 @@ const HOLE: Entry = Object.freeze({ term: 0, index: 0, type: EntryType.Normal, d
 /** Below this many dropped slots compaction is not worth a copy. */
 const SLACK = 64;
 
-/** Consecutive entries of a log, cut off at either end. */
+/** Consecutive log entries that can be truncated at either end. */
 export interface EntrySequence {
-  /** Index of the first entry, or of the one to come when empty. */
+  /** Index of the first entry, or of the next one if empty. */
   readonly first: number;
   /** Index after the last entry. */
   readonly end: number;
@@ -20,7 +20,7 @@ export interface EntrySequence {
   truncate(index: number): void;
   /** Drops everything before `index`, which is at most `end`. */
   dropBefore(index: number): void;
-  /** Forgets all entries; the next one has the index `first`. */
+  /** Discards all entries. The next one has the index `first`. */
   reset(first: number): void;
   /** Entries of [low, high): at least one, and no more than fit into `maxBytes`. */
   slice(low: number, high: number, maxBytes: number): Entry[];

@@ -3,11 +3,11 @@ import type { Inflights } from "./inflights.js";
 
 /** How the leader replicates to a member. */
 export const ProgressState = {
-  /** Where its log ends is unknown: one append a heartbeat, to find out. */
+  /** The end of its log is unknown. The leader sends one append per heartbeat to find it. */
   Probe: 0,
   /** Its log is known to match: appends are pipelined. */
   Replicate: 1,
-  /** It needs entries that were compacted away: no appends until the snapshot is in. */
+  /** It needs compacted entries. Appends are paused until it has received a snapshot. */
   Snapshot: 2,
 } as const;
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];

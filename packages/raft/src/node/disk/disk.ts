@@ -1,52 +1,55 @@
 import { RaftError } from "../../index.js";
 
 /**
- * The file system as the log and the snapshots use it: a port, so that tests can take a disk that
- * loses power, tears writes, fills up or fails an fsync. {@link NodeDisk} is the real one.
+ * The file system interface of the log and snapshots. {@link NodeDisk} is the real one. Tests
+ * substitute one that simulates power loss, torn writes, a full disk or a failed fsync.
  */
 export interface Disk {
-  /** Creates the folder and its parents where absent, durably. */
+  /** Durably creates a directory and any missing parents. */
   makeDirectory(path: string): Promise<void>;
-  /** Names in a folder, in no order. */
+  /** Lists the names in a directory, in no particular order. */
   list(path: string): Promise<string[]>;
   /**
-   * Opens for reading and writing; `create` makes a new file and fails where one exists, `read` is
-   * for reading alone.
+   * Opens a file for reading and writing. `create` fails if it exists; `read` opens it read-only.
    */
   open(path: string, mode: "existing" | "create" | "read"): Promise<DiskFile>;
-  /** Fills `into` from `position` of a file without leaving the thread; returns how many bytes there were. */
+  /** Reads synchronously from `position` into `into`, and returns the number of bytes read. */
   readNow(path: string, into: Uint8Array, position: number): number;
-  /** Takes the place of a file that has the name; durable after `syncDirectory`. */
+  /** Renames a file, replacing any existing one. Durable after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file; an absent one is no error. */
   remove(path: string): Promise<void>;
-  /** Removes an empty folder; absent where folders need no removal. */
+  /** Removes an empty directory. Optional if directories need no removal. */
   removeDirectory?(path: string): Promise<void>;
-  /** Makes creations, renames and removals in the folder durable. */
+  /** Makes creations, renames and removals in the directory durable. */
   syncDirectory(path: string): Promise<void>;
   /**
-   * Keeps other processes out of a folder until the returned function is called or this process
-   * ends, however it ends; rejects with code `EADDRINUSE` when one is in. Absent where there
-   * is no means for it.
+   * Locks a directory until the returned function is called or the process exits. Rejects with code
+   * `EADDRINUSE` if it is already locked. Absent if locking is not supported.
    */
   lock?(path: string): Promise<() => Promise<void>>;
 }
 
 /** An open file. Errors carry Node's `code` (`ENOSPC`, `EIO`…). */
 export interface DiskFile {
-  /** Writes without leaving the thread (into the page cache). May write short: returns how much. */
+  /**
+   * Writes synchronously to the page cache. Returns the number of bytes written, which may be
+   * short.
+   */
   writeNow(bytes: Uint8Array, position: number): number;
-  /** Writes off the thread. May write short: resolves with how much. */
+  /** Writes asynchronously. Resolves with the number of bytes written, which may be short. */
   write(bytes: Uint8Array, position: number): Promise<number>;
-  /** Fills `into` from `position` without leaving the thread; returns how many bytes there were. */
+  /** Reads synchronously from `position` into `into`, and returns the number of bytes read. */
   readNow(into: Uint8Array, position: number): number;
-  /** Fills `into` from `position`; resolves with how many bytes there were. May read short. */
+  /**
+   * Reads from `position` into `into`. Resolves with the number of bytes read, which may be short.
+   */
   read(into: Uint8Array, position: number): Promise<number>;
   size(): Promise<number>;
   truncate(length: number): Promise<void>;
-  /** fdatasync: resolves once all that was written is durable. After a rejection nothing is known. */
+  /** Calls fdatasync. After a rejection, the state of unsynced data is unknown. */
   sync(): Promise<void>;
-  /** The same without leaving the thread; absent where there is no such thing. */
+  /** The synchronous form of `sync`, if supported. */
   syncNow?(): void;
   close(): Promise<void>;
 }

@@ -1,7 +1,7 @@
 import type { Disk, DiskFile } from "./disk.js";
 import { Inode } from "./inode.js";
 
-/** What is done to a disk. */
+/** The operations of a disk. */
 export type DiskOperation =
   | "create"
   | "open"
@@ -13,33 +13,33 @@ export type DiskOperation =
   | "remove"
   | "syncDirectory";
 
-/** What a power loss leaves of what was not synced; nothing by default. */
+/** Selects the unsynced changes that survive a power loss. None do by default. */
 export interface CrashOptions {
   /** Whether a sector that was written survives. */
   readonly keepSector?: (path: string, sector: number) => boolean;
-  /** So many of the first creations, renames and removals survive, as a journal keeps their order. */
+  /** Number of creations, renames and removals that survive, in journal order. */
   readonly keepNames?: number;
 }
 
 /** Faults of a {@link MemoryDisk}; each may be changed while it is in use. */
 export interface MemoryDiskFaults {
-  /** At most so many bytes a write; Infinity by default. */
+  /** Maximum bytes per write; Infinity by default. */
   maxWriteBytes: number;
-  /** Bytes all files may take together, beyond which writes fail with ENOSPC; Infinity by default. */
+  /** Total capacity in bytes, beyond which writes fail with ENOSPC; Infinity by default. */
   capacity: number;
   /** How many of the next syncs fail with EIO and, like Linux, mark the lost pages clean; 0 by default. */
   failSyncs: number;
   /** How many of the next writes fail with EIO; 0 by default. */
   failWrites: number;
-  /** Awaited before each sync takes effect: holds or slows it. */
+  /** Awaited before each sync takes effect, to delay or block it. */
   beforeSync: (path: string) => Promise<void> | void;
-  /** Called before each operation takes effect; what it throws is the operation's error. */
+  /** Called before each operation. If it throws, the operation fails with that error. */
   onOperation: (operation: DiskOperation, path: string) => void;
 }
 
 /**
- * A disk in memory that can lose power: {@link MemoryDisk.crash} takes back all that was not
- * synced, file contents and directory changes alike. For tests and simulations.
+ * An in-memory disk for tests and simulations. {@link MemoryDisk.crash} simulates a power loss by
+ * discarding unsynced file contents and directory changes.
  *
  * @example
  * ```ts
@@ -49,7 +49,7 @@ export interface MemoryDiskFaults {
  * ```
  */
 export class MemoryDisk implements Disk {
-  /** What goes wrong from now on; change it at any time. */
+  /** The active faults. They may be changed at any time. */
   readonly faults: MemoryDiskFaults = {
     maxWriteBytes: Number.POSITIVE_INFINITY,
     capacity: Number.POSITIVE_INFINITY,
@@ -126,8 +126,8 @@ export class MemoryDisk implements Disk {
   }
 
   /**
-   * Power loss: what was not synced is lost, but for what `options` keep of it. Handles opened
-   * earlier fail from now on.
+   * Simulates a power loss. Unsynced changes are lost unless `options` keeps them, and open handles
+   * start failing.
    */
   crash(options: CrashOptions = {}): void {
     this.#life++;
@@ -140,8 +140,8 @@ export class MemoryDisk implements Disk {
   }
 
   /**
-   * The process ends, and the power stays: its handles fail from now on. What it wrote is there for the next
-   * one to read, and no more durable than before.
+   * Simulates a process exit. Open handles start failing. Unsynced writes stay readable, but are
+   * still not durable.
    */
   kill(): void {
     this.#life++;
@@ -175,14 +175,14 @@ export class MemoryDisk implements Disk {
     return [...this.#names.keys()].sort();
   }
 
-  /** Bytes that all files take. */
+  /** Total size of all files in bytes. */
   used(): number {
     let sum = 0;
     for (const inode of this.#names.values()) sum += inode.length;
     return sum;
   }
 
-  /** Takes one of the prepared sync faults; used by the files. */
+  /** Consumes one pending sync fault. Used by the disk's files. */
   async beforeSync(path: string): Promise<void> {
     await this.faults.beforeSync(path);
   }

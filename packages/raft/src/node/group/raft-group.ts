@@ -20,12 +20,12 @@ import { resolveSettings } from "./settings.js";
 /**
  * One member of a group that replicates a state machine.
  *
- * Guarantees: a result is given only after the command is durable on a majority and applied here.
- * `proposal-dropped` means that it has not taken and will not take effect; `proposal-uncertain`
- * that it may have. No proposal is repeated by the group itself.
+ * A proposal resolves only after it is durable on a majority and applied here. After
+ * `proposal-dropped`, it has not taken effect and never will. After `proposal-uncertain`, it may
+ * have. The group never retries a proposal.
  *
- * After `fatal` (a failed fsync, damage found, a state machine that threw) the member is dead: every
- * call rejects with that error, and the process should exit and start anew.
+ * After a `fatal` event (a failed fsync, corruption, or an exception from the state machine), every
+ * call rejects with that error. The process should exit and restart.
  *
  * @example
  * ```ts
@@ -50,11 +50,12 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Opens a member: reads its folder, restores the state machine, applies what is known to be
-   * committed, and starts the transport. Resolves without waiting for a leader.
+   * Opens a member: reads its directory, restores the state machine, applies committed entries and
+   * starts the transport. Resolves without waiting for a leader. On failure, it releases
+   * everything.
    *
-   * @throws RaftError `invalid-config`, `wrong-cluster`, `corrupt`, `disk-full`, `storage-failed`;
-   * the transport's error when its address is in use. Nothing stays open then.
+   * @throws RaftError `invalid-config`, `wrong-cluster`, `corrupt`, `disk-full` or
+   * `storage-failed`; the transport's error if its address is in use
    */
   static async open<Command, Result>(
     options: RaftGroupOptions<Command, Result>,
@@ -84,17 +85,17 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     }
   }
 
-  /** True while this member believes that it leads; a fresh proof costs a `readBarrier`. */
+  /** True while this member believes that it is the leader. Use `readBarrier` to confirm it. */
   get isLeader(): boolean {
     return this.#runtime.leads;
   }
 
   /**
-   * Replicates a command; resolves with what the state machine made of it on this member. A
-   * follower's goes to the leader. It never waits for room: when too much is waiting it rejects at
-   * once, and it is the caller's to slow down.
+   * Replicates a command and resolves with the state machine's result on this member. A follower
+   * forwards it to the leader. If too much is pending, it rejects immediately and the caller should
+   * back off.
    *
-   * @throws RaftError `proposal-dropped` (safe to repeat: no leader, too much waiting or uncommitted,
+   * @throws RaftError `proposal-dropped` (safe to retry: no leader, too much pending or uncommitted,
    * too large, not the leader with `onlyAsLeader`), `proposal-uncertain` (may have taken effect),
    * `disk-full`, `storage-failed`, `stopped`
    *
@@ -135,8 +136,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Resolves with an index that is at or after everything acknowledged before the call, once it is
-   * applied here: what is read from the state machine then is linearizable. On any member.
+   * Waits until every write acknowledged before the call is applied here, and resolves with that
+   * index. A read of the state machine is then linearizable. Works on any member.
    *
    * @throws RaftError `read-unavailable`, `stopped`; the signal's reason
    */
@@ -153,9 +154,9 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Resolves with the leader's ID once this member knows one, at once where it does.
+   * Resolves with the leader's ID as soon as one is known.
    *
-   * @throws RaftError `stopped` and others when this member ends; the signal's reason
+   * @throws RaftError `stopped` or a fatal error if this member stops; the signal's reason
    */
   async waitForLeader(options: WaitOptions = {}): Promise<NodeId> {
     this.#runtime.checkRunning();
@@ -168,16 +169,21 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Adds a voting member; start it with `join: true`. A learner that is promoted costs less time
-   * without quorum.
+   * Adds a voter. Start it with `join: true`. Adding a learner and promoting it puts the quorum at
+   * less risk.
    *
-   * @throws RaftError as `propose` does; `proposal-dropped` also while another change is under way
+   * @throws RaftError as `propose` does; also `proposal-dropped` while another change is in
+   * progress
    */
   async addMember(member: Omit<Member, "learner">, options: MembershipOptions = {}): Promise<void> {
     await this.#membership.change([{ type: "add", member }], options);
   }
 
-  /** Adds a member that is sent everything and has no vote. @throws RaftError as `addMember` does */
+  /**
+   * Adds a non-voting member that receives the log.
+   *
+   * @throws RaftError as `addMember` does
+   */
   async addLearner(
     member: Omit<Member, "learner">,
     options: MembershipOptions = {},
@@ -185,17 +191,29 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     await this.#membership.change([{ type: "add-learner", member }], options);
   }
 
-  /** Gives a learner a vote; see `waitForMember`. @throws RaftError as `addMember` does; `invalid-config` for a stranger */
+  /**
+   * Makes a learner a voter. See `waitForMember`.
+   *
+   * @throws RaftError as `addMember` does; `invalid-config` for an unknown member
+   */
   async promote(id: NodeId, options: MembershipOptions = {}): Promise<void> {
     await this.#membership.change([{ type: "promote", id }], options);
   }
 
-  /** Takes a voter's vote and keeps it as a learner. @throws RaftError as `promote` does */
+  /**
+   * Makes a voter a learner.
+   *
+   * @throws RaftError as `promote` does
+   */
   async demote(id: NodeId, options: MembershipOptions = {}): Promise<void> {
     await this.#membership.change([{ type: "demote", id }], options);
   }
 
-  /** Removes a member; it learns of it and then hears nothing more. @throws RaftError as `promote` does */
+  /**
+   * Removes a member. It is notified and then receives no more messages.
+   *
+   * @throws RaftError as `promote` does
+   */
   async removeMember(id: NodeId, options: MembershipOptions = {}): Promise<void> {
     await this.#membership.change([{ type: "remove", id }], options);
   }
@@ -209,13 +227,13 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Makes several changes at once by joint consensus (Raft dissertation, section 4.3): in between, both
-   * the old and the new voters must agree, so that the group is never in a configuration that was not
-   * asked for. Resolves once the new one alone counts.
+   * Makes several changes atomically by joint consensus (Raft dissertation §4.3). During the
+   * transition, both the old and the new voters must agree. Resolves once only the new
+   * configuration applies.
    *
-   * @throws RaftError as `promote` does; `invalid-config` when a member is named twice.
-   * `proposal-uncertain` also when the first step is done and the second is not yet: it follows by
-   * itself.
+   * @throws RaftError as `promote` does; `invalid-config` if a member is named twice;
+   * `proposal-uncertain` if the group is still in the joint configuration, which it leaves
+   * automatically
    *
    * @example
    * ```ts
@@ -233,11 +251,11 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Hands leadership to a voter; resolves when it leads. Without `to`, which only the leader may leave
-   * out, it goes to the one that is furthest of those that were heard from of late.
+   * Transfers leadership to a voter and resolves when that voter leads. On the leader, `to` may be
+   * omitted to choose the recently active voter with the longest log.
    *
-   * @throws RaftError `proposal-dropped` when it did not within two election timeouts;
-   * `invalid-config` when there is nobody to choose
+   * @throws RaftError `proposal-dropped` if it takes more than two election timeouts;
+   * `invalid-config` if there is no candidate
    *
    * @example
    * ```ts
@@ -259,11 +277,11 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Resolves once a member has all of the log that the leader has now: a learner is promoted without a
-   * gap then. To be called on the leader.
+   * Resolves once a member has caught up with the leader's current log. Call it on the leader, for
+   * example before promoting a learner.
    *
-   * @throws RaftError `unavailable` when this member does not lead (any more), `invalid-config` for a
-   * stranger; the signal's reason
+   * @throws RaftError `unavailable` if this member is not the leader; `invalid-config` for an
+   * unknown member; the signal's reason
    *
    * @example
    * ```ts
@@ -290,8 +308,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Stands for election now, without waiting for the election timeout. With a leader in office the
-   * others refuse: `transferLeadership` moves leadership.
+   * Starts an election immediately. The others reject it while they have an active leader; use
+   * `transferLeadership` in that case.
    */
   campaign(): void {
     this.#runtime.checkRunning();
@@ -300,8 +318,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * A follower forgets its leader, so that it grants votes at once: for a member that knows, better
-   * than by silence, that the leader is gone. Nothing happens on the leader.
+   * Makes a follower forget a leader that is known to be gone, so that it grants votes immediately.
+   * Does nothing on the leader.
    */
   forgetLeader(): void {
     this.#runtime.checkRunning();
@@ -316,9 +334,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Takes a snapshot of what is applied now, before it is due; resolves with its index once it is
-   * durable and the log before it is given up (but `keepEntries`). At once where the newest snapshot
-   * holds it all already.
+   * Takes a snapshot now. Resolves with its index once it is durable and the log is compacted,
+   * except for `keepEntries`. Resolves immediately if the newest snapshot is up to date.
    *
    * @throws RaftError `unavailable` when it was not taken within `requestTimeoutMs`, see
    * `status().snapshotError`; `stopped`; the signal's reason
@@ -345,7 +362,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     return this.#runtime.driver.membership.list();
   }
 
-  /** What this member knows of itself and, where it leads, of the others. */
+  /** Returns this member's status, including replication progress on the leader. */
   status(): GroupStatus {
     const { settings, storage, driver, proposals, reads, diskFull } = this.#runtime;
     const { id, clusterId } = settings;
@@ -380,7 +397,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     return this;
   }
 
-  /** Takes back what `on` was given. */
+  /** Removes a listener added with `on`. */
   off<Name extends keyof RaftGroupEvents>(
     name: Name,
     listener: (...values: RaftGroupEvents[Name]) => void,
@@ -390,8 +407,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Stops this member. It writes nothing more: what was not durable is as after a crash, and what
-   * waits is rejected with `stopped`. Transfer leadership first for a shutdown that nobody notices.
+   * Stops this member without further writes. Data that is not yet durable may be lost, and pending
+   * calls reject with `stopped`. For a graceful shutdown, transfer leadership first.
    */
   close(): Promise<void> {
     this.#closing ??= this.#runtime.close();

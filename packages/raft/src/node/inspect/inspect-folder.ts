@@ -14,10 +14,10 @@ import { type ReadSnapshot, readIncoming, readSnapshotFiles } from "./snapshot-f
 import type { FolderReport, InspectOptions, MembershipReport, SegmentReport } from "./types.js";
 
 /**
- * Reads every byte of a member's folder, or of the one that a program keeps in its data directory,
- * and tells what is in it and what is wrong with it. Changes nothing.
+ * Reads a member's whole directory and reports its contents and any damage, without changing it.
+ * Also accepts a data directory that contains the member's.
  *
- * @throws RaftError `invalid-config` where there is no such folder, `storage-failed` where it cannot
+ * @throws RaftError `invalid-config` if there is no member directory; `storage-failed` if it cannot
  * be read
  *
  * @example

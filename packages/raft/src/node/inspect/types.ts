@@ -3,19 +3,19 @@ import type { Disk } from "../disk/disk.js";
 import type { Member } from "../types.js";
 import type { Damage } from "../wal/damage.js";
 
-/** Where to look. */
+/** Options of `inspectFolder` and `verifyFolder`. */
 export interface InspectOptions {
   /** The real disk by default. */
   readonly disk?: Disk;
 }
 
-/** What a member's folder holds. Paths are as on disk, numbers of bytes without units. */
+/** The contents of a member's directory. Sizes are in bytes. */
 export interface FolderReport {
-  /** The folder that holds `log` and `snapshots`: the one given, or one in it. */
+  /** The directory that contains `log` and `snapshots`: the given one or a subdirectory. */
   readonly directory: string;
-  /** A member has it open: what is read may be half of what it is just writing. */
+  /** True if a running member has it open. Writes in progress may then appear incomplete. */
   readonly inUse: boolean;
-  /** Null where no segment's head could be read. */
+  /** Null if no segment header could be read. */
   readonly clusterId: string | null;
   readonly id: NodeId | null;
   readonly hardState: HardState;
@@ -27,13 +27,15 @@ export interface FolderReport {
   readonly segments: readonly SegmentReport[];
   /** Newest first. */
   readonly snapshots: readonly SnapshotReport[];
-  /** A snapshot that was coming in from another member when its transfer broke. */
+  /** Partial snapshots left by an interrupted transfer. */
   readonly incoming: readonly IncomingReport[];
-  /** As of the commit index that this member knew; where damage is refused, of the newest whole snapshot. */
+  /**
+   * The membership at the known commit index or, after fatal damage, in the newest intact snapshot.
+   */
   readonly membership: MembershipReport;
-  /** Entries after `base`, or after the last damage that was passed over. */
+  /** Entries after `base`, or after the last damage that was skipped. */
   readonly entries: readonly Entry[];
-  /** All that is wrong, in the order of the files. */
+  /** All damage found, in file order. */
   readonly damages: readonly FolderDamage[];
 }
 
@@ -41,12 +43,12 @@ export interface FolderReport {
 export interface SegmentReport {
   readonly file: string;
   readonly sequence: number;
-  /** Length of the file, and how much of it is in use. */
+  /** The file's size. `used` is the part that contains data. */
   readonly bytes: number;
   readonly used: number;
   readonly batches: number;
   readonly frames: number;
-  /** Of the entries in it; 0 where it holds none. Entries that were replaced later count, too. */
+  /** Index of the first entry, including entries that were later replaced; 0 if there is none. */
   readonly firstIndex: number;
   readonly lastIndex: number;
 }
@@ -57,15 +59,15 @@ export interface SnapshotReport {
   readonly index: number;
   readonly term: number;
   readonly bytes: number;
-  /** Every byte of it is right. */
+  /** True if the file is complete and undamaged. */
   readonly whole: boolean;
-  /** The log knows of it; one that it does not know of is not used. */
+  /** True if the log refers to it. Other snapshots are not used. */
   readonly marked: boolean;
-  /** Empty where its head cannot be read. */
+  /** Empty if its header cannot be read. */
   readonly members: readonly Member[];
 }
 
-/** A part of a snapshot. */
+/** A partially received snapshot. */
 export interface IncomingReport {
   readonly file: string;
   readonly index: number;
@@ -73,7 +75,7 @@ export interface IncomingReport {
   readonly bytes: number;
 }
 
-/** Who belongs to the group. */
+/** The group's membership. */
 export interface MembershipReport {
   readonly confState: ConfState;
   readonly members: readonly Member[];
@@ -81,13 +83,13 @@ export interface MembershipReport {
   readonly uncommitted: readonly number[];
 }
 
-/** Damage, and what becomes of it when the member starts. */
+/** Damage and its effect on the member's next start. */
 export interface FolderDamage extends Damage {
   /**
-   * `cut`: the member cuts it off and goes on, nothing acknowledged is lost. `passed-over`: the member
-   * goes on without this file. `refused`: the member does not start.
+   * `cut`: the member truncates the log and loses nothing acknowledged. `passed-over`: it skips
+   * this file. `refused`: it does not start.
    */
   readonly outcome: "cut" | "passed-over" | "refused";
-  /** What to do about it. */
+  /** The recommended action. */
   readonly advice: string;
 }

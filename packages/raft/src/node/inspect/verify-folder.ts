@@ -5,11 +5,11 @@ import { readFolder } from "./inspect-folder.js";
 import type { FolderReport, InspectOptions } from "./types.js";
 
 /**
- * As `inspectFolder`, for a verdict: `damages` is empty where all is right. Refuses while a member has
- * the folder open, and keeps one from starting for as long as it reads.
+ * Like `inspectFolder`, but locks the directory while reading, so the result is conclusive.
+ * `damages` is empty if the directory is intact.
  *
- * @throws RaftError `storage-failed` while a member has it or where it cannot be read,
- * `invalid-config` where there is no such folder
+ * @throws RaftError `storage-failed` if a member has it open or it cannot be read; `invalid-config`
+ * if there is no member directory
  *
  * @example
  * ```ts

@@ -1,6 +1,6 @@
 import type { NodeId } from "../../index.js";
 
-/** What is counted. Those with `type` and `peer` carry these labels. */
+/** Counter names. Where `type` or `peer` is mentioned, the counter has that label. */
 export type RaftCounter =
   /** Proposals of this member that were committed and applied here. */
   | "proposals_committed"
@@ -8,17 +8,17 @@ export type RaftCounter =
   | "proposals_dropped"
   /** Proposals of this member that ended in any other error: they may have taken effect. */
   | "proposals_uncertain"
-  /** Times that this member saw another leader than before. */
+  /** Leader changes seen by this member. */
   | "leader_changes"
   /** Reads that ended as `read-unavailable`. */
   | "reads_failed"
-  /** Read rounds that had to be asked again, since no answer came in time. */
+  /** Read rounds that were retried after a timeout. */
   | "reads_slow"
   /** Entries applied. */
   | "entries_applied"
-  /** Snapshots of its own that this member could not take. */
+  /** Local snapshots that failed. */
   | "snapshots_failed"
-  /** Snapshots to `peer` that were not taken there. */
+  /** Snapshot transfers to `peer` that failed. */
   | "snapshot_sends_failed"
   /** Messages of `type` handed to the network for `peer`. */
   | "messages_sent"
@@ -26,20 +26,20 @@ export type RaftCounter =
   | "messages_dropped"
   /** Messages of `type` from `peer`. */
   | "messages_received"
-  /** Messages from `peer` that the core refused: it is removed, or they are none that a member sends. */
+  /** Messages from `peer` that the core rejected as invalid or from a non-member. */
   | "messages_refused"
-  /** Bytes of messages to `peer`, snapshots left out. */
+  /** Bytes of messages to `peer`, excluding snapshots. */
   | "peer_sent_bytes"
-  /** Bytes of messages from `peer`, snapshots left out. */
+  /** Bytes of messages from `peer`, excluding snapshots. */
   | "peer_received_bytes"
   /** Heartbeats for `peer` among the dropped messages. */
   | "heartbeats_failed"
-  /** Bytes of snapshots to `peer`, those that were sent again included. */
+  /** Bytes of snapshots to `peer`, including retransmissions. */
   | "snapshot_sent_bytes"
   /** Bytes of snapshots from `peer`. */
   | "snapshot_received_bytes";
 
-/** What is measured, in seconds, bytes or entries as the name says. */
+/** Histogram names. The suffix gives the unit: seconds, bytes or entries. */
 export type RaftHistogram =
   /** One fdatasync of the log. */
   | "wal_fsync_seconds"
@@ -55,28 +55,27 @@ export type RaftHistogram =
   | "apply_entries"
   /** From the call of `snapshot()` until its file and its mark in the log are durable. */
   | "snapshot_save_seconds"
-  /** Sending a snapshot to `peer`, to the end. */
+  /** Sending a snapshot to `peer`, until it completes. */
   | "snapshot_send_seconds"
-  /** Taking in a snapshot from `peer`. */
+  /** Receiving a snapshot from `peer`. */
   | "snapshot_receive_seconds"
   /** From a heartbeat of this leader to `peer`'s answer. */
   | "peer_round_trip_seconds"
-  /** How late a tick came: what the event loop was held up. */
+  /** How late a tick fired, which measures event loop delay. */
   | "tick_late_seconds";
 
-/** What a measurement is of, where there are several of its kind. */
+/** The labels of a measurement. */
 export interface MetricLabels {
   readonly peer?: NodeId;
-  /** A message's type, as `MessageType` calls it. */
+  /** The message's name in `MessageType`. */
   readonly type?: string;
 }
 
 /**
- * Takes what a member and its transport measure. Give the same object to both. The calls are made on
- * hot paths: they must be quick and must not throw. Without one, nothing is measured.
+ * Receives the metrics of a member and its transport. Pass the same object to both. Its methods run
+ * on hot paths, so they must be fast and must not throw.
  *
- * What is a state rather than an event (has a leader, leads, proposals that wait, indexes) is in
- * `RaftGroup.status()`.
+ * Gauges, such as leadership, pending proposals and indexes, are in `RaftGroup.status()`.
  *
  * @example
  * ```ts

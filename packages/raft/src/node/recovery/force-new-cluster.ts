@@ -17,14 +17,14 @@ import { soleMemberEntries } from "./sole-member.js";
 /** Bytes of entries that are copied at once. */
 const COPY_BYTES = 1024 * 1024;
 
-/** Whose folder it is, and what it is to become. */
+/** Options of {@link forceNewCluster}. */
 export interface ForceNewClusterOptions {
-  /** The member's folder, as in `RaftGroupOptions.storage`. */
+  /** The member's directory, as in `RaftGroupOptions.storage`. */
   readonly directory: string;
-  /** Whose folder it is now; another's is refused. */
+  /** The current cluster ID. A directory of another cluster is rejected. */
   readonly clusterId: string;
   readonly id: NodeId;
-  /** The new cluster's: another than that of any cluster there was. */
+  /** The new cluster's ID. It must never have been used before. */
   readonly newClusterId: string;
   /** The real disk by default. */
   readonly disk?: Disk;
@@ -32,36 +32,36 @@ export interface ForceNewClusterOptions {
   readonly segmentBytes?: number;
 }
 
-/** What became of a cluster's last member. */
+/** The result of {@link forceNewCluster}. */
 export interface ForcedCluster {
   readonly clusterId: string;
-  /** False where an earlier call had done it, and only what a crash had left was done now. */
+  /**
+   * False if an earlier call had already forced the cluster, and this one only finished cleaning
+   * up.
+   */
   readonly changed: boolean;
   /** Index of the last entry that is kept. */
   readonly lastIndex: number;
-  /** So many entries at the end were not known to be committed; they count as committed now. */
+  /** Number of trailing entries that were not known to be committed and now count as committed. */
   readonly uncommitted: number;
-  /** The members that were lost. */
+  /** The removed members. */
   readonly removed: readonly Member[];
 }
 
 /**
- * Makes a member whose cluster has lost its majority for good the only member of a new cluster,
- * with all that its log and snapshots hold. For a member that is stopped. Afterwards open it with
- * `newClusterId`, and add new members, with new IDs and empty folders.
+ * Recovers from permanent quorum loss by making a stopped member the only member of a new cluster.
+ * Afterwards, open it with `newClusterId` and add members with new IDs and empty directories.
  *
- * - Everything that this member has is kept, also entries that it did not know to be committed: an
- *   acknowledged command is among them, perhaps, and one that was never acknowledged. What was
- *   acknowledged while this member was cut off or behind is lost: recover the one whose log reaches
- *   furthest (`inspectFolder` tells).
- * - The old members that come back are refused, and refuse this one (`wrong-cluster`), so that there
- *   is no second majority beside it that anybody takes for the same cluster. Be sure that they are
- *   stopped all the same: what clients write to them is lost.
- * - A crash at any time leaves the old folder or the new one: call it again with the same options.
+ * - The member keeps its whole log, including entries that may never have been acknowledged. Writes
+ *   that it did not receive are lost, so choose the member with the longest log (see
+ *   `inspectFolder`).
+ * - Old members that return are rejected with `wrong-cluster`. Make sure that they are stopped
+ *   anyway, because anything written to them is lost.
+ * - A crash leaves either the old or the new directory. Repeat the call with the same options.
  *
- * @throws RaftError `storage-failed` while the member runs, `wrong-cluster`, `corrupt` where the member
- * would not start either, `invalid-config`, `disk-full` (it needs as much room again; the folder is
- * as before)
+ * @throws RaftError `storage-failed` while the member runs; `wrong-cluster`; `corrupt` if the
+ * member could not start either; `invalid-config`; `disk-full` if there is no room for a second
+ * copy, which leaves the directory unchanged
  *
  * @example
  * ```ts

@@ -9,15 +9,15 @@ import type { Member } from "../types.js";
 import { Wal } from "../wal/wal.js";
 import { discardStaged, finishReplacement, replaceFiles, stagedFolder } from "./replacement.js";
 
-/** Whose folder it is to be, and what its group begins with. */
+/** Options of {@link seedFolder}. */
 export interface SeedFolderOptions {
-  /** The member's folder, as in `RaftGroupOptions.storage`: without a log of its own yet. */
+  /** The member's directory, as in `RaftGroupOptions.storage`. It must not contain a log. */
   readonly directory: string;
   readonly clusterId: string;
   readonly id: NodeId;
-  /** The first members, the same list on each. */
+  /** The initial members, identical on each. */
   readonly members: readonly Member[];
-  /** What the state machine is to be restored from: the same state on each member. */
+  /** The state from which the state machine is restored, identical on each member. */
   readonly state: AsyncIterable<Uint8Array>;
   /** The real disk by default. */
   readonly disk?: Disk;
@@ -26,12 +26,12 @@ export interface SeedFolderOptions {
 }
 
 /**
- * Makes the folder of one of the first members of a group that begins with a state instead of an
- * empty one: from a backup, or another system. Call it once for each member, with the same state,
- * then open them as always. A crash at any time leaves no log, or the whole one.
+ * Creates an initial member's directory from existing state, such as a backup. Call it for each
+ * member with the same state, then open them as usual. A crash leaves either no log or a complete
+ * one.
  *
- * @throws RaftError `storage-failed` while the member runs, `invalid-config` where there is a log
- * already, `disk-full`; what `state` throws
+ * @throws RaftError `storage-failed` while the member runs, `invalid-config` if a log exists, or
+ * `disk-full`; any error from `state`
  *
  * @example
  * ```ts

@@ -15,9 +15,8 @@ import {
 import { StoredStateFile } from "./stored-state.js";
 
 /**
- * The folder of snapshot files of one member. A file appears under its name only when it is whole
- * and durable (temporary file, fsync, rename, fsync of the folder). One that comes in from another
- * member is kept as far as it came.
+ * A member's snapshot directory. A file gets its final name only once it is complete and durable. A
+ * partially received snapshot is kept, so that the transfer can resume.
  *
  * @example
  * ```ts
@@ -33,7 +32,7 @@ export class SnapshotStore {
   readonly #receiving = new Set<Promise<void>>();
   /** Files whose state is being read again. */
   readonly #opened = new Set<StoredStateFile>();
-  /** Told when one of them cannot be read as it was written. */
+  /** Called if a snapshot file cannot be read back correctly. */
   onUnreadable: (error: RaftError) => void = () => {};
   #temporary = 0;
 
@@ -49,7 +48,7 @@ export class SnapshotStore {
     this.#incoming = incoming;
   }
 
-  /** Opens the folder, makes it where absent, and removes half-written files. */
+  /** Opens or creates the directory and removes incomplete files. */
   static async open(disk: Disk, directory: string, clusterId: string): Promise<SnapshotStore> {
     await disk.makeDirectory(directory);
     const names = await disk.list(directory);
@@ -60,7 +59,9 @@ export class SnapshotStore {
     return new SnapshotStore(disk, directory, clusterId, incoming);
   }
 
-  /** Stores this member's own snapshot; resolves with the file's length, and what opens its state. */
+  /**
+   * Stores a local snapshot. Resolves with the file's length and a function that opens its state.
+   */
   async write(
     snapshot: Snapshot,
     state: AsyncIterable<Uint8Array>,
@@ -73,21 +74,21 @@ export class SnapshotStore {
   }
 
   /**
-   * Bytes of another member's file that an earlier `receive` left here, checked: where the next one
-   * may go on. 0 where there are none; the file's length where it is here already.
+   * Returns the offset at which `receive` can resume: the number of verified bytes already stored.
+   * This is the file's length if it is complete.
    */
   async receivedLength(at: SnapshotPoint): Promise<number> {
     return (await this.#wholeLength(at)) || (await this.#incoming.length(at));
   }
 
   /**
-   * Stores another member's file, checking it as it comes. `bytes` begin at `from`: 0, or what
-   * `receivedLength` gave. When they end by an error, what came before is kept for the next time,
-   * also over a restart; one such file is kept, for the place that was asked for last.
+   * Stores and verifies a peer's snapshot file. `bytes` start at `from`, which is 0 or the result
+   * of `receivedLength`. If the stream fails, the partial file is kept, even across a restart. Only
+   * the most recent partial file is kept.
    *
-   * @throws RaftError `snapshot-temporarily-unavailable` (another is coming in, or `from` is not what
-   * is here), `stopped`, `corrupt`, `wrong-cluster`, `disk-full` (nothing is kept after those
-   * three); what `bytes` throws
+   * @throws RaftError `snapshot-temporarily-unavailable` if another transfer is running or `from`
+   * is wrong; `stopped`; `corrupt`, `wrong-cluster` or `disk-full`, which discard the partial file;
+   * any error from `bytes`
    */
   async receive(at: SnapshotPoint, bytes: AsyncIterable<Uint8Array>, from = 0): Promise<void> {
     const received = this.#receive(at, bytes, from);
@@ -99,14 +100,14 @@ export class SnapshotStore {
     }
   }
 
-  /** Breaks the transfer that is coming in. After it nothing is written any more, nor read again. */
+  /** Aborts any incoming transfer and stops all further reads and writes. */
   async close(): Promise<void> {
     this.#incoming.stop();
     for (const state of this.#opened) state.close();
     await Promise.allSettled(this.#receiving);
   }
 
-  /** The file's bytes as they are, to be sent, from an offset on. */
+  /** Yields the file's raw bytes from an offset, for sending. */
   async *bytes(index: number, from = 0): AsyncGenerator<Uint8Array, void, undefined> {
     const place = (await this.list()).find((at) => at.index === index);
     if (!place) throw new RaftError("snapshot-temporarily-unavailable", `no snapshot at ${index}`);
@@ -124,7 +125,11 @@ export class SnapshotStore {
     }
   }
 
-  /** The head of a snapshot. @throws RaftError `corrupt` */
+  /**
+   * Reads a snapshot's header.
+   *
+   * @throws RaftError `corrupt`
+   */
   async head(at: SnapshotPoint): Promise<Snapshot> {
     return await this.#with(at, async (file, path) => {
       const { snapshot } = await readSnapshotHead(file, path);
@@ -133,10 +138,10 @@ export class SnapshotStore {
   }
 
   /**
-   * Gives the state to `take` and checks the file in the same pass: what `take` made of it counts only
-   * when this resolves.
+   * Passes the state to `take` and verifies the file in the same pass. The work of `take` is valid
+   * only if this resolves.
    *
-   * @throws RaftError `corrupt`, `wrong-cluster`; what `take` throws of a state that is whole so far
+   * @throws RaftError `corrupt` or `wrong-cluster`; any error that `take` throws on undamaged data
    */
   async restore(
     at: SnapshotPoint,
@@ -153,7 +158,7 @@ export class SnapshotStore {
     );
   }
 
-  /** Reads all of a snapshot and throws `corrupt` where anything in it is damaged. */
+  /** Reads a whole snapshot and throws `corrupt` if it is damaged. */
   async verify(at: SnapshotPoint): Promise<void> {
     await this.restore(at, async () => {});
   }
@@ -176,7 +181,7 @@ export class SnapshotStore {
     return places.sort((a, b) => b.index - a.index);
   }
 
-  /** Removes all up to the newest of `keep` but those; later ones may be on their way in. */
+  /** Removes all snapshots up to the newest in `keep`, except those in `keep`. */
   async prune(keep: readonly SnapshotPoint[]): Promise<void> {
     const newest = Math.max(...keep.map((at) => at.index));
     const kept = (at: SnapshotPoint): boolean =>

@@ -1,22 +1,22 @@
 import type { Duplex } from "node:stream";
 
-/** Where a transport listens; port 0 takes a free one. */
+/** A listen address. Port 0 picks a free port. */
 export interface ListenAddress {
   readonly host: string;
   readonly port: number;
 }
 
 /**
- * Connections from members, in place of a transport's own listening: for certificates that are renewed,
- * Unix sockets, or a port that speaks something else as well. Whoever makes one sees to TLS, and lets in
+ * Supplies peer connections in place of the transport's own listener, for example for renewed
+ * certificates, Unix sockets or a shared port. The source is responsible for TLS and for admitting
  * only members.
  */
 export interface ConnectionSource {
-  /** Where it listens, with the ports that were taken; for the transport's `addresses`. */
+  /** The bound addresses, reported as the transport's `addresses`. */
   readonly addresses: readonly ListenAddress[];
   /**
-   * Hands over connections from now on, each with all its bytes. What members say begins with `PRI `, as
-   * HTTP/2 does and nothing of HTTP/1: whatever else comes to the port may be kept.
+   * Starts handing over connections, with all their bytes unread. Peer connections begin with `PRI
+   * `, so the source may keep any others, such as HTTP/1.
    */
   open(accept: (connection: Duplex) => void): void;
   close(): Promise<void>;

@@ -35,12 +35,12 @@ export const RAFT_SERVICE: ServiceDefinition<UntypedServiceImplementation> = {
   snapshot: method(METHODS.snapshot),
 };
 
-/** PEM texts; with them all connections use mutual TLS. */
+/** PEM certificates and key for mutual TLS. */
 export interface TlsOptions {
   readonly ca: Uint8Array | string;
   readonly cert: Uint8Array | string;
   readonly key: Uint8Array | string;
-  /** Whoever has a certificate of the authority is a member, whatever host it names. */
+  /** Accepts any certificate signed by the CA, without checking its host name. */
   readonly anyHost?: boolean;
 }
 
@@ -52,9 +52,10 @@ export function hostCheck({ anyHost = false }: TlsOptions): {
 }
 
 /**
- * Asked for each new connection, so that certificates and authorities that were renewed hold without a
- * restart; the same object as long as nothing changed. Who dials gives the address, and how often it was dialled in
- * vain, and gets undefined for a peer that speaks plain text, as some do while TLS is being switched on.
+ * Called for each new connection, so that renewed certificates apply without a restart. Return the
+ * same object while nothing has changed. For outgoing connections it receives the address and the
+ * number of failed attempts, and may return undefined for a plaintext peer during a migration to
+ * TLS.
  */
 export type TlsSource = (address?: string, failures?: number) => TlsOptions | undefined;
 

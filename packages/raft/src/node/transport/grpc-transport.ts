@@ -6,39 +6,41 @@ import { GroupPort } from "./group-port.js";
 import { GrpcHub } from "./grpc-hub.js";
 import type { TlsOptions, TlsSource } from "./grpc-service.js";
 
-/** Where a process listens for its peers, and whom it takes for one. */
+/** Options of {@link GrpcTransport}. */
 export interface GrpcTransportOptions {
   readonly clusterId: string;
   readonly id: NodeId;
-  /** Addresses, or connections that somebody else takes and secures. */
+  /** Addresses to listen on, or a source of already accepted and secured connections. */
   readonly listen: readonly ListenAddress[] | ConnectionSource;
   /** The group that the transport itself carries, without `group()`; 0 by default. */
   readonly group?: number;
-  /** Mutual TLS with these; in plain text without. A function is asked for each new connection to a peer. */
+  /** Enables mutual TLS. A function is called for each new connection. */
   readonly tls?: TlsOptions | TlsSource;
-  /** Milliseconds of silence before a ping, and then until the connection counts as broken; 2,000 by default. */
+  /** Idle time before a ping, and the ping's timeout, in milliseconds; 2,000 by default. */
   readonly keepaliveMs?: number;
-  /** Bytes of one message on the wire at most; 64 MiB by default. */
+  /** Maximum encoded message size; 64 MiB by default. */
   readonly maxMessageBytes?: number;
-  /** A peer was refused, or refused this member: another cluster, member or version. Called on each attempt. */
+  /**
+   * Called each time a connection is rejected, in either direction, for a wrong cluster, member or
+   * version.
+   */
   readonly onRefused?: (error: RaftError) => void;
-  /** Takes what is measured of messages, bytes and snapshots. */
+  /** Receives metrics about messages, bytes and snapshots. */
   readonly metrics?: RaftMetrics;
 }
 
 /**
- * Carries messages in CBOR over gRPC. To each peer there are three connections, for control, appends and
- * (while there are any) snapshots, so that none holds up another; each stream begins with a handshake
- * that compares cluster, member and version and agrees on features. Where both sides can, messages of the
- * first two then go over a plain socket to the same address (in the same TLS), at a fraction of the cost, and
- * gRPC sees to who is there, and whether. Messages to a peer that cannot be reached are dropped and reported; connections are tried again within
- * half a second.
+ * Carries CBOR messages over gRPC. Each peer has separate connections for control messages, appends
+ * and snapshots, so that none blocks another. A handshake checks the cluster, member and version.
+ * If both sides support it, control messages and appends then use a cheaper plain socket with the
+ * same address and TLS, and gRPC only monitors the peer. Messages to an unreachable peer are
+ * dropped and reported, and connections are retried within 0.5 s.
  *
- * A process that is in several groups has one transport: `group(n)` gives each group its share of the
- * same server and connections. The process is the same member in all of them.
+ * Several groups can share one transport through `group(n)`. The process has the same member ID in
+ * all of them.
  *
- * Bounds for each peer: 4,096 messages and 4 MiB of control, 4,096 messages and 64 MiB of appends,
- * two snapshots out. Four snapshots in, for all peers; one a group.
+ * Each peer's queues take 4,096 control messages (4 MiB) and 4,096 appends (64 MiB). Concurrent
+ * snapshot transfers are limited to one per group, two per peer and four incoming.
  *
  * @example
  * ```ts
@@ -69,30 +71,33 @@ export class GrpcTransport implements Transport {
     this.#own = new GroupPort(this.#hub, groupId(options.group ?? 0));
   }
 
-  /** Where it listens, with the ports that were taken; empty before `bind`. */
+  /** The bound addresses. Empty before `bind`. */
   get addresses(): readonly ListenAddress[] {
     return this.#hub.addresses;
   }
 
-  /** The other members to which a connection stands, in all groups. */
+  /** The connected peers, across all groups. */
   get connected(): readonly NodeId[] {
     return this.#hub.connected;
   }
 
   /**
-   * The transport of one of several groups: to be given to that group's `RaftGroup.open`, which
-   * closes it with the group. The transport itself stays open until it is disposed of.
+   * Returns the transport for one group, to pass to `RaftGroup.open`. It closes with that group,
+   * while this transport stays open until it is disposed of. Messages for a group that is not open
+   * are dropped, and the sender is notified.
    *
-   * Messages for a group that is not open here are dropped, and their sender is told.
-   *
-   * @throws RaftError `invalid-config` when `id` is no safe integer from 0 on. `start` throws it
-   * when the group is open already.
+   * @throws RaftError `invalid-config` unless `id` is a non-negative safe integer. `start` throws
+   * it if the group is already open.
    */
   group(id: number): Transport {
     return new GroupPort(this.#hub, groupId(id));
   }
 
-  /** Takes the addresses; `start` does it too. @throws RaftError `invalid-config` naming the one that is in use */
+  /**
+   * Binds the listen addresses, which `start` also does.
+   *
+   * @throws RaftError `invalid-config` if an address is in use
+   */
   bind(): Promise<void> {
     return this.#hub.bind();
   }
@@ -109,7 +114,7 @@ export class GrpcTransport implements Transport {
     this.#own.send(messages);
   }
 
-  /** Ends all connections, of all groups. */
+  /** Closes the connections of all groups. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#hub.close();
   }

@@ -21,42 +21,45 @@ export class MemoryNetwork {
   readonly #clock: Clock;
   readonly #ports: Map<string, MemoryTransport> = new Map();
   readonly #cuts: Set<string> = new Set();
-  /** Return false to lose a message. */
+  /** Return false to drop a message. */
   filter: (message: Message, group: number) => boolean = () => true;
-  /** Milliseconds until a message is there; 0, the next turn of the loop, by default. Unequal delays change the order. */
+  /**
+   * Delivery delay in milliseconds; 0 (the next event loop turn) by default. Unequal delays reorder
+   * messages.
+   */
   delay: (message: Message, group: number) => number = () => 0;
-  /** How often a message that is not lost arrives; once by default. A proposal must not be doubled. */
+  /** Number of copies delivered; 1 by default. Proposals must not be duplicated. */
   copies: (message: Message, group: number) => number = () => 1;
 
-  /** The clock rules when messages are delivered; real by default. */
+  /** The clock schedules deliveries. It is the real clock by default. */
   constructor(options: { readonly clock?: Clock } = {}) {
     this.#clock = options.clock ?? realClock;
   }
 
   /**
-   * A member's connection, in one of its groups (0 by default). One that closed may be replaced by
-   * a new one with the same IDs.
+   * Returns a member's transport for a group (0 by default). A closed one may be replaced with the
+   * same IDs.
    */
   transport(id: NodeId, group = 0): Transport {
     return new MemoryTransport(id, group, this, this.#clock);
   }
 
-  /** Loses everything between two members, both ways, in all groups. */
+  /** Drops all messages between two members, in both directions and in all groups. */
   cut(a: NodeId, b: NodeId): void {
     this.#cuts.add(`${a}>${b}`).add(`${b}>${a}`);
   }
 
-  /** Loses everything from one member to another, but not the other way. */
+  /** Drops all messages from one member to another, in that direction only. */
   cutOneWay(from: NodeId, to: NodeId): void {
     this.#cuts.add(`${from}>${to}`);
   }
 
-  /** Loses everything from and to a member. */
+  /** Drops all messages from and to a member. */
   isolate(id: NodeId): void {
     this.#cuts.add(`${id}`);
   }
 
-  /** Ends all cuts and isolations. */
+  /** Removes all partitions. */
   heal(): void {
     this.#cuts.clear();
   }

@@ -16,8 +16,8 @@ export function crcTables(polynomial: number): Int32Array {
 }
 
 /**
- * CRC32C (Castagnoli, RFC 3720 B.4) of `bytes[start, end)`. `node:zlib`'s `crc32` is another polynomial. Pass an
- * earlier result as `previous` to go on from there.
+ * Computes the CRC-32C (Castagnoli, RFC 3720 B.4) of `bytes[start, end)`. `node:zlib`'s `crc32`
+ * uses a different polynomial. Pass an earlier result as `previous` to continue it.
  *
  * @example
  * ```ts

@@ -1,15 +1,15 @@
 import { RaftError } from "../../index.js";
 
-/** Something wrong in one of a member's files. */
+/** Damage in one of a member's files. */
 export interface Damage {
   readonly file: string;
-  /** Where in the file it begins. */
+  /** The offset in the file at which it begins. */
   readonly offset: number;
-  /** Index of the last entry before it; of a snapshot its own; null where none is known. */
+  /** The index of the preceding entry, or of the damaged snapshot. Null if unknown. */
   readonly index: number | null;
   /**
-   * `torn`: the end of the log, as a crash in the middle of a write leaves it; it was never
-   * acknowledged and is cut off. `corrupt`: what no crash can have done; it is never guessed over.
+   * `torn`: an interrupted, unacknowledged write at the end of the log, which is truncated.
+   * `corrupt`: damage that a crash cannot explain, which is never repaired.
    */
   readonly kind: "torn" | "corrupt";
   readonly what: string;

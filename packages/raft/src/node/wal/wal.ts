@@ -45,20 +45,17 @@ interface Pending {
 }
 
 /**
- * The log on disk. Everything queued while one fdatasync runs goes into the next batch, so that
- * the cost of a sync is shared (group commit); a batch ends with a commit record, and only one
- * unsynced batch exists at a time, which is what makes a torn tail tell itself from corruption.
+ * The write-ahead log. Records queued during one fdatasync form the next batch (group commit). Each
+ * batch ends with a commit record, and only one is unsynced at a time, so a torn tail can be
+ * distinguished from corruption.
  *
- * The write itself is made on the thread (into the page cache, into preallocated space: some
- * microseconds) and the fdatasync off it, so that heartbeats go on during slow syncs; but for a
- * record alone, on a disk that is quick ({@link QuickSync}).
+ * Writes go synchronously to preallocated space in the page cache. The fdatasync runs off the
+ * thread, so heartbeats continue, except for a lone record on a fast disk ({@link QuickSync}).
  *
- * - A failed write or fsync poisons the log: this and all later appends reject with
- *   `storage-failed`, because after a failed fsync the kernel may have dropped the data and call
- *   the pages clean. Open the log again in a new process.
- * - A full disk is met when the next segment is made, one segment ahead (the spare is the
- *   reserve): `onDiskFull(true)` is called while there is still room for what was accepted.
- *   When that is used up as well, appends wait until there is room; nothing is lost.
+ * - After a failed write or fsync, all appends reject with `storage-failed`, because the kernel may
+ *   have dropped the data. Reopen the log in a new process.
+ * - One spare segment is preallocated, so `onDiskFull(true)` is called while accepted records still
+ *   fit. If the spare fills too, appends wait for space. Nothing is lost.
  *
  * @example
  * ```ts
@@ -117,7 +114,7 @@ export class Wal implements DurableLog {
   }
 
   /**
-   * Opens the log in a folder, or starts one.
+   * Opens or creates the log in a directory.
    *
    * @throws RaftError `wrong-cluster`, `corrupt` (naming file, offset and index), `disk-full`,
    * `storage-failed`

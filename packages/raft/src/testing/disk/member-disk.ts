@@ -13,8 +13,8 @@ import { type QueuedWork, WriteQueue, type WriteQueueHost } from "./write-queue.
 export interface MemberDiskOptions {
   readonly id: NodeId;
   /**
-   * Entries are kept as they are (cheap), or as the bytes of the real log on a disk of sectors,
-   * which can be torn and rot.
+   * Whether entries are stored as objects (fast) or in the real log format on simulated sectors,
+   * which can be torn or corrupted.
    */
   readonly disk: "entries" | "bytes";
   /** Bytes of a segment of the log, with "bytes". */

@@ -24,7 +24,7 @@ export type Core = Pick<
 >;
 
 /**
- * A version of the core: what `import("@flotilla/raft")` of it gives.
+ * A build of the core: the exports of one version of `@flotilla/raft`.
  *
  * @example
  * ```ts

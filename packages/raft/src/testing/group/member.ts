@@ -24,10 +24,10 @@ import { MemberStorage } from "./member-storage.js";
 import type { RegisterMachine, Write } from "./register-machine.js";
 import { Replica } from "./replica.js";
 
-/** What a member is made of, beside its configuration of the core. */
+/** Settings of a simulated member, in addition to the core's configuration. */
 export interface MemberOptions extends MemberDiskOptions {
   readonly config: Omit<Config, "id" | "storage" | "applied" | "random">;
-  /** A commit index that moved alone is written with the next batch, as the driver does it. */
+  /** Defers writing a lone commit index change to the next batch, as the driver does. */
   readonly lazyCommit: boolean;
   /** Virtual milliseconds that a write to the disk takes. */
   readonly minWrite: number;

@@ -7,10 +7,10 @@ import type { Random } from "../random.js";
 export interface NetworkFaults {
   readonly drop: number;
   readonly duplicate: number;
-  /** A message takes between the two; one that takes longer is overtaken. */
+  /** The delay is between `minDelay` and `maxDelay`. Different delays reorder messages. */
   readonly minDelay: number;
   readonly maxDelay: number;
-  /** How often a message takes up to a hundred times as long. */
+  /** Probability that a message takes up to 100 times as long. */
   readonly stall: number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * A property of Raft that a run has broken.
+ * Thrown if a simulation violates a Raft invariant.
  *
  * @example
  * ```ts
@@ -9,7 +9,7 @@
  * ```
  */
 export class InvariantViolation extends Error {
-  /** Which one, in the words of the list in `Invariants`. */
+  /** The invariant's name, as listed in `Invariants`. */
   readonly invariant: string;
 
   constructor(invariant: string, detail: string) {

@@ -14,8 +14,7 @@ export interface Operation<Input, Output> {
 }
 
 /**
- * What an object does when operations come one at a time. States are values: `step` returns a new
- * one and leaves the old one as it was.
+ * A sequential specification of an object. States are immutable: `step` returns a new one.
  *
  * @example A counter whose `add` returns what it was before:
  * ```ts
@@ -39,33 +38,32 @@ export interface Model<State, Input, Output> {
    */
   step(state: State, input: Input, output: Output | undefined): { readonly state: State } | null;
   equal(a: State, b: State): boolean;
-  /** Which of many independent objects an operation is on; each is checked by itself. */
+  /** Selects the independent object that an operation acts on. Each is checked separately. */
   object?(input: Input): string | number;
 }
 
-/** How long a search may take. */
+/** Options of {@link checkHistory}. */
 export interface CheckOptions {
-  /** Steps of the model until the search is given up. Default 10 million. */
+  /** Maximum number of model steps before the search is abandoned. Default 10 million. */
   readonly maxSteps?: number;
 }
 
-/** What {@link checkHistory} found. */
+/** The result of {@link checkHistory}. */
 export interface Verdict<Input, Output> {
-  /** "unknown" when the search was given up. */
+  /** "unknown" if the search was abandoned. */
   readonly result: "linearizable" | "not-linearizable" | "unknown";
   /** The object that was not linearizable or not decided, where the model has several. */
   readonly object?: string | number;
-  /** Its longest order of operations that was found to be possible. */
+  /** The longest valid order found for that object's operations. */
   readonly longest: readonly Operation<Input, Output>[];
 }
 
 const MAX_STEPS = 10_000_000;
 
 /**
- * Looks for an order of all operations that respects real time (one that returned before another
- * was called comes first) and in which every output is right for the model: Wing & Gong's search
- * with Lowe's memo of configurations that were seen. Exponential at worst, and usually near-linear:
- * let the model tell objects apart, and keep the number of operations that overlap small.
+ * Searches for an order of the operations that respects real time and matches the model, using Wing
+ * and Gong's algorithm with Lowe's memoization. It is exponential in the worst case and usually
+ * near-linear. To keep it fast, partition by object and limit the number of concurrent operations.
  *
  * @example
  * ```ts

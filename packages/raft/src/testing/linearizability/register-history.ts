@@ -12,13 +12,13 @@ interface Cluster {
 }
 
 /**
- * Decides in O(n log n) whether a register's history is linearizable, given that no value is
- * written twice and none is the initial 0 (Gibbons and Korach, "Testing shared memories", 1997):
- * returns null, or what is wrong. For anything but such registers use `isLinearizable`.
+ * Checks a register's history for linearizability in O(n log n), and returns null or a description
+ * of the violation (Gibbons and Korach, "Testing shared memories", 1997). Written values must be
+ * unique and nonzero. For other histories, use `isLinearizable`.
  *
- * Between the first return and the last call of operations on a value (where they are in that
- * order) the register must hold it. So no two such spans may overlap, and no value's operations
- * may all lie within another's span.
+ * The register must hold a value from the first return to the last call of the operations on it.
+ * Two such spans must not overlap, and one value's operations must not all lie within another's
+ * span.
  *
  * @example
  * ```ts

@@ -5,7 +5,7 @@ export type RegisterInput =
   | { readonly type: "read" }
   | { readonly type: "write"; readonly value: number };
 
-/** A register; a write's output says nothing. */
+/** The model of a register. A write's output is ignored. */
 export const registerModel: Model<number, RegisterInput, number> = {
   init: () => 0,
   step(state, input, output) {

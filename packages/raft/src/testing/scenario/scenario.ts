@@ -1,11 +1,11 @@
 import type { MemberOptions } from "../group/member.js";
 import type { NetworkFaults } from "../group/network.js";
 
-/** Virtual milliseconds between faults of each kind on average; 0 for none of them. */
+/** Mean virtual milliseconds between faults of each kind. 0 disables that kind. */
 export interface FaultRates {
   readonly crashEvery: number;
   readonly partitionEvery: number;
-  /** A member stands still for a while. */
+  /** A member stalls temporarily. */
   readonly pauseEvery: number;
   /** Members are added, removed, promoted and demoted. */
   readonly churnEvery: number;
@@ -13,19 +13,21 @@ export interface FaultRates {
   readonly transferEvery: number;
   /** An fsync fails: the member stops at once, and comes back with what was durable. */
   readonly syncErrorEvery: number;
-  /** A disk has no room for a while: its member refuses proposals and hands leadership over. */
+  /** A disk fills temporarily. Its member rejects proposals and transfers leadership. */
   readonly diskFullEvery: number;
-  /** Bits rot under a member that is down, where the group can do without it; "bytes" only. */
+  /**
+   * A stopped member's disk is corrupted, if the group can tolerate that. Only with "bytes" disks.
+   */
   readonly rotEvery: number;
-  /** A member loses its data, where the group can do without it, and another one takes its place. */
+  /** A member loses its data and is replaced, if the group can tolerate that. */
   readonly wipeEvery: number;
   /** A member is stopped, and started as the next version. */
   readonly upgradeEvery: number;
 }
 
-/** What a run is made of; all of it is drawn from the seed unless it is set. */
+/** The parameters of a run. Any that are not set are derived from the seed. */
 export interface Scenario extends FaultRates {
-  /** Members that found the group. */
+  /** Number of initial voters. */
   readonly voters: number;
   /** Members that may join later. */
   readonly spares: number;
@@ -33,19 +35,19 @@ export interface Scenario extends FaultRates {
   readonly tickMs: number;
   readonly drift: number;
   readonly member: Omit<MemberOptions, "id">;
-  /** By member, in the order of their IDs and then from the first again; empty for none. */
+  /** Priorities in member ID order, repeated as needed. Empty for none. */
   readonly priorities: readonly number[];
   readonly network: NetworkFaults;
   /** Messages are handed over as they are, or as bytes through the codec of the real transport. */
   readonly wire: "objects" | "bytes";
   /**
-   * A member that lost its data comes back under its old ID. No Raft survives that: it may vote
-   * twice and take back what it acknowledged. Never drawn; to show that the checks notice.
+   * A member that lost its data returns under its old ID. This is unsafe in any Raft and is never
+   * chosen randomly. It exists to show that the checks detect it.
    */
   readonly reuseIds: boolean;
-  /** Only the faults with these numbers strike, in a run that was shrunk; null for all. */
+  /** In a shrunk run, the numbers of the faults to inject. Null injects all. */
   readonly onlyFaults: readonly number[] | null;
-  /** Virtual milliseconds between client operations on average, and until one is given up. */
+  /** Mean virtual milliseconds between client operations. */
   readonly operationEvery: number;
   readonly operationTimeout: number;
   readonly keys: number;
