@@ -62,10 +62,10 @@ sub open_automount {
   pipe(my $pipe, my $kernel) or die "pipe: $!\n";
   my $automount = { path => $path, pipe => $pipe, wishes => {} };
   if (my $left = automount_at($path)) {
-    die "$path is an automount already\n"
+    die "$path is already an automount point\n"
       if !defined $left->{group} || (slurp("/proc/$left->{group}/cmdline") // '') =~ /^flotilla/;
     # Of a helper that was killed. Another file system may lie over it.
-    can_look($path) or die "$path: a helper that was killed has left processes that wait there; kill them\n";
+    can_look($path) or die "$path: processes left by a killed helper are blocked on this mount point; kill them\n";
     $automount->{device} = $left->{device};
     call_for($automount, [CATATONIC, ''], [SETPIPEFD, pack 'l', fileno $kernel]) or die "$path: $!\n";
   } else {

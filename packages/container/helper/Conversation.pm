@@ -161,7 +161,7 @@ sub meet {
   accept(my $client, $listener) or return;
   # The end of the present daemon may be there to be read.
   read_commands() if attached();
-  if (attached()) { refuse_client($client, 'in use: another daemon has this helper'); return }
+  if (attached()) { refuse_client($client, 'in use: another daemon is connected to this helper'); return }
   attach($client, $client);
   $dispatch->('connected');
 }

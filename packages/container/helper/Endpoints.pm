@@ -54,7 +54,7 @@ sub open_fifo {
   my ($path, $mode) = @$spec{qw(host mode)};
   POSIX::mkfifo($path, $mode) or $!{EEXIST} or die "$path: $!\n";
   sysopen(my $handle, $path, O_RDWR | O_NOFOLLOW | O_NONBLOCK) or die "$path: $!\n";
-  -p $handle or die "$path is there, and is no FIFO\n";
+  -p $handle or die "$path exists and is not a FIFO\n";
   chmod $mode, $handle or die "$path: $!\n";
   return ($handle, set_options($handle, @{ $spec->{option} // [] }));
 }
@@ -65,7 +65,7 @@ sub open_special {
   my $path = $spec->{host};
   my $access = $spec->{writable} ? O_RDWR : O_RDONLY;
   sysopen(my $handle, $path, $access | O_NOCTTY | O_NOFOLLOW | O_NONBLOCK) or die "$path: $!\n";
-  -f $handle || -c _ or die "$path is no special file\n";
+  -f $handle || -c _ or die "$path is not a special file\n";
   return $handle;
 }
 
@@ -107,14 +107,14 @@ sub address_of {
   return pack 'S S L L C x3', AF_VSOCK, 0, $port, $host, 0 if $family eq 'vsock';
   return pack 'S S L L', AF_NETLINK, 0, 0, $port if $family eq 'netlink';
   my ($plain, $device) = split /%/, $host;
-  my $ip = inet_pton($domain{$family}, $plain) or die "$host is no address\n";
+  my $ip = inet_pton($domain{$family}, $plain) or die "$host is not a valid address\n";
   return $family eq 'inet' ? pack_sockaddr_in($port, $ip) : pack_sockaddr_in6($port, $ip, interface_index($device));
 }
 
 sub interface_index {
   my ($name) = @_;
   return $name // 0 if ($name // '') =~ /^\d*$/;
-  return (slurp("/sys/class/net/$name/ifindex") // die "there is no interface $name\n") + 0;
+  return (slurp("/sys/class/net/$name/ifindex") // die "network interface $name not found\n") + 0;
 }
 
 # What is made has this mode and no other. A number: what comes as text is complemented letter by letter.

@@ -271,7 +271,7 @@ sub find_account {
   my ($request, $box, @wanted) = @_;
   my $uid = lend_account($box, @wanted);
   if (defined $uid) { ok($request, $uid) }
-  else { failed($request, 'resources', 'all numbers of dynamic users are taken') }
+  else { failed($request, 'resources', 'no free user ID for a dynamic user') }
 }
 
 sub remove_sandbox {
@@ -345,7 +345,7 @@ sub forget_sandbox {
 sub start_process {
   my ($request, $box, @settings) = @_;
   if ($leased{ $box->{id} } && lease_is_over()) {
-    failed($request, 'resources', "the lease that $box->{id} runs under is over");
+    failed($request, 'resources', "the lease of $box->{id} has expired");
     return;
   }
   # Others may go on then, but for a daemon that is there: one that is gone is noticed by what it is told.
@@ -579,7 +579,7 @@ sub launched {
   if (!defined $pid || $pid !~ /^(\d+)/) {
     answer($process);
     send_frame('executed', $process->{pid},
-      @{ $process->{failure} // ['RUNTIME', 203, "the container runtime ended with status $status"] });
+      @{ $process->{failure} // ['RUNTIME', 203, "the container runtime exited with status $status"] });
     finished($process, $status);
   } else {
     $pid = $1;

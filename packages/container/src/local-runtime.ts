@@ -113,7 +113,7 @@ export class HelperRuntime implements LocalRuntime {
     if (former?.halfDeleted) await former.delete();
     if (this.#closed !== undefined) throw new ContainerError("closed", "the runtime is closed");
     if (this.#sandboxes.has(spec.id)) {
-      throw new ContainerError("exists", `sandbox ${spec.id} exists already`);
+      throw new ContainerError("exists", `sandbox ${spec.id} already exists`);
     }
     const creating = this.#create(spec);
     this.#sandboxes.set(spec.id, creating);
@@ -139,7 +139,7 @@ export class HelperRuntime implements LocalRuntime {
   async listen(spec: ListenerSpec): Promise<Listener> {
     const { cgroups, host } = this.#parts;
     if (cgroups.mode === "none" && spec.type !== "changes" && spec.type !== "writes") {
-      throw new ContainerError("resources", "sockets need cgroups, so that one helper has all");
+      throw new ContainerError("resources", "socket units require cgroups");
     }
     const lost = (): void => listener.onLost?.();
     // Of the helper that there is then: the one that made the listener may be lost.
@@ -171,7 +171,7 @@ export class HelperRuntime implements LocalRuntime {
   async #automount(spec: AutomountSpec, events: AutomountEvents): Promise<Automount> {
     const { cgroups, host } = this.#parts;
     if (cgroups.mode === "none") {
-      throw new ContainerError("resources", "automounts need cgroups, so that one helper has all");
+      throw new ContainerError("resources", "automount units require cgroups");
     }
     return (await host.shared()).automounts.open(spec, events);
   }
@@ -197,7 +197,7 @@ export class HelperRuntime implements LocalRuntime {
     const processes = kept?.sandboxes.get(id);
     const note = kept?.notes.get(`${SANDBOX_NOTE}${id}`);
     if (processes === undefined || note === undefined) {
-      throw new ContainerError("not-found", `no sandbox ${id} was left`);
+      throw new ContainerError("not-found", `no sandbox ${id} to adopt`);
     }
     kept?.sandboxes.delete(id);
     const spec = JSON.parse(note) as SandboxSpec;
@@ -261,7 +261,7 @@ export class HelperRuntime implements LocalRuntime {
     if (containers === undefined) {
       throw new ContainerError(
         "no-oci-runtime",
-        `${id} asks for a root directory, but there is no container runtime; ` +
+        `${id} needs a root directory, but there is no container runtime; ` +
           "install the Debian package crun or runc",
       );
     }

@@ -41,7 +41,7 @@ export class NotifyDirectory {
     this.#place ??= makePlace(this.#link);
     const socket = join(await this.#place, nameOf(id), "notify");
     if (Buffer.byteLength(socket) > SOCKET_PATH_MAX) {
-      throw new ContainerError("invalid-argument", `too long for a socket's path: ${socket}`);
+      throw new ContainerError("invalid-argument", `socket path is too long: ${socket}`);
     }
     return socket;
   }

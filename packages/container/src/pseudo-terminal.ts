@@ -75,7 +75,8 @@ export async function openPseudoTerminal(
     once(control, "data").then(([line]) => String(line).trim()),
     ended,
   ]).catch(unavailable);
-  if (path === undefined) throw new ContainerError("resources", `no terminal: ${reason}`);
+  if (path === undefined)
+    throw new ContainerError("resources", `cannot open a terminal: ${reason}`);
   control.on("data", (lines) => {
     for (const signal of String(lines).trim().split("\n")) onWithheld?.(signal);
   });

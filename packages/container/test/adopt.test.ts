@@ -190,7 +190,7 @@ test.skipIf(skip).each(["auto", "none"] as const)(
     const leased = await run("leased.service", true);
     runtime.hold(300);
     expect(await leased.first.exited).toMatchObject({ signal: "SIGKILL" });
-    const refusal = "the lease that leased.service runs under is over";
+    const refusal = "the lease of leased.service has expired";
     await expect(leased.start()).rejects.toThrow(refusal);
     expect(isAlive(free.first.pid)).toBe(true);
     // Another helper knows it, too.

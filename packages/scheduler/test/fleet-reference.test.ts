@@ -280,7 +280,7 @@ describe("the engine's order and words", () => {
     ["target state inactive", { ...unit("x.service"), desired: "inactive" as const }, A],
     ["target Machine(gone) went away", unit("x.service"), "gone"],
     [
-      `target Machine(${A}) unable to run unit: needs MachineID=${B}, which is not the ID`,
+      `target Machine(${A}) unable to run unit: needs MachineID=${B}, which does not match`,
       unit("x.service", `MachineID=${B}`),
       A,
     ],

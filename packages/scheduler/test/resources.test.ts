@@ -168,7 +168,7 @@ describe("priority", () => {
         type: "unschedule",
         unit: "small.service",
         machine: "a",
-        reason: "makes room for new.service, priority 50 over 10",
+        reason: "preempted by new.service, priority 50 over 10",
       },
       expect.objectContaining({ type: "schedule", unit: "new.service", machine: "a" }),
       expect.objectContaining({ type: "schedule", unit: "small.service", machine: "b" }),
@@ -196,7 +196,7 @@ describe("priority", () => {
     expect(lines(plan(firm))).toEqual([]);
   });
 
-  it("makes room for all that MachineOf= ties together, where one alone would find some", () => {
+  it("preempted by all that MachineOf= ties together, where one alone would find some", () => {
     const machines = { ...one, b: { capacity: { cpu: 3000 } } };
     const there = {
       "firm.service": { ...cpu(1000), priority: 90, on: "a" },
@@ -213,7 +213,7 @@ describe("priority", () => {
       "schedule web.service b",
     ]);
     expect(plan(state).actions[0]?.reason).toBe(
-      "makes room for db.service and web.service, priority 50 over 10",
+      "preempted by db.service and web.service, priority 50 over 10",
     );
     expect(applied(state, plan(state))).toEqual(new Oracle(state).assign(keptBy(state)));
     // Each as far as it gets, where not all of them matter more.

@@ -9,7 +9,7 @@ describe("unschedule pass", () => {
     [
       "MachineID",
       { machineId: "b", on: "a" },
-      "target Machine(a) unable to run unit: needs MachineID=b, which is not the ID",
+      "target Machine(a) unable to run unit: needs MachineID=b, which does not match",
     ],
     [
       "MachineMetadata",

@@ -73,7 +73,7 @@ export class EmergencyActions {
     const rebootArgument = lastOf(settings, argument);
     const exitStatus =
       status && action.startsWith("exit") ? exitStatusOf(settings, key, status) : undefined;
-    this.#log(unit, `${key}=${action} is taken: ${reason}.`);
+    this.#log(unit, `Executing ${key}=${action}: ${reason}.`);
     this.#act({
       ...{ action, unit, reason },
       ...(exitStatus !== undefined && { exitStatus }),

@@ -55,5 +55,5 @@ export class SupervisorError extends Error {
 
 /** Why a mount or a swap cannot be unloaded. */
 export function stillInUse(unit: string): SupervisorError {
-  return new SupervisorError("conflict", `${unit} is in use, and stays active`);
+  return new SupervisorError("conflict", `${unit} is in use and stays active`);
 }

@@ -81,7 +81,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
   #lost(): void {
     this.#forsake();
     if (this.#closing || this.active !== "active") return;
-    this.log("The runtime has lost the listeners: they are made anew.");
+    this.log("The runtime lost the listeners; recreating them.");
     void this.#resume(new Set(this.listeners.map(({ id }) => id)));
   }
 
@@ -197,7 +197,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
   }
 
   #broken(turn: number, error: Error): void {
-    if (turn === this.#turn) this.fail("resources", `It cannot listen: ${error.message}`);
+    if (turn === this.#turn) this.fail("resources", `Failed to listen: ${error.message}`);
   }
 
   /** There is more to do than to close when it ends. */
@@ -253,7 +253,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
     const opened: Listener[] = [];
     try {
       for (const spec of specs) opened.push(await this.open(spec));
-      if (opened.length === 0) throw new Error("nothing to listen on");
+      if (opened.length === 0) throw new Error("no listen address");
       return opened;
     } catch (error) {
       for (const listener of opened) await listener.close().catch(() => {});
@@ -263,7 +263,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
 
   protected async open(spec: ListenerSpec): Promise<Listener> {
     const { runtime } = this.surroundings;
-    if (!runtime.listen) throw new Error("this runtime has no listeners");
+    if (!runtime.listen) throw new Error("this runtime does not support listeners");
     return runtime.listen(spec);
   }
 

@@ -107,7 +107,7 @@ export class Reactions {
         const state = this.#options.activeOf(other);
         if (state !== "inactive" && state !== "failed") continue;
         const mode = relation === "wants" ? "fail" : "replace";
-        this.#options.submit("start", other, `${name} has come up`, mode);
+        this.#options.submit("start", other, `${name} has started`, mode);
       }
     }
   }
@@ -116,7 +116,7 @@ export class Reactions {
   #reloadFollowers(name: string): void {
     for (const other of this.#options.graph().get(name, "propagatesReloadTo")) {
       if (this.#options.activeOf(other) !== "active") continue;
-      this.#options.submit("reload", other, `${name} reloads`, "fail");
+      this.#options.submit("reload", other, `${name} is reloading`, "fail");
     }
   }
 
@@ -137,7 +137,7 @@ export class Reactions {
     for (const other of new Set(bound)) {
       const state = this.#options.activeOf(other);
       if (state === "active" || state === "activating" || state === "reloading") {
-        this.#options.submit("stop", other, `it stops with ${name}, which has stopped`);
+        this.#options.submit("stop", other, `stop propagated from ${name}`);
       }
     }
   }
@@ -162,7 +162,7 @@ export class Reactions {
     const isNeeded = KEEPS.flatMap((relation) => [...graph.get(unit, inverseOf(relation))]).some(
       (other) => !isDown(this.#options.activeOf(other)) || this.#options.hasJob(other),
     );
-    if (!isNeeded) this.#options.submit("stop", unit, "not needed any more");
+    if (!isNeeded) this.#options.submit("stop", unit, "no longer needed");
   }
 
   /** BindsTo=: it came up beside a unit that did not, or was bound later. Jobs that follow have their way first. */
@@ -206,7 +206,7 @@ export class Reactions {
     this.#upholdLimits.set(unit, limit);
     if (limit.admit(this.#options.clock.steady())) {
       // What is about to start in its place has the right of way.
-      this.#options.submit("start", unit, "upheld by a unit that is active", "fail");
+      this.#options.submit("start", unit, "upheld by an active unit", "fail");
     } else {
       this.#checkAfter(unit, UPHOLD_INTERVAL_MS);
     }

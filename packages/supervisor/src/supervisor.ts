@@ -109,7 +109,7 @@ export class UnitSupervisor implements LocalSupervisor {
         const entry = units.get(name);
         if (entry && !isUp(entry)) await this.unload(name);
       },
-      start: (name, ended) => jobs.submitForUnit("start", name, "a connection has come", { ended }),
+      start: (name, ended) => jobs.submitForUnit("start", name, "incoming connection", { ended }),
       log,
     });
     this.#emergencies = new EmergencyActions(options.onEmergencyAction, log);
@@ -310,7 +310,7 @@ export class UnitSupervisor implements LocalSupervisor {
   #restart(name: string): void {
     // What is to stop once others have is not to come back until then.
     if (this.#jobs.willStop(name))
-      this.#log.write(name, "It is about to stop, and is not restarted.");
+      this.#log.write(name, "Not restarting: the unit is about to stop.");
     else this.#jobs.submitForUnit("restart", name, "Restart=");
   }
 

@@ -54,7 +54,7 @@ export abstract class TriggeringUnit implements ManagedUnit {
     accepted();
     this.result = "success";
     if (!this.#starts.admit(this.surroundings.clock.steady())) {
-      this.fail("start-limit-hit", "It is started too often.");
+      this.fail("start-limit-hit", "Start request repeated too quickly.");
       return;
     }
     const missed = describeMissed(this.definition.settings);
@@ -105,7 +105,7 @@ export abstract class TriggeringUnit implements ManagedUnit {
     const { limitResult } = this;
     if (!startLimitHit || !limitResult) this.lookAtTriggered();
     else if (this.active === "active") {
-      this.fail(limitResult, `${this.triggers} is started too often.`);
+      this.fail(limitResult, `${this.triggers} hit its start limit.`);
     }
   }
 

@@ -34,6 +34,6 @@ export function triggeringOver(
     willRest: (service) =>
       Promise.all(units.triggersOf(service).map((unit) => unit.triggeredWillRest())),
     start: (name, by, ended) => jobs.submitForUnit("start", name, `triggered by ${by}`, { ended }),
-    stop: (name, by, ended) => jobs.submitForUnit("stop", name, `idle, says ${by}`, { ended }),
+    stop: (name, by, ended) => jobs.submitForUnit("stop", name, `idle timeout of ${by}`, { ended }),
   };
 }

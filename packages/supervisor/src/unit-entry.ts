@@ -62,14 +62,14 @@ export function assertUnitName(name: string): void {
   const stem = type ? name.slice(0, -type.length - 1) : "";
   const valid = /^[0-9A-Za-z:_.\\@-]+$/.test(stem) && (type === "service" || !stem.endsWith("@"));
   if (!valid || stem.startsWith("@") || name.length > NAME_LENGTH_MAX) {
-    throw new SupervisorError("invalid-name", `Not the name of a unit that can be run: "${name}"`);
+    throw new SupervisorError("invalid-name", `Not a runnable unit name: "${name}"`);
   }
 }
 
 /** Throws `bad-setting` for a text that is too long to be a unit's. */
 export function assertUnitSize(name: string, { length }: string): void {
   if (length <= CONTENT_LENGTH_MAX) return;
-  const message = `${name} has ${length} characters; ${CONTENT_LENGTH_MAX} are the most`;
+  const message = `${name} has ${length} characters; the limit is ${CONTENT_LENGTH_MAX}`;
   throw new SupervisorError("bad-setting", message);
 }
 
@@ -111,7 +111,7 @@ export function readDefinition(
   const assignments = owner ? [...given, ...processSettings(owner, file.assignments)] : given;
   const settings = new UnitSettings(unit.name, { assignments }, specifiers);
   if (unit.name.isTemplate) {
-    const message = `${name} is a template: a socket with Accept=yes makes units of it`;
+    const message = `${name} is a template: it can only be instantiated by a socket with Accept=yes`;
     const refusal = new SupervisorError("unsupported", message);
     return { load: "loaded", model: undefined, settings, content, diagnostics, refusal };
   }
@@ -194,17 +194,17 @@ const WITHOUT_PROCESSES: ReadonlySet<string> = new Set([
 
 /** What to do in place of a setting that is refused. */
 const INSTEAD: Readonly<Record<string, string>> = {
-  RootDirectory: "the processes of mounts and swaps see the machine's files",
-  ListenUSBFunction: "a service may open its gadget itself",
-  PrivateNetwork: "name a network by NetworkNamespacePath=",
+  RootDirectory: "mount and swap commands must run in the host's file system",
+  ListenUSBFunction: "open the USB gadget in the service instead",
+  PrivateNetwork: "use NetworkNamespacePath= instead",
 };
 
 function unsupported({ name, service }: UnitModel, settings: UnitSettings): string | undefined {
   const { type } = name;
   if (type === "scope")
-    return "a scope is made of processes that run already; no systemd loads one from a file";
+    return "scope units group existing processes and cannot be loaded from a file";
   if (type !== "service" && type !== "mount" && type !== "swap" && !WITHOUT_PROCESSES.has(type))
-    return `units of type ${type} cannot be run yet`;
+    return `units of type ${type} are not supported`;
   if (type === "service" && !service) return "there is no [Service] section";
   const [refused] = refusedKeys(settings);
   if (refused === undefined) return undefined;

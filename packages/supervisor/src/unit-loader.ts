@@ -33,7 +33,10 @@ export class UnitLoader {
   read(name: string, content: string): Definition {
     const definition = readDefinition(name, content, this.#options.specifiers);
     if (this.#options.hasHooks) return definition;
-    return withoutContainers(definition, "this supervisor has no images; start it on a cluster");
+    return withoutContainers(
+      definition,
+      "this supervisor does not support images; start it on a cluster",
+    );
   }
 
   /** The definition takes the place of the unit's last one. `ofTemplate`: it is made for a connection. */

@@ -68,7 +68,7 @@ describe("Type=dbus", () => {
     });
     await expect.poll(() => existsSync(path)).toBe(true);
     const asked = watchBusName(`unix:path=${path}`, "o'name", String, String);
-    await expect(asked).rejects.toThrow("cannot be asked");
+    await expect(asked).rejects.toThrow("cannot query D-Bus");
     await gone;
   });
 

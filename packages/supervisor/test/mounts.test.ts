@@ -123,7 +123,7 @@ it("mounts are called by their places, and scopes are refused", async () => {
     load: "error",
   });
   expect(await supervisor.load("a.scope", "[Unit]\n")).toMatchObject({ load: "error" });
-  await expect(supervisor.start("a.scope")).rejects.toThrow("no systemd loads one from a file");
+  await expect(supervisor.start("a.scope")).rejects.toThrow("cannot be loaded from a file");
 });
 
 it("automounts are not started where the kernel has none", async () => {
@@ -133,6 +133,6 @@ it("automounts are not started where the kernel has none", async () => {
   expect(await supervisor.start("srv-a.automount")).toBe("failed");
   expect(await supervisor.status("srv-a.automount")).toMatchObject({ active: "inactive" });
   expect(await notes("srv-a.automount")).toContain(
-    "This machine's kernel has no automounts (autofs).",
+    "The kernel does not support automounts (autofs).",
   );
 });

@@ -106,7 +106,7 @@ describe.skipIf(CANNOT_RUN)("paths", () => {
     await supervisor.load("p.path", `[Path]\n${places.join("\n")}\nMakeDirectory=yes\n`);
     expect(await supervisor.start("p.path")).toBe("done");
     expect(await readdir(directory, { recursive: true })).toEqual(["in", "in/box"]);
-    expect((await notes("p.path")).join("\n")).toContain("/proc/absent/box cannot be made");
+    expect((await notes("p.path")).join("\n")).toContain("Failed to create /proc/absent/box");
   });
 
   it("what stays there is not started for ever", async () => {

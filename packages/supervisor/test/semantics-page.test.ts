@@ -25,6 +25,9 @@ it.each(["semantics.md", "settings.md"])(
   },
 );
 
+/** The page's word for an effect. */
+const wordFor = (effect: string): string => (effect === "told" ? "reported" : effect);
+
 const PAGE = readFileSync(join(HOME, "docs/settings.md"), "utf8");
 
 /** The names in the first column of a table's rows, and the second column. */
@@ -43,7 +46,7 @@ it("docs/settings.md has every setting of a service, under what becomes of it", 
     return keys.map((key) => `${key}: ${title.toLowerCase()}`);
   });
   const keys = Object.keys(findSection("Service")?.keys ?? {});
-  expect(told.sort()).toEqual(keys.map((key) => `${key}: ${effectOf(key)}`).sort());
+  expect(told.sort()).toEqual(keys.map((key) => `${key}: ${wordFor(effectOf(key))}`).sort());
 });
 
 it.each(Object.entries(SECTION_EFFECTS))(
@@ -53,7 +56,9 @@ it.each(Object.entries(SECTION_EFFECTS))(
     const told = rowsOfTables(part).flatMap(([keys, effect]) =>
       keys.map((key) => `${key}: ${effect}`),
     );
-    expect(told.sort()).toEqual([...effects].map(([key, effect]) => `${key}: ${effect}`).sort());
+    expect(told.sort()).toEqual(
+      [...effects].map(([key, effect]) => `${key}: ${wordFor(effect)}`).sort(),
+    );
     const services = findSection("Service")?.keys ?? {};
     const keys = Object.keys(findSection(section)?.keys ?? {});
     const missing = keys.filter((key) => !(key in services) && !effects.has(key));

@@ -46,7 +46,7 @@ describe("simple", () => {
     await supervisor.load(A, "[Service]\nMemoryMax=1M\nExecStart=/bin/sleep 60\n");
     expect(await supervisor.start(A)).toBe("done");
     expect(await notes(A)).toContain(
-      "This machine cannot limit it, running without: memoryMaxBytes.",
+      "Running without limits that this machine cannot enforce: memoryMaxBytes.",
     );
   });
 

@@ -124,9 +124,7 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
     await supervisor.start("e.socket");
     process.kill(runtime.helperPid, "SIGKILL");
     // Until then somebody may still come to the old socket, and get no answer.
-    await expect
-      .poll(async () => (await notes("e.socket")).join())
-      .toContain("has lost the listeners");
+    await expect.poll(async () => (await notes("e.socket")).join()).toContain("lost the listeners");
     await expect.poll(() => ask(path).catch(String)).toMatch(/^\d+ e.socket$/);
   });
 
@@ -261,7 +259,7 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
     );
     expect(await supervisor.start("e.socket")).toBe("done");
     const told = (await notes("e.socket")).join("\n");
-    expect(told).toContain("It goes without an option: TCP_CONGESTION: ");
+    expect(told).toContain("Ignoring a socket option that could not be set: TCP_CONGESTION: ");
     expect(told).toContain("Not enforced by this supervisor: SmackLabel.");
   });
 
@@ -343,6 +341,6 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
       expect(await supervisor.start("e.socket")).toBe("failed");
     }
     expect((await supervisor.status("e.socket"))?.result).toBe("resources");
-    expect((await notes("e.socket")).join("\n")).toContain("It cannot listen");
+    expect((await notes("e.socket")).join("\n")).toContain("Failed to listen");
   });
 });

@@ -43,7 +43,7 @@ it("leaves a unit as it is that may not start, and those that require it", async
   expect(await supervisor.start("free.service")).toBe("dependency");
   expect(await supervisor.start("never.service")).toBe("refused");
   expect([states("never.service"), states("free.service")]).toEqual([[], []]);
-  expect(await notes("never.service")).toContain("Starting was left: it may not start now.");
+  expect(await notes("never.service")).toContain("Start skipped: permission to start was denied.");
 });
 
 it("waits for a bounded time, and not for a job that is no more", async () => {
@@ -133,6 +133,6 @@ it("takes an owner that fails for one that says no", async () => {
   ] as const) {
     await supervisor.load(unit, SLEEP);
     expect(await supervisor.start(unit)).toBe("refused");
-    expect(await notes(unit)).toContain(`Starting was left: Error: ${why}.`);
+    expect(await notes(unit)).toContain(`Start skipped: Error: ${why}.`);
   }
 });

@@ -16,7 +16,7 @@ function checked(section: string): string[] {
 /** Types whose bad values make systemd refuse the unit and read no further. */
 const REFUSING: ReadonlySet<string> = new Set([
   ...["command line", "user or group", "groups", "directory, or ~", "path, relative to /run"],
-  "label, also behind -",
+  "label, optionally prefixed with -",
 ]);
 
 /** What makes a unit of a type whole, and what its name is. */

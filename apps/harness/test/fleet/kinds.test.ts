@@ -99,7 +99,7 @@ describe("every type of unit that fleet took", () => {
     if (HAS_AUTOFS) return;
     const { code, stderr } = await fleet.run("start", basename(automounts[0] ?? ""));
     expect(code).toBe(1);
-    expect(stderr).toContain("kernel has no automounts");
+    expect(stderr).toContain("kernel does not support automounts");
   });
 
   it.skipIf(!isRoot || !HAS_AUTOFS)("an automount mounts once somebody looks there", async () => {
@@ -138,7 +138,7 @@ describe("every type of unit that fleet took", () => {
     await fleet.machines(1);
     const { code, stderr } = await fleet.run("start", fleet.file("a.scope", "[Unit]\n"));
     expect(code).toBe(1);
-    expect(stderr).toContain("no systemd loads one from a file");
+    expect(stderr).toContain("cannot be loaded from a file");
   });
 });
 

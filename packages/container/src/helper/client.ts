@@ -69,7 +69,7 @@ export class Helper {
         for (const message of reader.push(chunk)) this.#receive(message);
       } catch (error) {
         link.kill();
-        this.#lose(`the helper broke its protocol: ${String(error)}`);
+        this.#lose(`helper protocol error: ${String(error)}`);
       }
     });
     // EPIPE and the like: the end itself is told by `ended`.
@@ -387,6 +387,6 @@ export class Helper {
 function boundedFrame(fields: readonly string[]): Buffer {
   const frame = encodeFrame(fields);
   if (frame.length <= FRAME_BYTES_MAX) return frame;
-  const message = `${fields[0]} with ${frame.length} bytes; ${FRAME_BYTES_MAX} are the most`;
+  const message = `${fields[0]} request is ${frame.length} bytes; the limit is ${FRAME_BYTES_MAX}`;
   throw new ContainerError("invalid-argument", message);
 }

@@ -59,7 +59,7 @@ export function spawnHelper(options: HelperOptions): HelperLink {
   const ended = new Promise<string>((resolve) => {
     child.once("error", (error) => resolve(error.message));
     child.once("close", (code, signal) => {
-      const reason = `the helper ended with ${signal ?? code}`;
+      const reason = `the helper exited with ${signal ?? code}`;
       const detail = stderr.trim();
       resolve(detail ? `${reason}: ${detail}` : reason);
     });
@@ -102,7 +102,7 @@ async function connectIn(folder: FileHandle): Promise<HelperLink | undefined> {
   }
   const ended = new Promise<string>((resolve) => {
     socket.on("error", (error) => resolve(error.message));
-    socket.once("close", () => resolve("the helper ended"));
+    socket.once("close", () => resolve("the helper exited"));
   });
   return { pid: 0, input: socket, output: socket, ended, kill: () => void socket.destroy() };
 }

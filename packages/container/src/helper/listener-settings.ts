@@ -58,7 +58,7 @@ export function listenerSettings(spec: ListenerSpec): string[] {
   }
   for (const [name, value] of Object.entries(spec.options ?? {})) {
     if (!Object.hasOwn(OPTIONS, name)) {
-      throw new ContainerError("invalid-argument", `socket option ${name} is not known`);
+      throw new ContainerError("invalid-argument", `unknown socket option ${name}`);
     }
     settings.push("option", `${name} ${OPTIONS[name]} ${value}`);
   }

@@ -37,7 +37,7 @@ export async function findOciRuntime(wanted: string): Promise<OciRuntime | undef
 function missing(wanted: string, where: string): ContainerError {
   return new ContainerError(
     "no-oci-runtime",
-    `${wanted} is not in ${where}; install the Debian package crun or runc`,
+    `${wanted} was not found in ${where}; install the Debian package crun or runc`,
   );
 }
 

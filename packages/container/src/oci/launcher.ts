@@ -110,7 +110,8 @@ export class OciLauncher implements Launcher {
     const identity = await resolveIdentity(this.#root, spec);
     if ("step" in identity) return failedLaunch(identity);
     if (this.#host.runtime.program === "runc" && !plainRules(spec.protection)) {
-      const message = "runc takes no such filter of system calls; install the Debian package crun";
+      const message =
+        "runc does not support this system call filter; install the Debian package crun";
       return failedLaunch({ step: "SECCOMP", exitCode: 228, message });
     }
     const container = `f-${this.#key}-${this.#next++}`;

@@ -412,10 +412,7 @@ export class HelperSandbox implements Sandbox {
       keep: async (name, untilHungUp) => {
         // Another sandbox would have another helper.
         if (this.#parts.track === "tree") {
-          throw new ContainerError(
-            "resources",
-            "descriptors are kept only where there are cgroups",
-          );
+          throw new ContainerError("resources", "the file descriptor store requires cgroups");
         }
         isOver = true;
         return (await helper?.keep(this.id, id, name, untilHungUp)) ?? false;

@@ -101,7 +101,7 @@ function limitSettings(spec: ProcessSpec): string[] {
   return Object.entries(spec.limits ?? {}).map(([name, { soft, hard }]) => {
     const number = RESOURCES[name.toUpperCase().replace(/^(?:RLIMIT_|LIMIT)/, "")];
     if (number === undefined) {
-      throw new ContainerError("invalid-argument", `resource limit ${name} is not known`);
+      throw new ContainerError("invalid-argument", `unknown resource limit ${name}`);
     }
     return `${number}:${limitValue(name, soft)}:${limitValue(name, hard)}`;
   });

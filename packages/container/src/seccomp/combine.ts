@@ -31,7 +31,7 @@ export function combine(programs: readonly Program[]): Program {
     [RETURN_REMEMBERED, 0, 0, 0],
   ];
   if (combined.length <= INSTRUCTIONS_MAX) return combined;
-  const message = `system call filters of ${combined.length} steps; ${INSTRUCTIONS_MAX} are the most`;
+  const message = `the system call filters have ${combined.length} instructions; the limit is ${INSTRUCTIONS_MAX}`;
   throw new ContainerError("invalid-argument", message);
 }
 

@@ -55,7 +55,7 @@ export function isStrict(otherwise: CallOutcome): boolean {
 function architecturesOf(machine: string): (typeof ARCHITECTURES)[string] {
   const found = ARCHITECTURES[machine];
   // The helper refuses such a machine before anything runs there.
-  if (!found) throw new RangeError(`no system calls are known of ${machine}`);
+  if (!found) throw new RangeError(`system call filters are not supported on ${machine}`);
   return found;
 }
 

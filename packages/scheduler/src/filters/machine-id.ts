@@ -23,5 +23,5 @@ export const machineId: Filter = {
   explain: ({ job: { fleet, tie } }, { id }) =>
     tie !== undefined && tie.machine !== id
       ? tie.reason
-      : `needs MachineID=${fleet.machineId ?? ""}, which is not the ID`,
+      : `needs MachineID=${fleet.machineId ?? ""}, which does not match`,
 };

@@ -18,7 +18,7 @@ export function scalar<T>(reading: Reading<T>, take: (value: T) => unknown): str
 /** `0.5`, `2` or `50%` of a CPU, as thousandths. */
 export function cpu(text: string): Reading<number> {
   const percent = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 100 : parsePercent(text);
-  if (percent === undefined) return { problem: "neither a number of CPUs nor a percentage of one" };
+  if (percent === undefined) return { problem: "not a number of CPUs or a percentage of one CPU" };
   return { value: Math.ceil(percent * 10) };
 }
 

@@ -158,7 +158,7 @@ class Round {
     const names = group.map(({ name }) => name).join(" and ");
     for (const victim of push.victims) {
       this.leavers.push(victim);
-      const reason = `makes room for ${names}, priority ${push.priority} over ${victim.priority}`;
+      const reason = `preempted by ${names}, priority ${push.priority} over ${victim.priority}`;
       this.#pushed.set(victim, reason);
     }
     return true;

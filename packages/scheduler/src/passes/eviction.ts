@@ -22,7 +22,7 @@ export function homelessReason(unit: UnitNode, cluster: Cluster): string {
 
 /** fleet's words for a unit that must leave its machine. */
 export function unableReason(unit: UnitNode, machine: MachineNode, cluster: Cluster): string {
-  const why = firstRefusal(unit, machine, cluster)?.reason ?? "its place was needed";
+  const why = firstRefusal(unit, machine, cluster)?.reason ?? "preempted by another unit";
   return `target Machine(${machine.id}) unable to run unit: ${why}`;
 }
 

@@ -41,9 +41,9 @@ export class AutomountUnit extends TriggeringUnit {
   get refusal(): string | undefined {
     const { runtime, tables, triggering } = this.surroundings;
     const { where } = this.#section;
-    if (!runtime.automount) return "This machine's kernel has no automounts (autofs).";
+    if (!runtime.automount) return "The kernel does not support automounts (autofs).";
     if (!triggering.isLoaded(this.triggers)) return `${this.triggers} is not loaded.`;
-    return tables.mounts.has(where) ? `Something is mounted at ${where} already.` : undefined;
+    return tables.mounts.has(where) ? `${where} is already a mount point.` : undefined;
   }
 
   get #section(): AutomountSection {
@@ -138,7 +138,7 @@ export class AutomountUnit extends TriggeringUnit {
       if (!triggering.stop(this.triggers, this.name, ended)) ended();
       return;
     }
-    this.log(`Process ${wish.pid} looks for ${this.#section.where}.`);
+    this.log(`Process ${wish.pid} requested a mount of ${this.#section.where}.`);
     // Who waits there may be what has to stop before this unit.
     if (willStop()) this.#settle(wish, false);
     else this.trigger();
@@ -177,7 +177,7 @@ export class AutomountUnit extends TriggeringUnit {
     const { runtime, tables, triggering } = this.surroundings;
     try {
       await this.#inTurn(async () => {
-        if (!runtime.automount) throw new Error("this machine's kernel has no autofs");
+        if (!runtime.automount) throw new Error("the kernel does not support autofs");
         if (isNew) {
           await makeDirectory(where, directoryMode);
           // One that a killed runtime has left would have this process wait.
@@ -197,21 +197,22 @@ export class AutomountUnit extends TriggeringUnit {
         });
       });
     } catch (error) {
-      if (turn === this.#turn) this.fail("resources", `Nobody waits there: ${error}`);
+      if (turn === this.#turn)
+        this.fail("resources", `Failed to set up the automount point: ${error}`);
     }
     return turn === this.#turn;
   }
 
   #unmounted(): void {
     if (!this.#isLeft && this.active === "active")
-      this.fail("unmounted", "Somebody else has unmounted it.");
+      this.fail("unmounted", "Automount point was unmounted by another process.");
   }
 
   #lost(): void {
     this.#automount = undefined;
     this.#wishes = [];
     if (this.#isLeft || this.active !== "active") return;
-    this.log("The runtime has lost it: it is made anew.");
+    this.log("The runtime lost the automount point; recreating it.");
     void this.#resume();
   }
 

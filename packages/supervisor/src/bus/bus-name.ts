@@ -67,7 +67,7 @@ export async function watchBusName(
   } catch (error) {
     close();
     const why = error instanceof Error ? error.message : String(error);
-    throw new Error(`D-Bus at ${address} cannot be asked for ${name}: ${why}`, { cause: error });
+    throw new Error(`cannot query D-Bus at ${address} for ${name}: ${why}`, { cause: error });
   }
   lost.catch(() => {
     if (!closed) onLost();

@@ -13,7 +13,7 @@ export function boundedPermission(
   log: (unit: string, message: string) => void,
 ): MayStart {
   const refuse = (unit: string, why: string): false => {
-    log(unit, `Starting was left: ${why}.`);
+    log(unit, `Start skipped: ${why}.`);
     return false;
   };
   const ask = (unit: string, signal: AbortSignal): boolean | Promise<boolean> => {
@@ -25,7 +25,8 @@ export function boundedPermission(
   };
   return (unit, signal) => {
     const answer = ask(unit, signal);
-    if (typeof answer === "boolean") return answer || refuse(unit, "it may not start now");
+    if (typeof answer === "boolean")
+      return answer || refuse(unit, "permission to start was denied");
     return refusalOf(answer, clock, signal).then((why) => why === undefined || refuse(unit, why));
   };
 }
@@ -36,10 +37,15 @@ async function refusalOf(
   clock: Clock,
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  const answered = answer.then((may) => (may ? undefined : "it may not start now"), String);
+  const answered = answer.then(
+    (may) => (may ? undefined : "permission to start was denied"),
+    String,
+  );
   let cancel = (): void => {};
   const late = new Promise<string>((resolve) => {
-    cancel = clock.setTimer(ANSWER_MS_MAX, () => resolve("nobody has said in time that it may"));
+    cancel = clock.setTimer(ANSWER_MS_MAX, () =>
+      resolve("timed out waiting for permission to start"),
+    );
   });
   const over = new Promise<undefined>((resolve) => {
     signal.addEventListener("abort", () => resolve(undefined), { once: true });

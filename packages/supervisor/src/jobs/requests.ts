@@ -109,9 +109,9 @@ export class JobRequests {
     const submitted = this.#submit(type, name, mode);
     if (!Array.isArray(submitted)) {
       const { reason, message } = submitted;
-      this.#options.log(name, `No ${type} job: ${message}.`);
+      this.#options.log(name, `Cannot queue ${type} job: ${message}.`);
       if (reason === "missing") return "missing";
-      throw new SupervisorError(reason, `No ${type} job for ${name}: ${message}`);
+      throw new SupervisorError(reason, `Cannot queue ${type} job for ${name}: ${message}`);
     }
     const ended = submitted[0] ?? Promise.resolve<JobResult>("done");
     const result = await orAborted(ended, signal);
@@ -137,12 +137,12 @@ export class JobRequests {
     if (Array.isArray(submitted)) {
       // That of Restart=: who has started the unit counts on it.
       if (type === "restart") this.#engine.insist(name);
-      log(name, `A ${type} job is queued: ${why}.`);
+      log(name, `Queued ${type} job: ${why}.`);
       if (ended) void Promise.all(submitted).then(ended);
       return true;
     }
     const problem = submitted?.message ?? String(refusal);
-    log(name, `No ${type} job (${why}): ${problem}.`);
+    log(name, `Cannot queue ${type} job (${why}): ${problem}.`);
     // Without its restart job the unit would stay in auto-restart for ever.
     if (type === "restart") entry?.managed?.stop(() => {});
     return false;
@@ -192,16 +192,16 @@ export class JobRequests {
     if (type !== "restart" || Array.isArray(submitted) || submitted.reason !== "missing") {
       return submitted;
     }
-    this.#options.log(name, `It restarts alone: ${submitted.message}.`);
+    this.#options.log(name, `Restarting without dependent units: ${submitted.message}.`);
     return this.#submit(type, name, "ignore-requirements");
   }
 
   /** Why a mode cannot be used for a job. */
   #misuseOf(type: JobType, name: string, mode: JobMode | undefined): string | undefined {
     if (mode === "triggering" && type !== "stop")
-      return "The mode triggering is for stopping alone";
+      return "Job mode triggering is only valid for stop jobs";
     if (mode !== "isolate") return undefined;
-    if (type !== "start") return "The mode isolate is for starting alone";
+    if (type !== "start") return "Job mode isolate is only valid for start jobs";
     return this.#options.units.flag(name, "AllowIsolate")
       ? undefined
       : `${name} cannot be isolated without AllowIsolate=yes`;
@@ -212,7 +212,7 @@ export class JobRequests {
     const admission: Admission = settings ? checkConditions(settings) : { verdict: "met" };
     if (admission.verdict !== "met") {
       const kind = admission.verdict === "assert" ? "assertion" : "condition";
-      this.#options.log(name, `Starting was left: the ${kind} ${admission.setting} is not met.`);
+      this.#options.log(name, `Start skipped: the ${kind} ${admission.setting} is not met.`);
     }
     return admission.verdict;
   }

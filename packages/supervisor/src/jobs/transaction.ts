@@ -135,7 +135,7 @@ class TransactionBuilder {
       throw new Refusal("missing", `${whom} is not loaded on this machine`);
     }
     if (type === "reload" && this.#input.canReload?.(unit) === false) {
-      throw new Refusal("refused", `${unit} has nothing to reload`);
+      throw new Refusal("refused", `${unit} does not support reloading`);
     }
     const known = this.#nodes.find((node) => node.unit === unit && node.type === type);
     const node = known ?? { unit, type, anchor: by === undefined, pulls: new Map() };
@@ -210,7 +210,7 @@ class TransactionBuilder {
       if (!(error instanceof Refusal)) throw error;
       this.#remove(new Set(this.#nodes.filter((node) => !before.includes(node))));
       if (this.#input.stateOf(unit) !== "absent") {
-        this.notes.push(`${unit} is left out: ${error.message}`);
+        this.notes.push(`${unit} is skipped: ${error.message}`);
       }
     }
   }
@@ -300,10 +300,10 @@ class TransactionBuilder {
       const other = nodes.find(({ type }) => type !== "stop");
       if (!stop || !other) continue;
       if (mattering.has(stop) && mattering.has(other)) {
-        throw new Refusal("conflict", `${unit} would have to start and stop at once`);
+        throw new Refusal("conflict", `${unit} has conflicting start and stop jobs`);
       }
       const loser = this.#loser(unit, stop, other, mattering);
-      this.notes.push(`The ${loser.type} job of ${unit} is left out: it contradicts another.`);
+      this.notes.push(`Dropped the ${loser.type} job of ${unit}: it conflicts with another job.`);
       this.#removeWithDependents(loser);
       return true;
     }
@@ -372,7 +372,7 @@ class TransactionBuilder {
       const victim = cycle.find(({ matters, anchor }) => !matters && !anchor);
       if (!victim) throw new Refusal("cycle", `Ordering cycle: ${shown}`);
       this.notes.push(
-        `The ${victim.type} job of ${victim.unit} is left out: it is part of the ordering cycle ${shown}.`,
+        `Dropped the ${victim.type} job of ${victim.unit} to break the ordering cycle ${shown}.`,
       );
       const node = this.#nodes.find(({ unit }) => unit === victim.unit);
       assert(node, "a job comes from a node");

@@ -88,7 +88,7 @@ export class PathUnit extends ListeningUnit {
   #triggerBy({ value }: SettingValue): void {
     this.#cause = value;
     if (this.limit.admit(this.surroundings.clock.steady())) this.trigger();
-    else this.fail("trigger-limit-hit", "It is triggered too often.");
+    else this.fail("trigger-limit-hit", "Trigger limit hit.");
   }
 
   protected specs(): readonly ListenerSpec[] {
@@ -111,7 +111,7 @@ export class PathUnit extends ListeningUnit {
       try {
         makeDirectorySync(value, mode);
       } catch (error) {
-        this.log(`${value} cannot be made: ${(error as Error).message}`);
+        this.log(`Failed to create ${value}: ${(error as Error).message}`);
       }
     }
   }

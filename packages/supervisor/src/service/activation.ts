@@ -146,7 +146,9 @@ export class Activation {
     });
     const unlimited = sandbox.ignoredLimits ?? [];
     if (unlimited.length > 0) {
-      this.#log(`This machine cannot limit it, running without: ${unlimited.join(", ")}.`);
+      this.#log(
+        `Running without limits that this machine cannot enforce: ${unlimited.join(", ")}.`,
+      );
     }
     this.#listen(sandbox);
   }
@@ -485,7 +487,7 @@ export class Activation {
     await before;
     const { MAINPID: named, ...rest } = event.message;
     const isOwn = named === undefined || (await pidsOf(sandbox)).includes(Number(named));
-    if (!isOwn) this.#log(`New main PID ${named} is no process of the service, ignoring.`);
+    if (!isOwn) this.#log(`New main PID ${named} does not belong to the service, ignoring.`);
     this.#options.post(isOwn ? event : { ...event, message: rest });
   }
 

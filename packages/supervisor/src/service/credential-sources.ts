@@ -43,7 +43,8 @@ export async function readCredentials(
     if (!found.has(name)) found.set(name, await decrypt(name, text));
   }
   const bytes = [...found].reduce((sum, [name, { length }]) => sum + name.length + length, 0);
-  if (bytes > BYTES_MAX) throw new Error(`Its credentials have ${bytes} bytes, over ${BYTES_MAX}`);
+  if (bytes > BYTES_MAX)
+    throw new Error(`Credentials total ${bytes} bytes; the limit is ${BYTES_MAX}`);
   return found;
 }
 
@@ -66,7 +67,7 @@ async function load(
   const content = await readFile(source).catch(unlessAbsent);
   if (content) return [[name, content]];
   if (hasDefault) return [];
-  throw new Error(`Credential ${name} is not there: ${source}`);
+  throw new Error(`Credential ${name} was not found: ${source}`);
 }
 
 /** Each is called by the directory's credential and its path in there: `name_folder_file`. */
@@ -94,7 +95,7 @@ function decrypt(name: string, sealed: string | Buffer): Promise<Buffer> {
     const program = execFile("systemd-creds", given, options, (error, content, complaint) => {
       if (!error) return resolve(content);
       const isMissing = error.code === "ENOENT";
-      const why = isMissing ? "it needs the program systemd-creds" : String(complaint).trim();
+      const why = isMissing ? "systemd-creds is not installed" : String(complaint).trim();
       reject(new Error(`Credential ${name} cannot be decrypted: ${why || error.message}`));
     });
     // It may end before it has read all.

@@ -29,13 +29,13 @@ export class DescriptorStore {
   ): Promise<void> {
     for (const descriptor of descriptors) {
       if (this.#kept.length >= most) {
-        this.#log(`No more than FileDescriptorStoreMax=${most} descriptors are stored.`, 4);
+        this.#log(`Cannot store more than FileDescriptorStoreMax=${most} descriptors.`, 4);
         return;
       }
       try {
         await descriptor.keep(name, untilHungUp);
       } catch (error) {
-        this.#log(`A descriptor cannot be stored: ${(error as Error).message}`, 4);
+        this.#log(`Failed to store a file descriptor: ${(error as Error).message}`, 4);
       }
     }
   }

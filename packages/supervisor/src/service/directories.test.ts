@@ -36,7 +36,7 @@ it("removes nothing but what is below the root", async () => {
   onTestFinished(() => rm(root, { recursive: true, force: true }));
   for (const name of ["private", "own"]) mkdirSync(join(root, name));
   for (const path of [root, `${root}/own/..`, join(root, "private"), tmpdir()]) {
-    await expect(removeBelow(root, path)).rejects.toThrow("is no directory below");
+    await expect(removeBelow(root, path)).rejects.toThrow("is not a directory below");
   }
   await removeBelow(root, join(root, "own"));
   expect([existsSync(join(root, "private")), existsSync(join(root, "own"))]).toEqual([true, false]);

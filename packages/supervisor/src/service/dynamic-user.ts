@@ -34,7 +34,7 @@ export async function dynamicUser(
 ): Promise<UserNames> {
   const userName = service.user ?? nameFor(settings.name.name);
   if (await findUser(userName)) return { ...service, user: userName };
-  if (!sandbox.lendUser) throw new Error("this runtime has no dynamic users");
+  if (!sandbox.lendUser) throw new Error("this runtime does not support dynamic users");
   const owners = directoryPaths(settings).map((path) => lstat(path).then(({ uid }) => uid));
   const uids = (await Promise.allSettled(owners)).flatMap((one) =>
     one.status === "fulfilled" ? [one.value] : [],

@@ -43,7 +43,7 @@ export async function removeBelow(root: string, path: string): Promise<void> {
   const inner = relative(root, path);
   const names = inner.split("/");
   if (inner === "" || inner === PRIVATE || names[0] === "..") {
-    throw new Error(`${path} is no directory below ${root}`);
+    throw new Error(`${path} is not a directory below ${root}`);
   }
   let holder: FileHandle | undefined;
   try {
@@ -82,7 +82,8 @@ type Visitor = (path: string, folder: FileHandle | undefined) => Promise<void>;
 
 /** All that is in a folder, before what holds it. What is mounted there is somebody else's. */
 async function visit(folder: FileHandle, visitor: Visitor, depth = 1): Promise<void> {
-  if (depth > DEPTH_MAX) throw new Error(`more than ${DEPTH_MAX} folders in one another`);
+  if (depth > DEPTH_MAX)
+    throw new Error(`directories are nested more than ${DEPTH_MAX} levels deep`);
   const { dev } = await folder.stat();
   for (const name of await readdir(within(folder))) {
     const path = within(folder, name);

@@ -40,7 +40,7 @@ export class Leavings {
       await mkdir(join(this.#notes, ".."), { recursive: true });
       await writeFile(this.#notes, JSON.stringify(notes));
     } catch (error) {
-      this.#log(`It could not be noted what to clear up after it: ${(error as Error).message}`);
+      this.#log(`Failed to record cleanup paths: ${(error as Error).message}`);
     }
   }
 

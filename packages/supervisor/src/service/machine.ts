@@ -366,7 +366,7 @@ export class ServiceMachine extends StartingMachine {
     if (message.store) this.push({ type: "store", descriptors, ...message.store });
     if (message.unstore !== undefined) this.push({ type: "unstore", name: message.unstore });
     if (message.watchdog === "trigger") {
-      this.warn("The service asks for its watchdog.");
+      this.warn("The service triggered its watchdog.");
       this.enterKill("stop-watchdog", "watchdog");
     } else if (message.state) this.notifiedState(message.state);
   }

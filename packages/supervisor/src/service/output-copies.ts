@@ -57,7 +57,7 @@ export class OutputCopies {
       } catch (error) {
         if ((error as NodeJS.ErrnoException).code === "EAGAIN") continue;
         this.#missing.add(place);
-        this.#log(`Its output is in the journal alone: ${(error as Error).message}`);
+        this.#log(`Output goes only to the journal: ${(error as Error).message}`);
       }
     }
   }

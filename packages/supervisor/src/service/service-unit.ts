@@ -260,7 +260,7 @@ export class ServiceUnit implements ManagedUnit {
       systemBusAddress(environment),
       name,
       (owned) => this.#post({ type: "bus-name", owned }, activation),
-      () => this.#log(`The bus has gone: ${name} is not watched any more.`),
+      () => this.#log(`Lost the D-Bus connection; no longer watching ${name}.`),
     );
     // Asking takes its time: what it was for may be over.
     if (this.#disposed || this.#activation !== activation || this.#busName) watched.close();

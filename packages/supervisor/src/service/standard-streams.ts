@@ -94,12 +94,12 @@ function outputOf(setting: string, inherited: Output, places: Places): Output | 
 function socketOf({ section, listeners }: Places): HeldDescriptor | undefined {
   const [first, ...others] = listeners.filter(({ isStored }) => !isStored);
   if (others.length > 0) throw new Error("it has more than one socket");
-  if (!first && section === "ExecStart") throw new Error("there is no socket for it");
+  if (!first && section === "ExecStart") throw new Error("it has no socket");
   return first && { listener: first.id };
 }
 
 function descriptorOf(name: string, { listeners }: Places): HeldDescriptor {
   const found = listeners.find((one) => one.name === name);
-  if (!found) throw new Error(`none of its descriptors is called ${name}`);
+  if (!found) throw new Error(`none of its descriptors is named ${name}`);
   return { listener: found.id };
 }

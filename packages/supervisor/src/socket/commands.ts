@@ -84,7 +84,7 @@ export class SocketCommands {
       }
       return "success";
     } catch (error) {
-      this.#log(`Its commands cannot be run: ${(error as Error).message}`);
+      this.#log(`Failed to run socket commands: ${(error as Error).message}`);
       return "resources";
     } finally {
       this.#cancelTimer?.();
@@ -108,7 +108,7 @@ export class SocketCommands {
     const exit = await this.#endOf(await this.#activation.spawn(asked, SNAPSHOT));
     if (this.#isTimedOut) return "timeout";
     const result = exitResult(exit, "command", this.#service.successExitStatus);
-    if (result !== "success") this.#log(`${command.path} ended: ${describeExit(exit)}`);
+    if (result !== "success") this.#log(`${command.path} exited: ${describeExit(exit)}`);
     return result;
   }
 

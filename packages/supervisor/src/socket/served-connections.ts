@@ -42,7 +42,7 @@ export class ServedConnections {
       await load(name, template);
       if (!start(name, started)) throw new Error("it cannot be started");
     } catch (error) {
-      log(template, `A connection is dropped: ${(error as Error).message}`);
+      log(template, `Dropped a connection: ${(error as Error).message}`);
       started();
     }
   }
@@ -52,7 +52,7 @@ export class ServedConnections {
     // After all that its end sets off in this turn.
     setImmediate(() => {
       void this.#options.unload(name).catch((error: Error) => {
-        this.#options.log(name, `It cannot be forgotten: ${error.message}`);
+        this.#options.log(name, `Failed to unload the connection's instance: ${error.message}`);
       });
     });
   }

@@ -102,10 +102,10 @@ export class SocketUnit extends ListeningUnit {
     try {
       for (const id of await this.leaveUnnamed()) {
         const address = id.slice(this.name.length + 1);
-        this.log(`Its new address (${address}) is listened on from its next start on.`);
+        this.log(`The new address (${address}) takes effect at the next start.`);
       }
     } catch (error) {
-      this.log(`It goes on with its old addresses: ${(error as Error).message}`);
+      this.log(`Keeping the previous addresses: ${(error as Error).message}`);
     }
   }
 
@@ -131,7 +131,7 @@ export class SocketUnit extends ListeningUnit {
     const activity = ++this.#activity;
     const result = await this.#run(key, sub);
     if (activity !== this.#activity) return false;
-    const message = `${key}= has failed.`;
+    const message = `${key}= failed.`;
     // There is nothing to end yet.
     if (result !== "success" && key === "ExecStartPre") this.failAtOnce(result, message);
     else if (result !== "success") this.fail(result, message);
@@ -189,7 +189,7 @@ export class SocketUnit extends ListeningUnit {
     if (this.#accepts) return undefined;
     const sub = this.surroundings.triggering.subOf(this.triggers);
     if (sub === undefined || RESTING.has(sub)) return undefined;
-    return `${this.triggers} is active already, without this socket.`;
+    return `${this.triggers} is already active, without this socket.`;
   }
 
   protected rested(): void {
@@ -202,7 +202,7 @@ export class SocketUnit extends ListeningUnit {
 
   protected async incoming(listener: Listener): Promise<void> {
     if (!this.limit.admit(this.surroundings.clock.steady())) {
-      this.fail("trigger-limit-hit", "It is triggered too often.");
+      this.fail("trigger-limit-hit", "Trigger limit hit.");
     } else if (this.#accepts) {
       await this.#accept(listener).catch((error: Error) => this.log(error.message));
     } else this.trigger();
@@ -238,7 +238,8 @@ export class SocketUnit extends ListeningUnit {
     const node = nodeOf(spec);
     if (node) await makeDirectory(dirname(node), directoryMode(this.settings));
     const listener = await super.open(spec);
-    for (const option of listener.refusedOptions) this.log(`It goes without an option: ${option}`);
+    for (const option of listener.refusedOptions)
+      this.log(`Ignoring a socket option that could not be set: ${option}`);
     if (node) {
       await giveAway(node, this.settings);
       await makeLinks(node, this.settings, (message) => this.log(message));
@@ -258,7 +259,7 @@ export class SocketUnit extends ListeningUnit {
   #places(): readonly Place[] {
     return this.#socket.listeners.map((listener) => {
       const place = placeOf(listener);
-      if (!place) throw new Error(`${listener.address} is no address`);
+      if (!place) throw new Error(`${listener.address} is not a valid address`);
       return place;
     });
   }

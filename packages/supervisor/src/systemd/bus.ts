@@ -122,7 +122,10 @@ export class SystemdBus {
       return;
     }
     if (this.#waiting.length >= WAITING_MAX) {
-      throw new SupervisorError("overloaded", `${WAITING_MAX} calls wait for systemd already`);
+      throw new SupervisorError(
+        "overloaded",
+        `${WAITING_MAX} calls to systemd are already pending`,
+      );
     }
     await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }

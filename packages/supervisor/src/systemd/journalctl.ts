@@ -32,7 +32,7 @@ export async function* readSystemdJournal(
   const end = (): unknown => child.kill();
   signal?.addEventListener("abort", end);
   const failed = once(child, "error").then(([cause]) => {
-    const message = "the journal is read by journalctl, of the Debian package systemd";
+    const message = "reading the journal requires journalctl; install the Debian package systemd";
     throw new SupervisorError("unsupported", message, { cause });
   });
   // Looked at where the output ends.

@@ -173,7 +173,10 @@ class SystemdSupervisor implements LocalSupervisor {
   }
 
   async exec(name: string): Promise<undefined> {
-    throw new SupervisorError("unsupported", `systemd runs no commands beside ${name}`);
+    throw new SupervisorError(
+      "unsupported",
+      `running commands inside ${name} is not supported with systemd`,
+    );
   }
 
   content(name: string): string | undefined {
@@ -267,7 +270,7 @@ class SystemdSupervisor implements LocalSupervisor {
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
       if (await this.#isOwnLink(name)) return;
-      const message = `${join(RUNTIME_UNITS, name)} is there already, and not of ${this.#directory}`;
+      const message = `${join(RUNTIME_UNITS, name)} already exists and does not belong to ${this.#directory}`;
       throw new SupervisorError("conflict", message);
     }
   }

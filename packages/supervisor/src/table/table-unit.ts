@@ -127,7 +127,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     this.#result = "success";
     if (this.isThere) this.enterOn();
     else if (!this.#limit.admit(this.surroundings.clock.steady())) {
-      this.log("It is started too often.");
+      this.log("Start request repeated too quickly.");
       this.enterDead("start-limit-hit");
     } else this.run(this.beginning, this.#states.begins);
   }
@@ -317,7 +317,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     const result = exitResult(exit, "command", this.#service.successExitStatus);
     if (result !== "success") {
       const how = exit.type === "exited" ? `status ${exit.code}` : exit.signal;
-      this.log(`${this.#command} ended with ${how}.`);
+      this.log(`${this.#command} exited with ${how}.`);
     }
     this.#over(result);
   }
@@ -333,7 +333,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   /** A command is over, and the unit is as the kernel has it. */
   protected ended(result: ServiceResult, isThere: boolean): void {
     if (this.sub === this.#states.begins) {
-      if (result === "success") this.log("Its process has finished, and has done nothing.");
+      if (result === "success") this.log("The command exited successfully but had no effect.");
       this.enterDead(result === "success" ? "protocol" : result);
     } else if (this.sub === this.#states.ends) this.settle(isThere ? result : "success");
     else this.settle(result);
@@ -352,11 +352,11 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     if (this.active === "reloading") this.reloadResult = "timeout";
     else this.#record("timeout");
     if (next === undefined || (next.endsWith("kill") && !this.#service.sendSigkill)) {
-      this.log("Its process is still there, and is left alone.");
+      this.log("The process is still running. Ignoring.");
       this.#pid = 0;
       this.settle("success");
     } else {
-      this.log("It takes too long: its process is ended.");
+      this.log("The command timed out. Terminating it.");
       this.#kill(next);
     }
   }

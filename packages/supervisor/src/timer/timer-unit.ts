@@ -146,7 +146,7 @@ export class TimerUnit extends TriggeringUnit {
     try {
       writeStamp(this.#stamp, at);
     } catch (error) {
-      this.log(`The time cannot be kept: ${(error as Error).message}`);
+      this.log(`Failed to save the timer's timestamp: ${(error as Error).message}`);
     }
   }
 

@@ -87,7 +87,9 @@ describe("calendar expressions", () => {
   it("have no next time where systemd goes in a circle, and have one as a date", () => {
     const evening = Date.UTC(2025, 2, 29, 21);
     const spec = parseCalendar("Sat,Sun 16/6:03", berlin);
-    expect(() => nextElapse(spec, evening * 1000 + 3 * 60e6, berlin)).toThrow(/No end is found/);
+    expect(() => nextElapse(spec, evening * 1000 + 3 * 60e6, berlin)).toThrow(
+      /iteration limit reached/,
+    );
     expect(nextDate(spec, new Date(evening + 3 * 60e3), berlin)).toEqual(
       new Date(Date.UTC(2025, 2, 30, 14, 3)),
     );

@@ -72,13 +72,13 @@ function search(
   manner: Manner,
 ): number | "endless" | undefined {
   if (!(after >= 0 && after <= TIMESTAMP_MAX)) {
-    throw new UnitsError("invalid-value", `${after} is not an instant that systemd can compute.`);
+    throw new UnitsError("invalid-value", `${after} is outside systemd's time range.`);
   }
   return new Search(spec, zoneOf(spec, zones), after + 1, manner).next();
 }
 
 function endless(spec: CalendarSpec, zones: TimeZones): UnitsError {
-  const message = `No end is found in computing ${formatCalendar(spec, zones)}.`;
+  const message = `Cannot compute the next elapse of ${formatCalendar(spec, zones)}: iteration limit reached.`;
   return new UnitsError("endless", message);
 }
 
@@ -108,7 +108,7 @@ function zoneOf({ zone }: CalendarSpec, zones: TimeZones): TimeZone {
   if (zone === undefined) return zones.local;
   if (zone === "UTC") return UTC;
   const found = zones.find(zone);
-  if (found === undefined) throw new UnitsError("invalid-value", `There is no time zone ${zone}.`);
+  if (found === undefined) throw new UnitsError("invalid-value", `Unknown time zone ${zone}.`);
   return found;
 }
 

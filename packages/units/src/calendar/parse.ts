@@ -39,7 +39,10 @@ export function parseCalendar(text: string, zones: TimeZones = defaultTimeZones(
     if (!UnitsError.is(error) || meant === undefined) throw error;
     const replacement = rewritten(meant, zones);
     if (replacement === undefined) throw error;
-    const why = cron === undefined ? "Such a word stands alone" : "That is how cron has it";
+    const why =
+      cron === undefined
+        ? "This shorthand cannot be combined with other fields"
+        : "This is cron syntax";
     const hint = `${why}; write ${replacement}.`;
     throw new UnitsError(error.code, error.message, { hint, replacement });
   }
@@ -61,7 +64,7 @@ function read(text: string, zones: TimeZones): CalendarSpec {
   const known = SHORTHANDS[expression.toLowerCase()];
   const parts = known ?? new CalendarReader(expression).read();
   const spec = normalizeSpec({ ...ANY, ...zone, ...parts });
-  if (!isPossible(spec)) throw invalid(text, "It names a time that never is.");
+  if (!isPossible(spec)) throw invalid(text, "The date or time does not exist.");
   return spec;
 }
 
@@ -134,7 +137,7 @@ class CalendarReader {
     if (this.#peek() === "@") return { weekdays, ...this.#timestamp() };
     const date = this.#date();
     const parts = { weekdays, ...date, ...this.#time() };
-    if (this.#at < this.#text.length) throw this.#invalid("Something stands behind the time.");
+    if (this.#at < this.#text.length) throw this.#invalid("Unexpected text follows the time.");
     return parts;
   }
 
@@ -172,7 +175,7 @@ class CalendarReader {
         rangeFrom = undefined;
       }
       if (this.#peek() !== "" && this.#peek() !== " ") continue;
-      if (rangeFrom !== undefined) throw this.#invalid("A range of weekdays has no end.");
+      if (rangeFrom !== undefined) throw this.#invalid("The weekday range has no end.");
       this.#skipSpaces();
       return bits;
     }
@@ -185,7 +188,7 @@ class CalendarReader {
     const name = FULL_WEEKDAYS[day]!;
     this.#at += rest.startsWith(name) ? name.length : 3;
     if (!["", "-", ".", ",", " "].includes(this.#peek())) {
-      throw this.#invalid("A weekday is not spelt as Mon or Monday.");
+      throw this.#invalid("Write weekdays as Mon or Monday.");
     }
     return day;
   }
@@ -193,7 +196,7 @@ class CalendarReader {
   /** `@1700000000`: one instant, seconds since 1970. */
   #timestamp(): Partial<CalendarSpec> {
     const match = /^@[ \t\n\v\f\r]*([+-]?)(\d+)/.exec(this.#text.slice(this.#at));
-    if (match === null) throw this.#invalid("Behind @ stand seconds since 1970.");
+    if (match === null) throw this.#invalid("@ must be followed by seconds since 1970.");
     const [all, sign, digits] = match;
     const unsigned = BigInt(digits!);
     if (unsigned > UINT64_MAX) throw this.#outOfRange();
@@ -203,7 +206,7 @@ class CalendarReader {
     this.#at += all.length;
     const date = new Date(Number(seconds) * 1000);
     if (this.#at < this.#text.length || seconds < 0n || Number.isNaN(date.getTime())) {
-      throw this.#invalid("An instant is alone, from 1970 to 2199.");
+      throw this.#invalid("A timestamp must be the whole expression, between 1970 and 2199.");
     }
     return {
       zone: "UTC",
@@ -231,7 +234,7 @@ class CalendarReader {
       this.#skipSpaces();
       return { month: first, day: second, endOfMonth: early };
     }
-    if (early) throw this.#invalid("Only a day can be counted from the month's end.");
+    if (early) throw this.#invalid("Only the day can be counted from the end of the month.");
     const endOfMonth = this.#dateSeparator();
     const third = this.#field(false);
     if (this.#peek() !== "" && this.#peek() !== " ") throw this.#invalid("A date has three parts.");
@@ -242,7 +245,7 @@ class CalendarReader {
   /** True for `~`. */
   #dateSeparator(): boolean {
     const char = this.#peek();
-    if (char !== "-" && char !== "~") throw this.#invalid("Parts of a date are parted by - or ~.");
+    if (char !== "-" && char !== "~") throw this.#invalid("Separate date fields with - or ~.");
     this.#at++;
     return char === "~";
   }
@@ -258,7 +261,7 @@ class CalendarReader {
   }
 
   #colon(): void {
-    if (this.#peek() !== ":") throw this.#invalid("Parts of a time are parted by colons.");
+    if (this.#peek() !== ":") throw this.#invalid("Separate time fields with colons.");
     this.#at++;
   }
 
@@ -288,7 +291,7 @@ class CalendarReader {
     if (this.#peek() === "/") {
       this.#at++;
       repeat = this.#number(seconds);
-      if (repeat === 0) throw this.#outOfRange("Repetitions begin with 1.");
+      if (repeat === 0) throw this.#outOfRange("A repetition must be at least 1.");
     } else {
       if (start > INT_MAX - repeat) throw this.#outOfRange();
       if (seconds && stop !== undefined && start + repeat > stop) {
@@ -296,7 +299,7 @@ class CalendarReader {
       }
     }
     if (!["", " ", ",", "-", "~", ":"].includes(this.#peek())) {
-      throw this.#invalid("A number is followed by something that cannot stand there.");
+      throw this.#invalid("Unexpected character after a number.");
     }
     return {
       start,
@@ -322,7 +325,7 @@ class CalendarReader {
       if (this.#peek() === "." && this.#text[this.#at + 1] !== ".") {
         this.#at++;
         const decimals = this.#digits();
-        if (decimals === "") throw this.#invalid("Decimals are missing.");
+        if (decimals === "") throw this.#invalid("Digits are missing after the decimal point.");
         // Six decimals count, the seventh rounds them.
         value += BigInt(Math.floor(Number(decimals.padEnd(7, "0").slice(0, 7)) / 10 + 0.5));
       }
@@ -343,7 +346,7 @@ class CalendarReader {
 
   #tooMany(): UnitsError {
     const message = `${JSON.stringify(this.#text)} lists too many values.`;
-    const hint = `A field has at most ${COMPONENTS_MAX}.`;
+    const hint = `A field can have at most ${COMPONENTS_MAX} values.`;
     return new UnitsError("too-many-values", message, { hint });
   }
 

@@ -59,7 +59,7 @@ export function intlTimeZones(local?: string): TimeZones {
   };
   const name = local ?? new Intl.DateTimeFormat().resolvedOptions().timeZone;
   const own = find(name);
-  if (own === undefined) throw new RangeError(`There is no time zone ${JSON.stringify(name)}.`);
+  if (own === undefined) throw new RangeError(`Unknown time zone ${JSON.stringify(name)}.`);
   return { local: own, find };
 }
 

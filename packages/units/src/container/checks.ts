@@ -59,7 +59,7 @@ function checkLine(
   const refusal: Refusal | undefined =
     !WITH_VARIABLES.test(key) && /\$[\w{]/.test(value)
       ? [
-          "variables are not replaced in this key",
+          "variables are not expanded in this key",
           "Write the value, or use a specifier such as %i.",
         ]
       : read === undefined
@@ -111,7 +111,7 @@ function checkCombinations(settings: Settings, own: ContainerSettings, imageIsOp
     conflict("Group", "Group= needs a User=.", "Add User=, even if it is the image's own.");
   }
   if (own.Group && own.User?.includes(":")) {
-    conflict("Group", "User= names a group already.", "Keep one of the two.");
+    conflict("Group", "User= already includes a group.", "Keep one of the two.");
   }
   const mode = own.Network?.find(isNetworkMode);
   if (mode !== undefined && new Set(own.Network).size > 1) {

@@ -10,7 +10,9 @@ it("a specifier is explained, with its value where the name tells it", () => {
   const text = "[Service]\nExecStart=/bin/a %%i %i\nUser=%u\n";
   const hover = (part: string) =>
     hoverAt("web@1.service", parseUnitFile(text), text.indexOf(part) + 1)?.text;
-  expect(hover(" %i")).toBe("**%i** The instance: what stands between @ and the type. Here `1`.");
+  expect(hover(" %i")).toBe(
+    "**%i** The instance: the text between @ and the type suffix. Here `1`.",
+  );
   expect(hover("%%i")).toContain("A percent sign.");
   expect(hover("%u")).toMatch(/^\*\*%u\*\* The name of the manager's user[^`]*$/);
   expect(hover("/bin/a")).toContain("ExecStart=");

@@ -4,39 +4,39 @@ import { expandSpecifiers } from "../values/specifiers.js";
 /** What each specifier stands for, `%` and a letter, in a line (systemd.unit(5), "Specifiers"). */
 export const SPECIFIER_DOCS: ReadonlyMap<string, string> = new Map(
   `
-i The instance: what stands between @ and the type.
-I The instance with its escapes undone.
-f The instance, or the name before the @, as an absolute path with its escapes undone.
-n The unit's whole name.
+i The instance: the text between @ and the type suffix.
+I The instance, unescaped.
+f The instance, or the name before the @, as an absolute path, unescaped.
+n The unit's full name.
 N The unit's name without its type.
 p The name before the @, or before the type.
-P The same with its escapes undone.
-j The part of %p behind its last dash.
-J The same with its escapes undone.
+P %p, unescaped.
+j The part of %p after its last dash.
+J %j, unescaped.
 y The path of the unit's file.
-Y The folder of the unit's file.
-t Where runtime folders are: /run, or $XDG_RUNTIME_DIR of a user's manager.
-S Where state is: /var/lib, or $XDG_CONFIG_HOME of a user's manager.
-C Where caches are: /var/cache, or $XDG_CACHE_HOME of a user's manager.
-L Where logs are: /var/log, or $XDG_CONFIG_HOME/log of a user's manager.
-E Where configuration is: /etc, or $XDG_CONFIG_HOME of a user's manager.
-d The folder of the unit's credentials.
-T The folder for temporary files: /tmp, or $TMPDIR.
-V The folder for larger temporary files: /var/tmp, or $TMPDIR.
-h The home of the manager's user: /root, whatever User= says.
+Y The directory of the unit's file.
+t The runtime directory: /run, or $XDG_RUNTIME_DIR for a user manager.
+S The state directory: /var/lib, or $XDG_CONFIG_HOME for a user manager.
+C The cache directory: /var/cache, or $XDG_CACHE_HOME for a user manager.
+L The log directory: /var/log, or $XDG_CONFIG_HOME/log for a user manager.
+E The configuration directory: /etc, or $XDG_CONFIG_HOME for a user manager.
+d The directory of the unit's credentials.
+T The directory for temporary files: /tmp, or $TMPDIR.
+V The directory for larger temporary files: /var/tmp, or $TMPDIR.
+h The home of the manager's user: /root, regardless of User=.
 s The shell of the manager's user.
-u The name of the manager's user: root, whatever User= says.
-U The number of the manager's user.
+u The name of the manager's user: root, regardless of User=.
+U The UID of the manager's user.
 g The name of the manager's group.
-G The number of the manager's group.
+G The GID of the manager's group.
 H The machine's host name.
 l The host name up to its first dot.
-q The host name as people are shown it.
+q The pretty host name.
 m The machine's ID.
 b The ID of this boot.
-v The kernel's release, as uname -r has it.
-a The machine's architecture, as x86-64.
-o The system's ID in os-release, as debian.
+v The kernel's release, as printed by uname -r.
+a The machine's architecture, such as x86-64.
+o The system's ID in os-release, such as debian.
 w The system's VERSION_ID in os-release.
 B The system's BUILD_ID in os-release.
 W The system's VARIANT_ID in os-release.

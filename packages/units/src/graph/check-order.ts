@@ -58,14 +58,14 @@ export function checkOrder(
       .flatMap(({ place, ends }) => (place === undefined ? ends : []))
       .find((name) => byName.get(name)?.unit.unit.defaultDependencies);
     const ways = [
-      ...others.map(({ file, span }) => `that in ${file}:${span.start.line}`),
+      ...others.map(({ file, span }) => `the one in ${file}:${span.start.line}`),
       ...(byDefault === undefined ? [] : [`set DefaultDependencies=no in ${byDefault}`]),
     ];
     const order = [...cycle, cycle[0]].join(" before ");
     return {
       code: "ordering-cycle",
       severity: "warning",
-      message: `${order}: systemd starts them without one.`,
+      message: `${order}: systemd drops one of these start jobs.`,
       hint: `Remove this dependency${ways.map((way) => `, or ${way}`).join("")}.`,
       ...first,
     };

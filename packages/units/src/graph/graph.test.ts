@@ -59,7 +59,7 @@ describe("the dependency graph", () => {
       {
         ...{ code: "ordering-cycle", severity: "warning", file: "a.target/0" },
         message: expect.stringContaining("a.target before b.target before a.target"),
-        hint: "Remove this dependency, or that in b.target/1:3.",
+        hint: "Remove this dependency, or the one in b.target/1:3.",
         span: { start: { line: 2, column: 16 }, end: { line: 2, column: 24 } },
       },
     ]);

@@ -22,12 +22,12 @@ function account(value: string, context: ValueContext, word?: Word): string | un
   const name = context.expand(value, { severity: "error", ...at });
   if (name === undefined) return undefined;
   if (!isAccount(name)) {
-    const message = `${JSON.stringify(name)} cannot be a user or group.`;
+    const message = `${JSON.stringify(name)} is not a valid user or group name.`;
     return context.report({ message, severity: "error", ...at });
   }
   if (!isPortable(name)) {
-    const message = `${JSON.stringify(name)} is an unusual name of a user or group: not all programs take it.`;
-    const hint = "Usual ones are a letter or _, then up to 30 letters, digits, _ and -.";
+    const message = `${JSON.stringify(name)} is not a portable user or group name: some programs reject it.`;
+    const hint = "Use a letter or _, followed by up to 30 letters, digits, _ and -.";
     context.report({ code: "unusual-account", severity: "info", message, hint, ...at });
   }
   return name;

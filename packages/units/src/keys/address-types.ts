@@ -36,7 +36,7 @@ export const addressRanges: ValueType<readonly string[]> = listOf(
     const bits = isIpv4(address) ? 32 : isIpv6(address) ? 128 : -1;
     const isRange = length === undefined || parseInteger(length, 0, bits) !== undefined;
     if (RANGES.has(word) || (bits > 0 && isRange && more.length === 0)) return word;
-    const message = `${JSON.stringify(word)} is not a range of addresses.`;
+    const message = `${JSON.stringify(word)} is not an address range.`;
     const hint = `Write 10.0.0.0/8, fe80::/10, ${[...RANGES].join(", ")}.`;
     return context.report({ message, hint, ...place(at) });
   },
@@ -57,7 +57,7 @@ export const bindRule: ValueType<readonly string[]> = {
     if (isRange) return [`${head}${first === last ? first : `${first}-${last}`}`];
     if (ports === "any") return [value];
     if (ports === "" && !value.endsWith(":")) return [value === "" ? "any" : `${value}:any`];
-    const message = `${JSON.stringify(value)} is not a rule for sockets.`;
+    const message = `${JSON.stringify(value)} is not a socket bind rule.`;
     return context.report({ message, hint: "Write it as in ipv4:tcp:1000-2000, udp or any." });
   },
 };
@@ -75,7 +75,7 @@ function isInterface(name: string): boolean {
 }
 
 function refuseInterface(name: string, context: ValueContext, at = {}): undefined {
-  const message = `${JSON.stringify(name)} cannot name a network interface.`;
+  const message = `${JSON.stringify(name)} is not a valid network interface name.`;
   return context.report({ message, hint: "Write it as in eth0.", ...at });
 }
 

@@ -78,7 +78,7 @@ function unknown(
 function isSystemCall(name: string, context: ValueContext, at: Word): boolean {
   if (name.startsWith("@")) {
     const known = SYSTEM_CALL_GROUPS.has(name);
-    return known || unknown("a group of system calls", name, context, at, SYSTEM_CALL_GROUPS);
+    return known || unknown("a system call group", name, context, at, SYSTEM_CALL_GROUPS);
   }
   return SYSTEM_CALLS.has(name) || unknown("a system call", name, context, at, SYSTEM_CALLS);
 }
@@ -99,13 +99,17 @@ export const systemCallFilter: ValueType<readonly string[]> = invertible(
     if (colon === -1) return isSystemCall(word, context, at);
     const error = word.slice(colon + 1);
     if (colon === 0 || (error !== "kill" && !isError(error, 0))) {
-      const message = `${JSON.stringify(word)} is not a system call with an error.`;
+      const message = `${JSON.stringify(word)} is not a valid SYSCALL:ERRNO pair.`;
       context.report({ message, hint: "Write it as in @clock:EPERM.", ...place(at) });
       return false;
     }
     if (inverted) return isSystemCall(word.slice(0, colon), context, at);
-    const message = "System calls that are allowed give no error of their own.";
-    context.report({ message, hint: "Begin the list with ~, or drop the error.", ...place(at) });
+    const message = "Error numbers are not valid in a system call allow list.";
+    context.report({
+      message,
+      hint: "Begin the list with ~, or remove the error number.",
+      ...place(at),
+    });
     return false;
   },
   [SYSTEM_CALL_GROUPS, SYSTEM_CALLS],
@@ -130,7 +134,7 @@ export const systemCallError: ValueType<string> = {
     if (value === "kill" || ERROR_NUMBERS.has(value)) return value;
     const number = parseInteger(value, 1, ERROR_NUMBER_MAX);
     if (number !== undefined) return String(number);
-    const message = `${JSON.stringify(value)} is not an error.`;
+    const message = `${JSON.stringify(value)} is not an error name or number.`;
     return context.report({ message, hint: "Write it as EPERM, 1 or kill." });
   },
 };
@@ -171,7 +175,10 @@ export const personality: ValueType<string> = {
   read: (value, context) => {
     if (ARCHITECTURES.has(value)) return value;
     const message = `${JSON.stringify(value)} is not an architecture.`;
-    return context.report({ message, hint: "Write x86, x86-64, or another that this machine is." });
+    return context.report({
+      message,
+      hint: "Use an architecture that the machine supports, such as x86 or x86-64.",
+    });
   },
 };
 
@@ -212,7 +219,7 @@ function isCapability(word: string, context: ValueContext, at: Word): boolean {
   const isNumber = parseInteger(word, 0, CAPABILITY_MAX) !== undefined;
   if (isNumber || CAPABILITIES.has(word.toUpperCase())) return true;
   const near = closest(word, CAPABILITIES);
-  const message = `There is no capability ${word}; it is skipped.`;
+  const message = `Unknown capability ${word}; it is ignored.`;
   const mend =
     near === undefined
       ? { hint: "See capabilities(7)." }
@@ -240,7 +247,7 @@ const namespaceList = invertible(
   "namespaces",
   BARE,
   (word, context, at) =>
-    NAMESPACES.has(word) || unknown("a kind of namespace", word, context, at, NAMESPACES),
+    NAMESPACES.has(word) || unknown("a namespace type", word, context, at, NAMESPACES),
   [NAMESPACES],
 );
 
@@ -250,7 +257,7 @@ const isPlainNamespaces = isPlainList([NAMESPACES], { isInvertible: true });
 /** RestrictNamespaces=: a boolean, or a list. Holds the kinds that remain allowed. */
 export const namespaces: ValueType<readonly string[]> = {
   ...namespaceList,
-  name: "boolean, or kinds of namespaces",
+  name: "boolean, or namespace types",
   names: ["yes", "no", ...NAMESPACES],
   isPlain: (codes, from, to) => isYes(codes, from, to) || isPlainNamespaces(codes, from, to),
   read: (value, context) => {
@@ -269,12 +276,12 @@ const FILE_SYSTEM_GROUPS: ReadonlySet<string> = new Set(
 
 /** RestrictFileSystems=: any name, and groups that systemd knows. */
 export const fileSystems: ValueType<readonly string[]> = invertible(
-  "types of file systems",
+  "file system types",
   UNQUOTED,
   (word, context, at) =>
     !word.startsWith("@") ||
     FILE_SYSTEM_GROUPS.has(word) ||
-    unknown("a group of file systems", word, context, at, FILE_SYSTEM_GROUPS),
+    unknown("a file system group", word, context, at, FILE_SYSTEM_GROUPS),
   [FILE_SYSTEM_GROUPS],
 );
 
@@ -294,8 +301,8 @@ export const secureBits: ValueType<readonly string[]> = {
   read: (value, context) =>
     readWords(value, context, UNQUOTED, { severity: "info" }).flatMap((word) => {
       if (SECURE_BITS.has(word.text)) return [word.text];
-      const message = `There is no secure bit ${word.text}; it is skipped.`;
-      const hint = `There are ${[...SECURE_BITS].join(", ")}.`;
+      const message = `Unknown secure bit ${word.text}; it is ignored.`;
+      const hint = `Valid values: ${[...SECURE_BITS].join(", ")}.`;
       return context.report({ severity: "info", message, hint, ...place(word) }) ?? [];
     }),
 };

@@ -10,7 +10,7 @@ export const variableNames: ValueType<readonly string[]> = listOf(
   (word, context, at) => {
     const name = context.expand(word, place(at));
     if (name === undefined || isEnvironmentName(name)) return name;
-    const message = `${JSON.stringify(name)} cannot name a variable.`;
+    const message = `${JSON.stringify(name)} is not a valid variable name.`;
     return context.report({ message, hint: "Write it as in LANG.", ...place(at) });
   },
   { words: UNQUOTED, join: union, isPlain: arePlainVariables },
@@ -34,7 +34,7 @@ export const logFields: ValueType<readonly string[]> = listOf(
   (word, context, at) => {
     const field = context.expand(word, place(at));
     if (field === undefined || /^[A-Z][A-Z0-9_]{0,63}=/.test(field)) return field;
-    const message = `${JSON.stringify(field)} is not a field for the journal.`;
+    const message = `${JSON.stringify(field)} is not a valid journal field.`;
     const hint = "Write FIELD=value; names are A to Z, 0 to 9 and _, and begin with a letter.";
     return context.report({ message, hint, ...place(at) });
   },
@@ -55,7 +55,7 @@ export const inputText: ValueType<readonly string[]> = {
   read: (value, context) => {
     const text = unescapeText(value);
     if (text === undefined) {
-      return context.report({ message: "There is no such escape.", hint: "Write \\\\ for a \\." });
+      return context.report({ message: "Unknown escape sequence.", hint: "Write \\\\ for a \\." });
     }
     const expanded = context.expand(text);
     return expanded === undefined ? undefined : [expanded];
@@ -109,8 +109,8 @@ function isCredentialName(name: string): boolean {
 function credentialName(text: string, context: ValueContext): string | undefined {
   const name = context.expand(text);
   if (name === undefined || isCredentialName(name)) return name;
-  const message = `${JSON.stringify(name)} cannot name a credential.`;
-  return context.report({ message, hint: "It has no slash and no colon." });
+  const message = `${JSON.stringify(name)} is not a valid credential name.`;
+  return context.report({ message, hint: "A credential name cannot contain a slash or colon." });
 }
 
 /** LoadCredential=: `name`, or `name:path`. */
@@ -141,7 +141,7 @@ function setCredentialOf(encrypted: boolean): ValueType<readonly string[]> {
     read: (value, context) => {
       const colon = value.indexOf(":");
       if (colon === -1 || colon === value.length - 1) {
-        const message = `${JSON.stringify(value)} has no data behind a name.`;
+        const message = `${JSON.stringify(value)} has no data after the name.`;
         return context.report({ message, hint: "Write name:data." });
       }
       const name = credentialName(value.slice(0, colon), context);
@@ -150,7 +150,7 @@ function setCredentialOf(encrypted: boolean): ValueType<readonly string[]> {
       if (encrypted ? isBase64(data) : unescapeText(data, { nul: true }) !== undefined) {
         return [`${name}:${data}`];
       }
-      const message = encrypted ? "This is not base64 data." : "There is no such escape.";
+      const message = encrypted ? "This is not base64 data." : "Unknown escape sequence.";
       return context.report({ message, index: colon + 1 });
     },
   };

@@ -41,7 +41,7 @@ function perDevice(
       const { device } = found;
       const own = found.value === "" ? undefined : readValue(found.value);
       if (own !== undefined && isNormalized(device)) return [{ device, value: own }];
-      const message = `${JSON.stringify(value)} is not a device with its ${name}.`;
+      const message = `${JSON.stringify(value)} is not a device followed by a ${name}.`;
       return context.report({ message, hint: `Write it as in ${example}.` });
     },
   };
@@ -64,7 +64,7 @@ export const blockDeviceWeight: ValueType<readonly DeviceSetting<number>[]> = pe
 /** IOReadBandwidthMax= and its kin; the last one counts for a device. */
 export const deviceLimit: ValueType<readonly DeviceSetting<number>[]> = {
   ...perDevice(
-    "limit a second",
+    "limit per second",
     (value) =>
       value === "infinity" ? Number.POSITIVE_INFINITY : parseSize(value, 1000) || undefined,
     "/dev/sda 5M",
@@ -88,7 +88,7 @@ export const deviceLatency: ValueType<readonly DeviceSetting<number>[]> = perDev
 
 /** DeviceAllow=: a device node, or `block-…` and `char-…` for a whole kind, and rights, `rwm` if none. */
 export const deviceAllow: ValueType<readonly DeviceSetting<string>[]> = {
-  name: "device and rights",
+  name: "device and permissions",
   empty: "reset",
   list: true,
   isPlain: isPlainDevice,
@@ -103,8 +103,8 @@ export const deviceAllow: ValueType<readonly DeviceSetting<string>[]> = {
       return context.report({ message, hint: "Write /dev/sda, block-loop or char-tty." });
     }
     if (/^[rwm]*$/.test(rights)) return [{ device, value: rights || "rwm" }];
-    const message = `${JSON.stringify(rights)} are no rights on a device.`;
-    return context.report({ message, hint: "Write r, w and m for reading, writing and making." });
+    const message = `${JSON.stringify(rights)} is not a valid set of device permissions.`;
+    return context.report({ message, hint: "Use r (read), w (write) and m (mknod)." });
   },
 };
 

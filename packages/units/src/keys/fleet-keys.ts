@@ -126,7 +126,7 @@ export const fleetBoolean: ValueType<readonly boolean[]> = fleetValues(
   (text, piece, context) => {
     const truthy = /^(true|yes|1|on|t)$/i.test(text);
     if (!truthy && !/^(false|no|0|off|f)$/i.test(text)) {
-      const message = `${JSON.stringify(text)} counts as false.`;
+      const message = `${JSON.stringify(text)} is treated as false.`;
       const { index, length } = piece;
       context.report({ message, hint: "Write true or false.", index, length });
     }
@@ -146,7 +146,7 @@ export const FLEET_KEYS: KeyTable = {
   Replaces: { type: replaces },
   Global: { type: fleetBoolean },
   // Not `renamed`: the modern spelling wins over these two, whatever their order.
-  "X-ConditionMachineID": { type: machineIds, deprecated: "It is called MachineID= now." },
+  "X-ConditionMachineID": { type: machineIds, deprecated: "Use MachineID= instead." },
   "X-ConditionMachineBootID": { type: machineIds, deprecated: "Use MachineID=." },
   ...renamed(machineMetadata, "X-ConditionMachineMetadata=MachineMetadata"),
   ...renamed(machineOf, "X-ConditionMachineOf=MachineOf"),
@@ -164,7 +164,8 @@ export const serviceName: ValueType<string> = {
     if (name === undefined) return undefined;
     if (/^[A-Za-z0-9]([A-Za-z0-9-]{0,61}[A-Za-z0-9])?$/.test(name)) return name;
     const message = `${JSON.stringify(name)} is not a service name.`;
-    const hint = "At most 63 letters, digits and -, beginning and ending in a letter or digit.";
+    const hint =
+      "Use at most 63 letters, digits and -, beginning and ending with a letter or digit.";
     return context.report({ message, hint, severity: "error" });
   },
 };
@@ -179,7 +180,7 @@ export const port: ValueType<number> = {
     const number = /^\d+$/.test(expanded) ? parseInteger(expanded, 1, 65_535) : undefined;
     if (number !== undefined) return number;
     const message = `${JSON.stringify(expanded)} is not a port from 1 to 65535.`;
-    const hint = expanded === value ? undefined : `It came from ${value}.`;
+    const hint = expanded === value ? undefined : `The value was expanded from ${value}.`;
     return context.report({ message, severity: "error", ...(hint ? { hint } : {}) });
   },
 };

@@ -40,7 +40,7 @@ export function readWords(
     if (word === undefined) return words;
     if ("problem" in word) {
       const message =
-        word.problem === "quote" ? "A quote is not closed." : "There is no such escape.";
+        word.problem === "quote" ? "A quote is not closed." : "Unknown escape sequence.";
       context.report({ message, severity, index: word.index, length: 1 });
       return words;
     }
@@ -117,7 +117,8 @@ export function withType(
   type = "service",
 ): Pick<ValueProblem, "hint" | "replacement"> {
   const meant = `${name}.${TARGETS.has(name) ? "target" : type}`;
-  if (!isValidUnitName(meant)) return { hint: "Names end in their type, as web.service does." };
+  if (!isValidUnitName(meant))
+    return { hint: "Unit names end in a type suffix, as in web.service." };
   return { hint: `Did you mean ${meant}?`, replacement: meant };
 }
 
@@ -152,7 +153,7 @@ export const sliceReference: ValueType<string> = {
     const name = context.expand(value, { allowed: NAME_SPECIFIERS });
     if (name === undefined || parseReference(name)?.type === "slice") return name;
     const message = `${JSON.stringify(name)} is not a slice.`;
-    return context.report({ message, hint: "Its name ends in .slice." });
+    return context.report({ message, hint: "The name must end in .slice." });
   },
 };
 
@@ -163,7 +164,7 @@ export const socketList: ValueType<readonly string[]> = listOf(
     const name = context.expand(word, { ...place(at), allowed: NAME_SPECIFIERS });
     if (name === undefined || parseReference(name)?.type === "socket") return name;
     const message = `${JSON.stringify(name)} is not a socket.`;
-    return context.report({ message, hint: "Its name ends in .socket.", ...place(at) });
+    return context.report({ message, hint: "The name must end in .socket.", ...place(at) });
   },
   { empty: "read", words: BARE, isPlain: arePlainSockets },
 );
@@ -179,7 +180,10 @@ export const serviceReference: ValueType<string> = {
     const parsed = parseReference(name);
     if (parsed?.type === "service" && !parsed.isTemplate) return name;
     const message = `${JSON.stringify(name)} is not a service.`;
-    return context.report({ message, hint: "Its name ends in .service, and is no template." });
+    return context.report({
+      message,
+      hint: "The name must end in .service and must not be a template.",
+    });
   },
 };
 
@@ -196,7 +200,7 @@ export const aliasList: ValueType<readonly string[]> = listOf(
     const name = installName(word, context, at);
     if (name === undefined || name.includes("%") || isAliasOf(context.unit, name)) return name;
     const { type, isTemplate, isInstance } = context.unit;
-    const message = `${JSON.stringify(name)} cannot be another name of ${context.unit.name}.`;
+    const message = `${JSON.stringify(name)} is not a valid alias for ${context.unit.name}.`;
     const kind = isTemplate || isInstance ? `NAME@.${type}` : `NAME.${type}`;
     return context.report({ message, hint: `Write ${kind}.`, ...place(at) });
   },
@@ -228,7 +232,7 @@ export const documentation: ValueType<readonly string[]> = listOf(
     if (url === undefined) return undefined;
     if (/^(https?:\/\/|file:\/|info:|man:)./.test(url)) return url;
     const message = `${JSON.stringify(url)} is not a documentation URL.`;
-    const hint = "It begins with http://, https://, file:/, info: or man:.";
+    const hint = "The URL must begin with http://, https://, file:/, info: or man:.";
     return context.report({ message, hint, ...place(at) });
   },
   { isPlain: isPlainLinks },
@@ -247,19 +251,19 @@ export const environment: ValueType<readonly string[]> = {
     const { assignments, invalid } = parseEnvironment(value);
     for (const { text, start, end } of invalid) {
       const message = `${JSON.stringify(text)} is not NAME=value.`;
-      const hint = `Quote values with spaces as a whole: "NAME=a b".`;
+      const hint = `Quote the whole assignment if the value has spaces: "NAME=a b".`;
       context.report({ message, hint, index: start, length: end - start });
     }
     const comma = COMMA_BETWEEN.exec(value);
     if (comma !== null) {
       const index = comma.index + comma[0].length - 1;
       const message = "The comma is part of the value.";
-      const hint = "Remove it: spaces part the variables.";
+      const hint = "Remove it: separate variables with spaces.";
       context.report({ code: "stray-comma", message, hint, index, length: 1 });
     }
     const variable = findUnreplaced(assignments);
     if (variable !== undefined) {
-      const message = `${variable} is not replaced here: systemd runs no shell.`;
+      const message = `${variable} is not expanded here: systemd does not use a shell.`;
       const place = { index: value.indexOf(variable), length: variable.length };
       context.report({ code: "shell-syntax", message, hint: "Write its value.", ...place });
     }
@@ -296,24 +300,24 @@ export function absolute(
   if (path.startsWith("/") && !path.split("/").includes("..")) return simplifyPath(path);
   if (/^%[A-Za-z]/.test(path)) return path;
   const message = path.startsWith("/")
-    ? `${JSON.stringify(path)} has a .. in it.`
+    ? `${JSON.stringify(path)} contains "..".`
     : `${JSON.stringify(path)} is not an absolute path.`;
-  const hint = "Begin it with / and spell it out.";
+  const hint = "Write the full path, beginning with /.";
   return context.report({ code: "relative-path", severity, message, hint, ...at });
 }
 
 /** A pattern where systemd looks for a file of that very name, though a key beside it takes patterns. */
 export function checkPattern(path: string, context: ValueContext, better: string): void {
   if (!path.includes("*") || context.key.endsWith("Glob")) return;
-  const message = `${context.key}= knows no patterns: the * is part of the name.`;
+  const message = `${context.key}= does not support globs: the * is taken literally.`;
   context.report({ code: "literal-pattern", message, hint: `Use ${better}=.` });
 }
 
 /** systemd does not load a unit that needs what is mounted at a path with `..` in it. */
 export function mountedPath(path: string, context: ValueContext): string | undefined {
   if (!path.startsWith("/") || !path.split("/").includes("..")) return path;
-  const message = `${JSON.stringify(path)} has a .. in it: systemd refuses the unit.`;
-  const hint = "Spell the path out.";
+  const message = `${JSON.stringify(path)} contains "..": systemd refuses the unit.`;
+  const hint = `Write the path without "..".`;
   return context.report({ code: "relative-path", severity: "error", message, hint });
 }
 
@@ -386,7 +390,7 @@ export const pidFile: ValueType<string> = {
 export function belowRun(path: string, context: ValueContext): string {
   if (!path.startsWith(OLD_RUN)) return path;
   const now = `/run/${path.slice(OLD_RUN.length)}`;
-  const message = `/var/run is called /run now: this is ${now}.`;
+  const message = `/var/run is a legacy directory: this path is treated as ${now}.`;
   context.report({ code: "deprecated", severity: "info", message, hint: `Write ${now}.` });
   return now;
 }
@@ -409,7 +413,7 @@ export const exitStatuses: ValueType<readonly (number | string)[]> = listOf(
 
 /** SELinuxContext= and its kin: `-` in front for "need not work". */
 export const securityLabel: ValueType<OptionalPath> = {
-  name: "label, also behind -",
+  name: "label, optionally prefixed with -",
   empty: "reset",
   list: false,
   read: (value, context) => afterDash(value, context, "error"),

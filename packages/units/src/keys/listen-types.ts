@@ -28,7 +28,7 @@ const ON_PATHS: ReadonlySet<Listener["kind"]> = new Set([
 
 /** ListenStream= and its kin (systemd.socket(5)); an empty one of them clears all. */
 export const listen: ValueType<readonly Listener[]> = {
-  name: "address to listen on",
+  name: "listen address",
   empty: "reset",
   list: true,
   read: (value, context) => {
@@ -105,12 +105,12 @@ function socketAddress(
   if (isUnixAddress(text)) return text.startsWith("/") ? mountedPath(text, context) : text;
   if (!isInternetAddress(text)) return refuse(text, context);
   if (kind !== "sequential-packet") return text;
-  const message = `${JSON.stringify(text)} cannot take sequential packets.`;
-  return context.report({ message, hint: "Only Unix sockets can: begin it with / or @." });
+  const message = `${JSON.stringify(text)} does not support SOCK_SEQPACKET.`;
+  return context.report({ message, hint: "Use a Unix socket address, beginning with / or @." });
 }
 
 function refuse(text: string, context: ValueContext): undefined {
-  const message = `${JSON.stringify(text)} is not an address to listen on.`;
+  const message = `${JSON.stringify(text)} is not a valid listen address.`;
   const hint = "Write 80, 127.0.0.1:80, [::1]:80, vsock:2:80, /run/x.sock or @abstract.";
   return context.report({ message, hint });
 }

@@ -60,7 +60,7 @@ export const mountedPaths: ValueType<readonly string[]> = { ...paths, empty: "re
  * unit's root".
  */
 export const markedPaths: ValueType<readonly string[]> = listOf(
-  "absolute paths, also behind - and +",
+  "absolute paths, optionally prefixed with - or +",
   (word, context, at) => {
     const marks = /^-?\+?/.exec(word)![0];
     const path = pathIn(word.slice(marks.length), context, at);
@@ -73,7 +73,7 @@ const RETAINED = { retainEscape: true };
 
 /** ExecSearchPath=: absolute paths with colons between. */
 export const searchPath: ValueType<readonly string[]> = {
-  name: "absolute paths with colons between",
+  name: "colon-separated absolute paths",
   empty: "reset",
   list: true,
   read: (value, context) => {
@@ -99,8 +99,8 @@ export const bindPaths: ValueType<readonly string[]> = listOf(
     if (more.length === 0 && ["", "rbind", "norbind"].includes(option)) {
       return [`${marks}${source}`, destination, ...(option === "" ? [] : [option])].join(":");
     }
-    const message = `${JSON.stringify([option, ...more].join(":"))} is not an option of a bind mount.`;
-    return context.report({ message, hint: "There are rbind and norbind.", ...place(at) });
+    const message = `${JSON.stringify([option, ...more].join(":"))} is not a bind mount option.`;
+    return context.report({ message, hint: "The options are rbind and norbind.", ...place(at) });
   },
   { words: UNQUOTED },
 );
@@ -126,13 +126,13 @@ export const ownDirectories: ValueType<readonly string[]> = listOf(
     const path = relative(first, context, at);
     if (path === undefined) return undefined;
     if (path === "private" || path.startsWith("private/")) {
-      const message = "private is where systemd keeps the directories of dynamic users.";
-      return context.report({ message, hint: "Take another name.", ...place(at) });
+      const message = `The name "private" is reserved for the directories of dynamic users.`;
+      return context.report({ message, hint: "Use another name.", ...place(at) });
     }
     if (second === "") return path;
     if (context.key === "ConfigurationDirectory") {
-      const message = "ConfigurationDirectory= has no links.";
-      return context.report({ message, hint: "Write the path alone.", ...place(at) });
+      const message = "ConfigurationDirectory= does not support symlink destinations.";
+      return context.report({ message, hint: "Write only the path.", ...place(at) });
     }
     const link = relative(second, context, at);
     return link === undefined ? undefined : `${path}:${link}`;
@@ -147,7 +147,7 @@ function partsOf(word: string, context: ValueContext, at: Word): string[] | unde
     const text = unescapeText(part.replaceAll("\\:", ":"));
     if (text === undefined) {
       const hint = "Write \\\\ for a backslash.";
-      return context.report({ message: "There is no such escape.", hint, ...place(at) });
+      return context.report({ message: "Unknown escape sequence.", hint, ...place(at) });
     }
     if (text !== "") parts.push(text);
   }
@@ -160,7 +160,7 @@ function relative(text: string, context: ValueContext, at: Word): string | undef
   const parts = path.split("/");
   if (path !== "" && !path.startsWith("/") && !parts.includes("..")) return simplifyPath(path);
   const message = `${JSON.stringify(path)} is not a relative path.`;
-  const hint = "Name a folder below the one that the key is for, without .. in it.";
+  const hint = `Use a path relative to the key's base directory, without "..".`;
   return context.report({ code: "relative-path", message, hint, ...place(at) });
 }
 
@@ -230,7 +230,7 @@ function readImage(
     found[index] = path;
   }
   if (found.length < count) {
-    const message = `${JSON.stringify(word)} does not say where to mount the image.`;
+    const message = `${JSON.stringify(word)} has no mount destination.`;
     return context.report({ message, hint: "Write image:destination.", ...place(at) });
   }
   const options = parts.slice(count);

@@ -5,22 +5,22 @@ import { isPlainBusName } from "./plain-lists.js";
 import { integer, oneOf, oneOfOrBoolean, oneOfOrNumber } from "./scalar-types.js";
 import type { ValueContext, ValueType } from "./value-type.js";
 
-export const protectHome: ValueType<string> = oneOfOrBoolean("protection of home directories", [
+export const protectHome: ValueType<string> = oneOfOrBoolean("home protection mode", [
   ...["no", "yes", "read-only", "tmpfs"],
 ]);
-export const protectSystem: ValueType<string> = oneOfOrBoolean("protection of the system", [
+export const protectSystem: ValueType<string> = oneOfOrBoolean("system protection mode", [
   ...["no", "yes", "full", "strict"],
 ]);
-export const preserveMode: ValueType<string> = oneOfOrBoolean("time to keep directories", [
+export const preserveMode: ValueType<string> = oneOfOrBoolean("directory preserve mode", [
   ...["no", "yes", "restart"],
 ]);
 export const keyringMode: ValueType<string> = oneOf("keyring mode", [
   ...["inherit", "private", "shared"],
 ]);
-export const protectProc: ValueType<string> = oneOf("protection of /proc", [
+export const protectProc: ValueType<string> = oneOf("/proc protection mode", [
   ...["default", "noaccess", "invisible", "ptraceable"],
 ]);
-export const procSubset: ValueType<string> = oneOf("part of /proc", ["all", "pid"]);
+export const procSubset: ValueType<string> = oneOf("/proc subset", ["all", "pid"]);
 export const utmpMode: ValueType<string> = oneOf("utmp mode", ["init", "login", "user"]);
 export const mountFlags: ValueType<string> = oneOf(
   "mount propagation",
@@ -29,7 +29,7 @@ export const mountFlags: ValueType<string> = oneOf(
 );
 
 const ioClasses = oneOfOrNumber(
-  "class of I/O scheduling",
+  "I/O scheduling class",
   { none: 0, realtime: 1, "best-effort": 2, idle: 3 },
   8,
   "reset",
@@ -44,14 +44,14 @@ export const ioClass: ValueType<string> = {
 };
 export const ioPriority: ValueType<number> = integer("I/O priority", 0, 7, "reset");
 export const cpuPolicy: ValueType<string> = oneOfOrNumber(
-  "policy of CPU scheduling",
+  "CPU scheduling policy",
   { other: 0, batch: 3, idle: 5, fifo: 1, rr: 2 },
   0x7fff_ffff,
   "reset",
 );
 export const cpuPriority: ValueType<number> = integer("CPU priority", 0, 99);
 export const numaPolicy: ValueType<string> = oneOf(
-  "policy of NUMA nodes",
+  "NUMA policy",
   ["default", "preferred", "bind", "interleave", "local"],
   "reset",
 );
@@ -73,12 +73,12 @@ export const oomPreference: ValueType<string> = oneOf("OOM preference", ["none",
 /** Types of unit whose control groups systemd-oomd can look after. */
 function isWatched(context: ValueContext): boolean {
   if (["service", "slice", "scope"].includes(context.unit.type)) return true;
-  const message = `${context.key}= does nothing in a ${context.unit.type} unit.`;
-  context.report({ message, hint: "It is for services, slices and scopes." });
+  const message = `${context.key}= has no effect in a ${context.unit.type} unit.`;
+  context.report({ message, hint: "It applies to services, slices and scopes." });
   return false;
 }
 
-const managedModes = oneOf("way to handle pressure", ["auto", "kill"], "reset");
+const managedModes = oneOf("pressure handling mode", ["auto", "kill"], "reset");
 
 /** ManagedOOMSwap= and ManagedOOMMemoryPressure=. */
 export const managedOom: ValueType<string> = {
@@ -111,8 +111,8 @@ const controllers = listOf<string>(
   "controllers",
   (word, context, at) => {
     if (CONTROLLERS.has(word)) return word;
-    const message = `${JSON.stringify(word)} is not a controller of control groups.`;
-    const hint = `There are ${[...CONTROLLERS].join(", ")}.`;
+    const message = `${JSON.stringify(word)} is not a cgroup controller.`;
+    const hint = `Valid values: ${[...CONTROLLERS].join(", ")}.`;
     return context.report({ message, hint, ...place(at) });
   },
   { words: UNQUOTED, names: CONTROLLERS },
@@ -130,8 +130,8 @@ export const delegate: ValueType<readonly string[]> = {
   read: (value, context) => {
     const { type } = context.unit;
     if (type !== "service" && type !== "scope") {
-      const message = `Delegate= does nothing in a ${type} unit.`;
-      return context.report({ message, hint: "It is for services and scopes." });
+      const message = `Delegate= has no effect in a ${type} unit.`;
+      return context.report({ message, hint: "It applies to services and scopes." });
     }
     const flag = parseBoolean(value);
     if (flag !== undefined) return [flag ? "yes" : "no"];
@@ -161,11 +161,15 @@ const DUMPED: ReadonlySet<string> = new Set(
 
 /** CoredumpFilter=: kinds of memory, or their bits in hexadecimal digits. */
 export const coredumpFilter: ValueType<readonly string[]> = listOf(
-  "kinds of memory",
+  "memory mapping types",
   (word, context, at) => {
     if (DUMPED.has(word) || /^(0x)?[0-9a-f]{1,16}$/i.test(word)) return word;
-    const message = `${JSON.stringify(word)} is not a kind of memory.`;
-    return context.report({ message, hint: `There are ${[...DUMPED].join(", ")}.`, ...place(at) });
+    const message = `${JSON.stringify(word)} is not a memory mapping type.`;
+    return context.report({
+      message,
+      hint: `Valid values: ${[...DUMPED].join(", ")}.`,
+      ...place(at),
+    });
   },
   { words: BARE, names: DUMPED },
 );
@@ -191,27 +195,27 @@ export const cpuShares: ValueType<number> = integer("share", SHARES.min, SHARES.
 
 /** A name for journald's second instances. */
 export const logNamespace: ValueType<string> = {
-  name: "name of a log namespace",
+  name: "log namespace name",
   empty: "reset",
   list: false,
   read: (value, context) => {
     const name = context.expand(value);
     if (name === undefined || /^(?!\.\.?$)[A-Za-z0-9:_.@-]{1,222}$/.test(name)) return name;
-    const message = `${JSON.stringify(name)} cannot name a log namespace.`;
-    return context.report({ message, hint: "Take letters, digits and : _ . -." });
+    const message = `${JSON.stringify(name)} is not a valid log namespace name.`;
+    return context.report({ message, hint: "Use letters, digits and : _ . -." });
   },
 };
 
 /** RebootArgument=: ASCII that the kernel is given. */
 export const rebootArgument: ValueType<string> = {
-  name: "argument of reboot",
+  name: "reboot argument",
   empty: "reset",
   list: false,
   read: (value, context) => {
     const text = context.expand(value);
     if (text === undefined || (!/[^\p{ASCII}]/u.test(text) && text.length <= 255)) return text;
-    const message = `${JSON.stringify(text)} cannot be an argument of reboot.`;
-    return context.report({ message, hint: "It has at most 255 characters, all ASCII." });
+    const message = `${JSON.stringify(text)} is not a valid reboot argument.`;
+    return context.report({ message, hint: "Use at most 255 ASCII characters." });
   },
 };
 
@@ -226,12 +230,12 @@ export const busName: ValueType<string> = {
     const good = /^(:[\w-]+(\.[\w-]+)+|[A-Za-z_-][\w-]*(\.[A-Za-z_-][\w-]*)+)$/;
     if (name === undefined || (good.test(name) && name.length <= 255)) return name;
     const message = `${JSON.stringify(name)} is not a D-Bus name.`;
-    return context.report({ message, hint: "It has parts with dots between: org.example.Name." });
+    return context.report({ message, hint: "Use dot-separated elements, as in org.example.Name." });
   },
 };
 
 export const socketProtocol: ValueType<string> = oneOf("protocol", ["udplite", "sctp"]);
-const waysToBind = oneOfOrBoolean("way to bind", ["default", "both", "ipv6-only"]);
+const waysToBind = oneOfOrBoolean("socket bind mode", ["default", "both", "ipv6-only"]);
 /** BindIPv6Only=; a boolean says whether IPv6 alone. */
 export const bindIpv6Only: ValueType<string> = {
   ...waysToBind,
@@ -241,12 +245,12 @@ export const bindIpv6Only: ValueType<string> = {
   },
 };
 export const ipTos: ValueType<string> = oneOfOrNumber(
-  "type of service",
+  "IP type of service",
   { "low-delay": 16, throughput: 8, reliability: 4, "low-cost": 2 },
   255,
   "reset",
 );
-const timestamps = oneOfOrBoolean("precision of timestamps", [
+const timestamps = oneOfOrBoolean("timestamp precision", [
   ...["off", "us", "usec", "µs", "μs", "ns", "nsec"],
 ]);
 /** Timestamping=: `off`, `us` or `ns`. */

@@ -163,14 +163,14 @@ export const signal: ValueType<string> = {
 
 /** A name under which a process finds a socket that it is given. */
 export const descriptorName: ValueType<string> = {
-  name: "name of a file descriptor",
+  name: "file descriptor name",
   empty: "reset",
   list: false,
   read: (value, context) => {
     const name = context.expand(value);
     if (name === undefined || /^[\x20-\x39\x3b-\x7e]{0,255}$/.test(name)) return name;
-    const message = `${JSON.stringify(name)} cannot name a file descriptor.`;
-    return context.report({ message, hint: "It has at most 255 ASCII characters and no colon." });
+    const message = `${JSON.stringify(name)} is not a valid file descriptor name.`;
+    return context.report({ message, hint: "Use at most 255 ASCII characters and no colon." });
   },
 };
 
@@ -236,7 +236,7 @@ export const cpuQuota: ValueType<number> = {
   read: (value, context) => {
     const percent = parsePercent(value);
     if (percent !== undefined && percent > 0) return percent;
-    const message = `${JSON.stringify(value)} is not a percentage over 0.`;
+    const message = `${JSON.stringify(value)} is not a percentage greater than 0.`;
     return context.report({ message, hint: "Write 50% for half a CPU, 200% for two." });
   },
 };
@@ -273,7 +273,7 @@ export const memoryLimit: ValueType<Amount> = {
     ) ??
     context.report({
       message: `${JSON.stringify(value)} is not a memory size.`,
-      hint: "Write it as 512M, 50% or infinity; it must be over 0.",
+      hint: "Write it as 512M, 50% or infinity; it must be greater than 0.",
     }),
 };
 
@@ -286,7 +286,7 @@ export const tasksLimit: ValueType<Amount> = {
     amount(value, parseInteger(value, 0, Number.MAX_SAFE_INTEGER), false) ??
     context.report({
       message: `${JSON.stringify(value)} is not a number of tasks.`,
-      hint: "Write it as 64, 10% or infinity; it must be over 0.",
+      hint: "Write it as 64, 10% or infinity; it must be greater than 0.",
     }),
 };
 

@@ -25,7 +25,7 @@ export const SERVICE_KEYS: KeyTable = {
   ...keys(socketList, "Sockets"),
   ...keys(oomPolicy, "OOMPolicy"),
   ...removed("SysVStartPriority", "Order units with Before= and After=."),
-  ...removed("BusPolicy", "Write a policy file for the bus."),
+  ...removed("BusPolicy", "Use a D-Bus policy file."),
   ...keys(timeoutMode, "TimeoutStartFailureMode TimeoutStopFailureMode"),
   ...keys(unsigned, "FileDescriptorStoreMax"),
   ...keys(serviceType, "Type"),

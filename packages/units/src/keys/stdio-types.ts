@@ -15,7 +15,7 @@ const OUTPUTS = [
   "socket",
 ] as const;
 
-const outputWord = oneOf("kind of output", OUTPUTS);
+const outputWord = oneOf("output type", OUTPUTS);
 
 const isOutput = isPlainWord(OUTPUTS);
 
@@ -29,28 +29,28 @@ const FILE_MODES = ["file:", "append:", "truncate:"];
 
 /** `journal`, `null`, `file:/path`, `append:/path`, `truncate:/path`, `fd:name`, … */
 export const output: ValueType<string> = {
-  name: "kind of output",
+  name: "output type",
   empty: "refuse",
   list: false,
   isPlain: (codes, from, to, known) => isOutput(codes, from, to) || isFile(codes, from, to, known),
   words: [...OUTPUTS, "file:", "append:", "truncate:", "fd:"],
   read: (value, context) => {
     if (value.startsWith("syslog")) {
-      const message = `${JSON.stringify(value)} goes to the journal nowadays.`;
+      const message = `${JSON.stringify(value)} is obsolete: output goes to the journal.`;
       const now = value.replace("syslog", "journal");
       context.report({ code: "deprecated", message, hint: `Write ${now}.` });
       return now;
     }
     if (value === "fd" || value.startsWith("fd:")) return context.expand(value);
     if (value.startsWith("/")) {
-      const message = `${JSON.stringify(value)} is not a kind of output.`;
+      const message = `${JSON.stringify(value)} is not an output type.`;
       const replacement = `append:${value}`;
-      const hint = `Write ${replacement}, or file: and truncate: to begin anew.`;
+      const hint = `Write ${replacement} to append, or use file: or truncate: to overwrite.`;
       return context.report({ message, hint, replacement });
     }
     if (/^(file|append|truncate):/.test(value)) return toFile(value, context);
     if (/^(file|append|truncate)$/.test(value)) {
-      const message = `${JSON.stringify(value)} does not say which file.`;
+      const message = `${JSON.stringify(value)} needs a file path.`;
       return context.report({ message, hint: `Write ${value}:/path.` });
     }
     return outputWord.read(value, context);
@@ -59,7 +59,7 @@ export const output: ValueType<string> = {
 
 /** Where standard input comes from. */
 export const input: ValueType<string> = {
-  name: "kind of input",
+  name: "input type",
   empty: "refuse",
   list: false,
   isPlain: isPlainWord(["null", "tty", "tty-force", "tty-fail", "socket", "data"]),
@@ -70,7 +70,7 @@ export const input: ValueType<string> = {
   },
 };
 
-const inputWord = oneOf("kind of input", [
+const inputWord = oneOf("input type", [
   "null",
   "tty",
   "tty-force",

@@ -68,7 +68,7 @@ function calendar(expression: string, context: ValueContext): TimerTrigger | und
       return context.report({ message, replacement, ...(hint === undefined ? {} : { hint }) });
     }
     if (expression === "@reboot") {
-      return context.report({ message, hint: "Use OnBootSec=0 for once after each boot." });
+      return context.report({ message, hint: "Use OnBootSec=0 to run once after each boot." });
     }
     const near = closest(expression.toLowerCase(), SHORTHANDS);
     if (near !== undefined) {

@@ -79,7 +79,7 @@ export const UNIT_KEYS: KeyTable = {
     ...{ type: unitList, renamed: "Requisite", warns: true },
     deprecated: "Use Requisite=.",
   },
-  ...removed("IgnoreOnSnapshot", "There are no snapshots any more."),
+  ...removed("IgnoreOnSnapshot", "systemd no longer supports snapshots."),
 };
 
 /** [Install] (systemd.unit(5)); read by `systemctl enable`, not when the unit runs. */

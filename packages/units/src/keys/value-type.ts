@@ -108,7 +108,7 @@ export function renamed(type: ValueType<unknown>, pairs: string): KeyTable {
       const shown = now.includes(".")
         ? `${now.split(".")[1]}= in [${now.split(".")[0]}]`
         : `${now}=`;
-      return [old, { type, renamed: now, deprecated: `It is called ${shown} now.` }];
+      return [old, { type, renamed: now, deprecated: `Use ${shown} instead.` }];
     }),
   );
 }
@@ -125,7 +125,7 @@ export function removed(name: string, hint: string): KeyTable {
 }
 
 const GONE: ValueType<string> = {
-  name: "nothing any more",
+  name: "ignored value",
   empty: "read",
   list: false,
   read: (value) => value,

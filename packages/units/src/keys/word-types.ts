@@ -28,10 +28,12 @@ export const restartPolicy: ValueType<RestartPolicy> = oneOf("restart policy", [
 
 export const exitType: ValueType<"main" | "cgroup"> = oneOf("exit type", ["main", "cgroup"]);
 
-export const notifyAccess: ValueType<ServiceSection["notifyAccess"]> = oneOf(
-  "kind of notify access",
-  ["none", "main", "exec", "all"],
-);
+export const notifyAccess: ValueType<ServiceSection["notifyAccess"]> = oneOf("notify access mode", [
+  "none",
+  "main",
+  "exec",
+  "all",
+]);
 
 const killModes = oneOf("kill mode", ["control-group", "mixed", "process", "none"]);
 
@@ -42,7 +44,7 @@ export const killMode: ValueType<ServiceSection["killMode"]> = {
   read: (value, context) => {
     const mode = killModes.read(value, context);
     if (mode === "none") {
-      const message = "KillMode=none leaves processes behind that nobody watches.";
+      const message = "KillMode=none leaves unsupervised processes running after the unit stops.";
       context.report({ code: "deprecated", message, hint: "Use mixed or control-group." });
     }
     return mode;
@@ -118,7 +120,7 @@ export const condition: ValueType<readonly string[]> = {
 /** Conditions on paths, which must be absolute. */
 export const pathCondition: ValueType<readonly string[]> = {
   ...condition,
-  name: "condition on a path",
+  name: "path condition",
   isPlain: isPlainPathCondition,
   read: (value, context) => {
     const expanded = context.expand(value);

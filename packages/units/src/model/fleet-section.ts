@@ -42,7 +42,7 @@ export function checkFleetSection(settings: Settings): void {
   if (!settings.has(SECTION)) return;
   const moved = settings.list(replaces, SECTION, "Replaces").length;
   if (moved > 1) {
-    const message = `Replaces= names one glob; of the ${moved} given only the first counts.`;
+    const message = `Replaces= takes one glob; only the first of the ${moved} given is used.`;
     settings.complain({ code: "bad-value", message }, [`${SECTION}.Replaces`]);
   }
   checkCombinations(readFleetSection(settings), settings);
@@ -75,7 +75,7 @@ function checkCombinations(section: FleetSection, settings: Settings): void {
   for (const [option, others] of EXCLUSIVE) {
     if (!set.has(option)) continue;
     for (const other of others.filter((name) => set.has(name))) {
-      const message = `${other}= cannot stand beside ${option}=.`;
+      const message = `${other}= cannot be combined with ${option}=.`;
       complain(settings, message, `Remove one of the two.`, other);
     }
   }

@@ -165,7 +165,7 @@ describe("loadUnit", () => {
     expect(one?.hint).toBe("Did you mean ExecStart=?");
     expect(formatDiagnostic(one!, "[Service]\nExecStrat=/bin/true\n")).toBe(
       [
-        "a.service:2:1: warning: There is no key ExecStrat= in [Service]; it is ignored. [unknown-key]",
+        "a.service:2:1: warning: Unknown key ExecStrat= in [Service]; it is ignored. [unknown-key]",
         "  ExecStrat=/bin/true",
         "  ^^^^^^^^^",
         "  hint: Did you mean ExecStart=?",

@@ -164,7 +164,7 @@ function tryName(name: string, file: UnitFile): UnitName | Diagnostic {
   try {
     const parsed = parseUnitName(name);
     if (!parsed.isTemplate || canBeTemplate(parsed.type)) return parsed;
-    const hint = "Services, sockets, targets, timers and paths can be.";
+    const hint = "Only services, sockets, targets, timers and paths can be templates.";
     throw new UnitsError("invalid-name", `A ${parsed.type} cannot be a template.`, { hint });
   } catch (error) {
     if (!UnitsError.is(error)) throw error;

@@ -26,7 +26,7 @@ export function readMountSection(settings: Settings, name: UnitName): MountSecti
 export function checkMount(settings: Settings, name: UnitName): void {
   checkName(settings, "Mount", "Where", name);
   if (settings.fills("Mount", "What")) return;
-  const message = "Nothing says what is to be mounted.";
+  const message = "The mount unit has no What=.";
   const hint = "Add What= with a device, a path or a file system's name.";
   settings.complain({ code: "missing-what", severity: "error", message, hint }, ["Mount.What"]);
 }
@@ -68,7 +68,7 @@ function checkName(settings: Settings, section: string, key: string, name: UnitN
   const given = settings.last(path, section, key) ?? pathOf(name.prefix);
   const expected = attempt(() => unitNameOfPath(given, name.type as UnitType));
   if (expected === name.name) return;
-  const message = `A unit for ${given} must be called ${expected ?? "by a path"}, not ${name.name}.`;
+  const message = `A unit for ${given} must be named ${expected ?? "after its path"}, not ${name.name}.`;
   const hint = `Rename the file, or change ${key}=.`;
   const problem = { code: "wrong-name", severity: "error", message, hint } as const;
   settings.complain(problem, [`${section}.${key}`]);

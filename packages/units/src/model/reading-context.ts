@@ -49,7 +49,7 @@ export class ReadingContext implements ValueContext {
     const isList = this.isSpaced && /^[^\s,"':=]+,[^\s"':=]*$/.test(word);
     const spaced = isList && word.replaceAll(",", " ");
     const mend = spaced && {
-      hint: `Spaces part the words here, not commas: ${spaced.trim()}.`,
+      hint: `Separate values with spaces, not commas: ${spaced.trim()}.`,
       replacement: spaced.trim(),
     };
     this.#report({ ...problem, ...mend }, assignment.spanInValue(index, length));
@@ -74,7 +74,7 @@ export class ReadingContext implements ValueContext {
     }
     if (this.#machine === undefined) return expansion.text;
     for (const one of new Set(expansion.unresolved)) {
-      const message = `The value of ${one} is not known here; it stays as it is.`;
+      const message = `The value of ${one} is not known here; it is left unexpanded.`;
       this.report({ code: "unresolved-specifier", message, ...at });
     }
     return expansion.text;
@@ -86,12 +86,12 @@ export class ReadingContext implements ValueContext {
     at: Pick<ValueProblem, "index" | "length">,
   ): void {
     for (const one of new Set(unknown)) {
-      const message = `There is no specifier ${one} here.`;
+      const message = `Unknown specifier ${one} for this key.`;
       const hint = "Write %% for a percent sign.";
       this.report({ code: "unknown-specifier", severity, message, hint, ...at });
     }
     for (const one of new Set(failed)) {
-      const message = `${one} has no value: the name ${this.unit.name} does not unescape.`;
+      const message = `${one} has no value: the name ${this.unit.name} cannot be unescaped.`;
       this.report({ code: "bad-specifier", severity, message, ...at });
     }
   }
@@ -104,7 +104,7 @@ export class ReadingContext implements ValueContext {
     const found = [...places].find(([one]) => one.toLowerCase() === "%i");
     if (found === undefined || OF_ALL.test(this.file)) return;
     this.#emptied = assignment;
-    const message = `${found[0]} is empty here: the unit is no instance of a template.`;
+    const message = `${found[0]} is empty here: the unit is not a template instance.`;
     const hint = "A template has an @ before its type, as web@.service, and runs as web@a.service.";
     this.report({ code: "missing-instance", message, hint, index: found.index, length: 2 });
   }
@@ -112,7 +112,7 @@ export class ReadingContext implements ValueContext {
   #reportOld(text: string, at: Pick<ValueProblem, "index" | "length">): void {
     for (const one of new Set(text.match(/%./gs))) {
       if (!OLD_SPECIFIERS.includes(one.charAt(1))) continue;
-      const message = `${one} is deprecated: what it stands for depends on how systemd is set up.`;
+      const message = `${one} is deprecated: its value depends on systemd's configuration.`;
       this.report({ code: "deprecated", message, ...at });
     }
   }

@@ -58,7 +58,7 @@ function checkCommands(type: ServiceType, settings: Settings): boolean {
     const message = `The service has no ExecStart=, which only Type=oneshot allows.`;
     refuse(settings, "missing-exec-start", at, message, hint);
   } else if (!remains(settings) && success === "none") {
-    const message = "The service has no ExecStart= and would end at once.";
+    const message = "The service has no ExecStart= and would exit immediately.";
     refuse(settings, "missing-exec-start", at, message, "Add ExecStart= or RemainAfterExit=yes.");
   } else {
     return true;
@@ -73,20 +73,20 @@ function remains(settings: Settings): boolean {
 function checkOneshot(settings: Settings): void {
   const restart = settings.last(restartPolicy, "Service", "Restart");
   if (restart === "always" || restart === "on-success") {
-    const message = `Type=oneshot does not go with Restart=${restart}.`;
+    const message = `Type=oneshot cannot be combined with Restart=${restart}.`;
     const hint = "Use on-failure, or another Type=.";
     refuse(settings, "oneshot-restart", ["Service.Restart"], message, hint);
   }
   if (settings.list(exitStatuses, "Service", "RestartForceExitStatus").length > 0) {
-    const message = "Type=oneshot does not go with RestartForceExitStatus=.";
+    const message = "Type=oneshot cannot be combined with RestartForceExitStatus=.";
     refuse(settings, "oneshot-restart", ["Service.RestartForceExitStatus"], message, "Remove it.");
   }
   if (settings.last(exitType, "Service", "ExitType") === "cgroup") {
-    const message = "Type=oneshot does not go with ExitType=cgroup.";
+    const message = "Type=oneshot cannot be combined with ExitType=cgroup.";
     refuse(settings, "oneshot-exit-type", ["Service.ExitType"], message, "Remove it.");
   }
   if (settings.fills("Service", "RuntimeMaxSec")) {
-    const message = "RuntimeMaxSec= does nothing with Type=oneshot.";
+    const message = "RuntimeMaxSec= has no effect with Type=oneshot.";
     const hint = "Use TimeoutStartSec=.";
     settings.complain({ code: "no-effect", message, hint }, ["Service.RuntimeMaxSec"]);
   }
@@ -113,7 +113,7 @@ function checkOthers(type: ServiceType, settings: Settings): void {
 function checkPercentages(settings: Settings, machine: MachineSize): void {
   const check = (key: string, percent: number | undefined, whole: number | undefined): void => {
     if (percent === undefined || whole !== undefined) return;
-    const message = `The size of the machine is not known here: ${key}=${percent}% sets no limit.`;
+    const message = `The machine's capacity is not known here: ${key}=${percent}% sets no limit.`;
     const problem = { code: "unresolved-percentage", severity: "info", message } as const;
     settings.complain(problem, [`Service.${key}`]);
   };

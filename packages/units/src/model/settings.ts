@@ -284,7 +284,7 @@ export class Settings {
     }
     const { types } = found.spec;
     if (types === undefined || types.includes(this.#unit.type)) return found;
-    const message = `[${name}] means nothing in a ${this.#unit.type} unit; all in it is ignored.`;
+    const message = `[${name}] is not valid in a ${this.#unit.type} unit; the section is ignored.`;
     const hint = `It belongs in .${types.join(", .")} files.`;
     this.#report({ code: "unknown-section", message, hint }, section.span);
     return undefined;
@@ -353,7 +353,7 @@ export class Settings {
   #checkComment(assignment: AssignmentNode, type: ValueType<unknown>): void {
     const index = findInlineComment(assignment.value, type.name === "command line");
     if (index === undefined) return;
-    const message = "There are no comments behind values: this is part of the value.";
+    const message = "Inline comments are not supported: this text is part of the value.";
     const hint = "Put the comment on a line of its own.";
     const severity = type.prose === true ? "info" : "warning";
     const span = assignment.spanInValue(index, assignment.value.length - index);
@@ -363,9 +363,9 @@ export class Settings {
   #checkLookalike(assignment: AssignmentNode): void {
     const found = findLookalike(assignment.value);
     if (found === undefined) return;
-    const message = `This character only looks like ${found.plain}.`;
+    const message = `This Unicode character looks like ${found.plain} but has no special meaning.`;
     const hint =
-      "Type it anew, as word processors and web pages change it; quote it if it is meant.";
+      "Retype it as ASCII, or quote it if it is intended. Word processors and web pages often substitute it.";
     const span = assignment.spanInValue(found.index, 1);
     this.#report({ code: "lookalike-character", message, hint }, span);
   }
@@ -373,7 +373,7 @@ export class Settings {
   #checkContinuation(assignment: AssignmentNode): void {
     const line = findSwallowedLine(assignment, this.#file.text, this.#table);
     if (line === undefined) return;
-    const message = `${line.text} is part of ${assignment.key}= here: the line before ends in a backslash.`;
+    const message = `${line.text} is part of ${assignment.key}= here: the previous line ends in a backslash.`;
     const hint = "Remove that backslash.";
     const span = { start: this.#file.position(line.start), end: this.#file.position(line.end) };
     this.#report({ code: "swallowed-line", message, hint }, span);

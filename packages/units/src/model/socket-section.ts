@@ -50,8 +50,8 @@ export function checkSocket(settings: Settings): void {
     settings.complain({ code, severity: "error", message, hint }, [`Socket.${key}`]);
   };
   if (!settings.fills("Socket", LISTENERS)) {
-    const hint = "Add ListenStream=, ListenDatagram= or another of that kind.";
-    refuse("missing-listen", "Accept", "The socket listens on nothing.", hint);
+    const hint = "Add ListenStream=, ListenDatagram= or another Listen*= key.";
+    refuse("missing-listen", "Accept", "The socket has no listen address.", hint);
     return;
   }
   const isAccepting = settings.last(boolean, "Socket", "Accept") === true;
@@ -59,15 +59,16 @@ export function checkSocket(settings: Settings): void {
   if (!isAccepting && !isLinked) return;
   const listeners = settings.list(listen, "Socket", LISTENERS);
   if (isLinked && listeners.filter(isFile).length !== 1) {
-    const message = "Symlinks= is for one socket or FIFO in the file system, and there is not one.";
-    refuse("bad-symlinks", "Symlinks", message, "Give each of them a unit of its own.");
+    const message = "Symlinks= requires exactly one socket or FIFO in the file system.";
+    refuse("bad-symlinks", "Symlinks", message, "Use a separate unit for each socket or FIFO.");
   }
   if (!isAccepting) return;
   if (listeners.some(({ kind }) => !CONNECTING.has(kind))) {
-    const message = "Accept=yes is for connections, and this unit listens on something without.";
+    const message =
+      "Accept=yes requires sockets that accept connections, and this unit has one that does not.";
     refuse("bad-accept", "Accept", message, "Use ListenStream=, or Accept=no.");
   } else if (settings.last(unsigned, "Socket", "MaxConnections") === 0) {
-    const message = "MaxConnections=0 with Accept=yes would take no connection.";
+    const message = "MaxConnections=0 with Accept=yes would refuse every connection.";
     refuse("bad-accept", "MaxConnections", message, "Write 1 or more.");
   } else if (settings.last(serviceReference, "Socket", "Service") !== undefined) {
     const message =

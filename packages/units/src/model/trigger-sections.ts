@@ -35,7 +35,7 @@ export function checkTimer(settings: Settings, name: UnitName): void {
   }
   const timer = readTimerSection(settings, name);
   if (timer.onClockChange || timer.onTimezoneChange) return;
-  const message = "The timer never elapses: nothing says when.";
+  const message = "The timer never elapses: it has no trigger.";
   const hint = "Add OnCalendar= or one of OnBootSec=, OnActiveSec=, OnUnitActiveSec=.";
   const problem = { code: "missing-trigger", severity: "error", message, hint } as const;
   settings.complain(problem, ["Timer.Unit"]);
@@ -49,8 +49,8 @@ function checkFirstTime(settings: Settings, name: UnitName): void {
   if (!settings.fills("Install", "WantedBy")) return;
   const keys = settings.writtenAs("Timer", TIMER_TRIGGERS);
   if (!keys.every((key) => key === "OnUnitActiveSec" || key === "OnUnitInactiveSec")) return;
-  const message = `The timer waits until something else has started ${triggered(settings, "Timer", name)}.`;
-  const hint = "Add OnActiveSec= or OnBootSec= for the first time.";
+  const message = `The timer does not elapse until something else starts ${triggered(settings, "Timer", name)}.`;
+  const hint = "Add OnActiveSec= or OnBootSec= for the first run.";
   settings.complain({ code: "no-first-time", severity: "info", message, hint }, [
     `Timer.${TIMER_TRIGGERS}`,
   ]);
@@ -72,7 +72,7 @@ export function readPathSection(settings: Settings, name: UnitName): PathSection
 export function checkPath(settings: Settings, name: UnitName): void {
   checkTriggered(settings, "Path", name);
   if (name.isTemplate || settings.fills("Path", PATH_WATCHES)) return;
-  const message = "The path unit watches nothing.";
+  const message = "The path unit has no path to watch.";
   const hint = "Add PathExists=, PathChanged=, PathModified= or DirectoryNotEmpty=.";
   const problem = { code: "missing-trigger", severity: "error", message, hint } as const;
   settings.complain(problem, ["Path.Unit"]);
@@ -88,12 +88,14 @@ function checkTriggered(settings: Settings, section: string, name: UnitName): vo
   if (!settings.fills(section, "Unit")) return;
   const [first, ...others] = settings.every(unitReference, section, "Unit");
   for (const other of others) {
-    const message = `A unit is named already: ${other} is ignored.`;
+    const message = `Unit= is already set: ${other} is ignored.`;
     settings.complain({ code: "bad-value", message, hint: "Keep one Unit=." }, [`${section}.Unit`]);
   }
   if (first !== name.name) return;
   const message = "A unit cannot trigger itself.";
-  settings.complain({ code: "bad-value", message, hint: "Name another." }, [`${section}.Unit`]);
+  settings.complain({ code: "bad-value", message, hint: "Name another unit." }, [
+    `${section}.Unit`,
+  ]);
 }
 
 /** The service that has the unit's own name. */

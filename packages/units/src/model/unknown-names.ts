@@ -9,9 +9,9 @@ export function unknownSection(table: SectionTable, name: string): ValueProblem 
   const near = closest(name, table.names);
   return {
     code: "unknown-section",
-    message: `There is no section [${name}]; all in it is ignored.`,
+    message: `Unknown section [${name}]; it is ignored.`,
     ...(near === undefined
-      ? { hint: "Sections of your own begin with X-." }
+      ? { hint: "Custom section names must begin with X-." }
       : { hint: `Did you mean [${near}]?`, replacement: `[${near}]` }),
   };
 }
@@ -31,17 +31,17 @@ export function unknownKey(
   );
   const home = homes.find((name) => table.section(name)?.types?.includes(unit.type)) ?? homes[0];
   if (home !== undefined) {
-    const message = `${key}= does nothing in [${section}].`;
+    const message = `${key}= has no effect in [${section}].`;
     return { code: "wrong-section", severity, message, hint: `It belongs in [${home}].` };
   }
   const names = [...(table.rows(section)?.keys.keys() ?? [])].filter(
     (one) => !one.startsWith("X-"),
   );
   const near = closest(key, names);
-  const others = isClosed ? allKeys(section, names) : "Keys of your own begin with X-.";
+  const others = isClosed ? allKeys(section, names) : "Custom keys must begin with X-.";
   return {
     ...{ code: "unknown-key", severity },
-    message: `There is no key ${key}= in [${section}]; ${isClosed ? "the unit is refused" : "it is ignored"}.`,
+    message: `Unknown key ${key}= in [${section}]; ${isClosed ? "the unit is refused" : "it is ignored"}.`,
     ...(near === undefined
       ? { hint: others }
       : { hint: `Did you mean ${near}=?`, replacement: near }),
@@ -50,6 +50,6 @@ export function unknownKey(
 
 /** Quadlet's sections have more than anybody would read. */
 function allKeys(section: string, names: readonly string[]): string {
-  if (names.length > 20) return `podman-systemd.unit(5) has the keys of [${section}].`;
+  if (names.length > 20) return `See podman-systemd.unit(5) for the keys of [${section}].`;
   return `The keys are ${names.join(", ")}.`;
 }

@@ -89,7 +89,7 @@ export function unescapeUnitNameBytes(name: string, options: { path?: boolean } 
   // A name that begins with an escaped NUL is the root.
   const odd = (part: string): boolean => part === "" || part === "." || part === "..";
   if (bytes.length > 0 && (parts.some(odd) || !fitsPath(parts.map((part) => part.length)))) {
-    throw invalidEscape(name, "It is not the escaped form of a normal path.");
+    throw invalidEscape(name, "It is not the escaped form of a normalized path.");
   }
   return Uint8Array.of(SLASH, ...bytes);
 }
@@ -127,5 +127,9 @@ function unescapeBytes(name: string): Uint8Array {
 }
 
 function invalidEscape(name: string, hint: string): UnitsError {
-  return new UnitsError("invalid-escape", `${JSON.stringify(name)} is not escaped text.`, { hint });
+  return new UnitsError(
+    "invalid-escape",
+    `${JSON.stringify(name)} is not a valid escaped string.`,
+    { hint },
+  );
 }

@@ -18,7 +18,7 @@ export function unitNameOfPath(path: string, type: UnitType): string {
   const name = `${escapeUnitName(path, { path: true })}.${type}`;
   const short = name.length > UNIT_NAME_LENGTH_MAX ? hashed(name, type) : name;
   if (isValidUnitName(short) && !short.includes("@")) return short;
-  throw new UnitsError("invalid-name", `No unit name can be made of ${JSON.stringify(path)}.`);
+  throw new UnitsError("invalid-name", `Cannot convert ${JSON.stringify(path)} to a unit name.`);
 }
 
 /** The key with which systemd hashes names that are too long. */
@@ -57,7 +57,7 @@ export function mangleUnitName(text: string): string {
   const escaped = mangleBytes(text);
   const name = isValidUnitName(escaped) ? escaped : `${escaped}.service`;
   if (text !== "" && isValidUnitName(name)) return name;
-  throw new UnitsError("invalid-name", `No unit name can be made of ${JSON.stringify(text)}.`);
+  throw new UnitsError("invalid-name", `Cannot convert ${JSON.stringify(text)} to a unit name.`);
 }
 
 function nameOfPath(path: string, type: UnitType): string | undefined {

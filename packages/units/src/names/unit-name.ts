@@ -113,13 +113,13 @@ function readUnitName(name: string): UnitName | Problem {
   if (type === undefined) {
     const dot = name.lastIndexOf(".");
     const given = JSON.stringify(name.slice(dot + 1));
-    const problem = dot === -1 ? "its type is missing" : `${given} is not a type`;
+    const problem = dot === -1 ? "its type suffix is missing" : `${given} is not a unit type`;
     return { problem, hint: TYPE_HINT };
   }
   const dot = name.length - ending!.length;
   const at = name.indexOf("@");
   if (dot === 0 || at === 0) {
-    return { problem: "nothing stands before its type or @", hint: "Begin with a name." };
+    return { problem: "the name before its type suffix or @ is empty", hint: "Begin with a name." };
   }
   return assemble(name, dot, at !== -1 && at < dot ? at : -1, type);
 }

@@ -59,7 +59,7 @@ function resolveBelow(root: string, path: string): string {
     const next = resolveLink(`${at}/`, parts.pop()!);
     const link = attempt(() => readlinkSync(root + next));
     if (link === undefined) at = next;
-    else if (++links > LINKS_MAX) throw new Error(`${path} has too many links`);
+    else if (++links > LINKS_MAX) throw new Error(`${path} has too many levels of symbolic links`);
     else {
       parts.push(...link.split("/").reverse());
       if (link.startsWith("/")) at = "/";

@@ -33,7 +33,8 @@ export class ZoneFile implements TimeZone {
 
   /** @throws Error for anything but such a file. */
   static parse(name: string, bytes: Buffer): ZoneFile {
-    if (bytes.toString("latin1", 0, 4) !== "TZif") throw new Error(`${name} is not a zone`);
+    if (bytes.toString("latin1", 0, 4) !== "TZif")
+      throw new Error(`${name} is not a time zone file`);
     const old = readCounts(bytes, 0);
     // The first block is for readers that know 32 bits only.
     const start = HEADER_BYTES + dataLength(old, 4);

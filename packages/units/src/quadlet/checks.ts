@@ -63,7 +63,7 @@ function lacks(value: unknown, ...keys: readonly string[]): Finding {
 }
 
 function conflict(first: string, second: string): Complaint {
-  const message = `${first}= and ${second}= do not go together.`;
+  const message = `${first}= and ${second}= cannot be combined.`;
   return { keys: [second, first], message, hint: "Keep one of them." };
 }
 
@@ -79,7 +79,7 @@ function checkContainer(
     own.Group &&
       !own.User && {
         ...{ keys: ["Group"], message: "Group= needs a User=." },
-        hint: "Add User=, also where it is the image's own.",
+        hint: "Add User=, even if it is the image's own.",
       },
     own.ReloadSignal && own.ReloadCmd?.[0] && conflict("ReloadCmd", "ReloadSignal"),
     Pod &&
@@ -92,7 +92,7 @@ function checkContainer(
       !isWhole(Image) && {
         ...{
           keys: ["AutoUpdate"],
-          message: "AutoUpdate=registry needs the whole name of the image.",
+          message: "AutoUpdate=registry needs a fully qualified image name.",
         },
         hint: `Write it with its registry, as in ${inFull(Image)}.`,
         isWarning: true,
@@ -129,7 +129,7 @@ function checkMaps(own: object, allowed: readonly string[]): Finding {
   return (
     typeof mode === "string" &&
     !allowed.includes(mode) && {
-      ...{ keys: ["RemapUsers"], message: `RemapUsers=${mode} is not possible here.` },
+      ...{ keys: ["RemapUsers"], message: `RemapUsers=${mode} is not supported here.` },
       hint: "Use UserNS=, as in UserNS=keep-id.",
     }
   );
@@ -141,13 +141,16 @@ function checkService({ Type, KillMode }: Readonly<Record<string, unknown>>): re
     Type !== undefined &&
       Type !== "notify" &&
       Type !== "oneshot" && {
-        ...{ keys: ["Service.Type"], message: `Type=${Type} does not go with podman.` },
+        ...{ keys: ["Service.Type"], message: `Type=${Type} is not supported by Podman.` },
         hint: "Use notify, which is the default, or oneshot.",
       },
     KillMode !== undefined &&
       KillMode !== "mixed" &&
       KillMode !== "control-group" && {
-        ...{ keys: ["Service.KillMode"], message: `KillMode=${KillMode} does not go with podman.` },
+        ...{
+          keys: ["Service.KillMode"],
+          message: `KillMode=${KillMode} is not supported by Podman.`,
+        },
         hint: "Use mixed, which is the default, or control-group.",
       },
   ];
@@ -160,7 +163,7 @@ function checkOwner(service: Readonly<Record<string, unknown>>): readonly Compla
     .map((key) => ({
       ...{ code: "wrong-section", keys: [`Service.${key}`], isWarning: true },
       message: `${key}= in [Service] is not supported by quadlet.`,
-      hint: "Use User= or UserNS= of [Container], or a file in the user's own folder.",
+      hint: "Use User= or UserNS= in [Container], or move the file to the user's Quadlet directory.",
     }));
 }
 
@@ -182,7 +185,7 @@ function checkName<Key extends string>(own: { readonly [K in Key]?: string }, ke
     !isWhole(image) &&
     !/^(?:sha256:)?[0-9a-f]{12,64}$/.test(image) && {
       ...{ code: "short-image-name", keys: [key], isWarning: true },
-      message: `${image} does not say which registry it is from.`,
+      message: `${image} is a short name without an image registry.`,
       hint: `Write it in full, as in ${inFull(image)}.`,
     }
   );
@@ -236,8 +239,11 @@ function checkBuild(
     File &&
       !isPlaced &&
       !folder && {
-        ...{ keys: ["File"], message: `${File} is relative, and nothing says to what.` },
-        hint: "Add SetWorkingDirectory=unit for the folder of this file.",
+        ...{
+          keys: ["File"],
+          message: `${File} is a relative path, and no working directory is set.`,
+        },
+        hint: "Add SetWorkingDirectory=unit to use this file's directory.",
       },
   ];
 }

@@ -51,7 +51,7 @@ const linkedUnits: typeof eachWord = {
     const names = eachWord.read(value, context);
     for (const name of names ?? []) {
       if (isValidUnitName(name.replace(/%[A-Za-z]/g, "x"))) continue;
-      const message = `${JSON.stringify(name)} is not a unit name: the service is linked to nothing.`;
+      const message = `${JSON.stringify(name)} is not a unit name: no link to the service is created.`;
       const index = value.indexOf(name);
       const place = index === -1 ? {} : { index, length: name.length };
       context.report({ message, ...withType(name), ...place });

@@ -79,8 +79,8 @@ export function loadQuadlet(
   }
   for (const { key, name: other } of exists === undefined ? [] : references(own)) {
     if (exists?.(other)) continue;
-    const message = `There is no ${other} beside it.`;
-    const hint = "Add the file, or name what podman has already.";
+    const message = `${other} was not found in the same directory.`;
+    const hint = "Add the file, or name an existing Podman resource.";
     complain({ code: "missing-quadlet", keys: [key], message, hint }, kind, settings);
   }
   const diagnostics = settings.sorted();
@@ -148,7 +148,7 @@ function badName(name: string, file: UnitFile): Diagnostic {
     code: "invalid-name",
     severity: "error",
     message: `${JSON.stringify(name)} is not the name of a quadlet file.`,
-    hint: `It ends in .${QUADLET_TYPES.join(", .")}.`,
+    hint: `The name must end in .${QUADLET_TYPES.join(", .")}.`,
     file: file.file === "" ? name : file.file,
     span: { start, end: start },
   };

@@ -64,7 +64,7 @@ export const exposedPorts: ValueType<readonly string[]> = lines(
 
 /** AddHost=: names, with semicolons between, and the address that they have. */
 export const hostMappings: ValueType<readonly HostMapping[]> = lines(
-  "host with its address",
+  "host name and address",
   "db.example.com:10.0.0.7",
   (text) => {
     const colon = text.indexOf(":");
@@ -88,7 +88,7 @@ function isAddress(text: string): boolean {
 
 /** DNS=: addresses, and in a container `none` for leaving resolv.conf alone. */
 export const nameservers: ValueType<readonly string[]> = lines(
-  "address of a name server",
+  "DNS server address",
   "10.0.0.53",
   (text) => (isAddress(text) || text === "none" ? text : undefined),
 );
@@ -109,7 +109,7 @@ export const subnets: ValueType<readonly string[]> = lines("subnet", "10.0.0.0/2
 
 /** IPRange=: a subnet, or `first-last`. */
 export const addressRanges: ValueType<readonly string[]> = lines(
-  "range of addresses",
+  "address range",
   "10.0.0.128/25 or 10.0.0.10-10.0.0.20",
   (text) => {
     const ends = text.split("-");

@@ -31,7 +31,7 @@ const USER_NAMESPACES = /^(host|nomap|(auto|keep-id)(:.+)?|(ns|container):.+)$/;
 
 /** UserNS=. */
 export const userNamespace: ValueType<string> = single(
-  "mode of user namespaces",
+  "user namespace mode",
   "keep-id:uid=200,gid=210, auto, nomap or host",
   (text) => (text === "" || USER_NAMESPACES.test(text) ? text : undefined),
 );
@@ -70,7 +70,7 @@ export const capabilities: ValueType<readonly string[]> = {
 
 /** AutoUpdate= of Kubernetes' YAML: `registry`, or `name/registry` for one container. */
 export const updatePolicies: ValueType<readonly string[]> = words(
-  "way to update",
+  "auto-update policy",
   "registry or web/local",
   (text) => (/^([^/]+\/)?(registry|local)$/.test(text) ? text : undefined),
 );

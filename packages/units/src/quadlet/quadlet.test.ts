@@ -157,7 +157,9 @@ DefaultDependencies=false
     const found = checkQuadlet("web.container", parseUnitFile(text), {
       exists: (name) => name === "a.volume",
     });
-    expect(found.map(({ message }) => message)).toEqual(["There is no b.network beside it."]);
+    expect(found.map(({ message }) => message)).toEqual([
+      "b.network was not found in the same directory.",
+    ]);
   });
 
   it("have commands that no shell sees", () => {

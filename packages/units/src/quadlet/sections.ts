@@ -115,9 +115,9 @@ const CONTAINER: KeysOf<ContainerSettings> = {
   ...rows(capabilities, "AddCapability", "DropCapability"),
   ...rows(devices, "AddDevice"),
   ...rows(pairs, "Annotation", "Environment", "Label", "LogOpt", "Sysctl"),
-  ...rows(oneOf("way to update", ["registry", "local"], "reset"), "AutoUpdate"),
+  ...rows(oneOf("auto-update policy", ["registry", "local"], "reset"), "AutoUpdate"),
   ...rows(
-    oneOf("mode of control groups", ["enabled", "disabled", "no-conmon", "split"], "reset"),
+    oneOf("cgroups mode", ["enabled", "disabled", "no-conmon", "split"], "reset"),
     "CgroupsMode",
   ),
   ...rows(
@@ -176,7 +176,7 @@ const NETWORK: KeysOf<NetworkSettings> = {
   ...rows(boolean, "DisableDNS", "IPv6", "Internal", "NetworkDeleteOnStop"),
   ...rows(line, "Driver", "InterfaceName", "NetworkName"),
   ...rows(gateways, "Gateway"),
-  ...rows(oneOf("driver for addresses", ["host-local", "dhcp", "none"], "reset"), "IPAMDriver"),
+  ...rows(oneOf("IPAM driver", ["host-local", "dhcp", "none"], "reset"), "IPAMDriver"),
   ...rows(addressRanges, "IPRange"),
   ...rows(pairs, "Label", "Options"),
   ...rows(subnets, "Subnet"),
@@ -201,7 +201,10 @@ const KUBE: KeysOf<KubeSettings> = {
   ...REMAP,
   ...rows(updatePolicies, "AutoUpdate"),
   ...rows(eachWord, "ConfigMap", "Yaml"),
-  ...rows(oneOf("way to tell of exits", ["all", "any", "none"], "reset"), "ExitCodePropagation"),
+  ...rows(
+    oneOf("exit code propagation mode", ["all", "any", "none"], "reset"),
+    "ExitCodePropagation",
+  ),
   ...rows(boolean, "KubeDownForce"),
   ...rows(line, "LogDriver"),
   ...rows(pairs, "LogOpt"),

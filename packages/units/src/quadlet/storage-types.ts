@@ -24,7 +24,7 @@ export const volumeMounts: ValueType<readonly VolumeMount[]> = lines(
 
 /** Tmpfs=. */
 export const tmpfsMounts: ValueType<readonly TmpfsMount[]> = lines(
-  "place for a tmpfs",
+  "tmpfs mount point",
   "/tmp or /run:size=64m",
   (text) => {
     const [destination = "", options, ...more] = text.split(":");

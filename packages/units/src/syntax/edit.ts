@@ -113,13 +113,15 @@ function lineEndOf(text: string): string {
 function checkEdit(section: string, key: string, value: string): void {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what is refused
   if (section === "" || /[\x00-\x1f\x7f"'\\\]]/.test(section)) {
-    throw new UnitsError("invalid-edit", `${JSON.stringify(section)} cannot be a section name.`);
+    throw new UnitsError("invalid-edit", `${JSON.stringify(section)} is not a valid section name.`);
   }
   if (!/^[^\s=#;[\0\\][^=\n\r\0\\]*$/.test(key) || key.trim() !== key) {
-    throw new UnitsError("invalid-edit", `${JSON.stringify(key)} cannot be a key.`);
+    throw new UnitsError("invalid-edit", `${JSON.stringify(key)} is not a valid key.`);
   }
   if (/[\n\r\0]/.test(value) || value.trim() !== value || /(?<!\\)(\\\\)*\\$/.test(value)) {
     const hint = "A value is one line, without white space around it and without a trailing \\.";
-    throw new UnitsError("invalid-edit", `${JSON.stringify(value)} cannot be a value.`, { hint });
+    throw new UnitsError("invalid-edit", `${JSON.stringify(value)} is not a valid value.`, {
+      hint,
+    });
   }
 }

@@ -11,27 +11,27 @@ export interface Problem {
 export const NO_SECTION: Problem = {
   code: "no-section",
   severity: "warning",
-  message: "This line stands before any section and is ignored.",
+  message: "This line is outside any section and is ignored.",
   hint: "Put a header such as [Service] above it; begin comments with #.",
 };
 export const MISSING_KEY: Problem = {
   code: "missing-key",
   severity: "warning",
-  message: `There is no key before "=", the line is ignored.`,
+  message: `There is no key before "="; the line is ignored.`,
   hint: "Write Key=value.",
 };
 export const MISSING_EQUALS: Problem = {
   code: "missing-equals",
   severity: "warning",
-  message: `There is no "=" on this line, it is ignored.`,
+  message: `There is no "=" on this line; it is ignored.`,
   hint: "Write Key=value; begin comments with #; end a line with \\ to continue it.",
 };
 /** They cannot be seen, and so the next line is thought to belong to this one. */
 export const BROKEN_CONTINUATION: Problem = {
   code: "broken-continuation",
   severity: "warning",
-  message: "Blanks behind the backslash keep this line from going on.",
-  hint: "Remove them, or the backslash.",
+  message: "Whitespace after the backslash prevents line continuation.",
+  hint: "Remove the whitespace or the backslash.",
 };
 export const TOO_LONG: Problem = {
   code: "line-too-long",

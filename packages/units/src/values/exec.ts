@@ -144,7 +144,7 @@ class ExecReader {
       const relaxed = relaxedWord(this.#value, this.#at);
       if (relaxed !== undefined) {
         const { index } = word;
-        const message = `${JSON.stringify(this.#value.slice(index, index + 2))} is not an escape; it is kept as it is.`;
+        const message = `${JSON.stringify(this.#value.slice(index, index + 2))} is not a known escape sequence; it is kept literally.`;
         this.#problem(index, 2, "unknown-escape", message, false, "Write \\\\ for a backslash.");
         word = relaxed;
       }
@@ -163,7 +163,7 @@ class ExecReader {
 
   #checkPath(path: string, index: number, length: number, fatal: boolean): boolean {
     if (path === "") {
-      this.#problem(index, length, "invalid-exec", "There is no command behind the prefix.", fatal);
+      this.#problem(index, length, "invalid-exec", "There is no command after the prefix.", fatal);
     } else if (!isSafe(path)) {
       const message = `The command ${JSON.stringify(path)} has quotes, backslashes or control characters.`;
       this.#problem(index, length, "invalid-exec", message, fatal);
@@ -177,7 +177,7 @@ class ExecReader {
       );
     } else if (path.startsWith("/") ? path.length >= 4096 : !isFileName(path)) {
       const message = `The command ${JSON.stringify(path)} is neither an absolute path nor a bare file name.`;
-      const hint = `Write its whole path, or run it as /bin/sh -c '…'.`;
+      const hint = `Write its absolute path, or run it as /bin/sh -c '…'.`;
       this.#problem(index, length, "relative-path", message, fatal, hint);
     } else {
       return true;

@@ -17,7 +17,7 @@ type Finding = Pick<ShellSyntax, "message" | "hint">;
  *
  * @example
  * ```ts
- * findShellSyntax("/bin/a | /bin/b")?.message; // "| is an argument here: systemd runs no shell."
+ * findShellSyntax("/bin/a | /bin/b")?.message; // "| is passed as an argument: systemd does not use a shell."
  * ```
  */
 export function findShellSyntax(
@@ -95,9 +95,9 @@ const NO_PROGRAM: Program = {
   compares: false,
 };
 
-const IN_A_SHELL = "Run the whole line by a shell: /bin/sh -c '…'.";
+const IN_A_SHELL = "Run the command in a shell: /bin/sh -c '…'.";
 
-const TO_FILES = "Use StandardOutput=append:/path and its kin, or a shell: /bin/sh -c '…'.";
+const TO_FILES = "Use StandardOutput=append:/path or a related key, or a shell: /bin/sh -c '…'.";
 
 const LIST = /^(?:\|\|?|\|&|&&?)[\w./]*$/;
 const REDIRECTION = /^(?:\d|&)?>>?(?:&\d|[/$.\w%].*)?$|^<(?:\/.*)?$/;
@@ -112,16 +112,16 @@ function findOperator(
   if (!LIST.test(raw) && !isRedirection) return undefined;
   if (hasShell && /^(?:&&|\|\|)$/.test(raw)) return undefined;
   if (compares && raw.length === 1 && !isFile) return undefined;
-  const message = `${raw} is an argument here: systemd runs no shell.`;
+  const message = `${raw} is passed as an argument: systemd does not use a shell.`;
   if (raw === "&") return { message, hint: "Remove it: services run in the background anyway." };
   const hint = isRedirection ? TO_FILES : IN_A_SHELL;
-  return { message, hint: `${hint} Quote it if it is meant.` };
+  return { message, hint: `${hint} Quote it if it is intended.` };
 }
 
 /** `$(…)` or backquotes, bare or as the whole of a word. */
 function findSubstitution(raw: string): Finding | undefined {
   if (!/^[^'"\\]*(?:\$\(|`)/.test(raw) && !/^"(?:\$\(.*\)|`.*`)"$/.test(raw)) return undefined;
-  const message = "Commands are not replaced by what they print: systemd runs no shell.";
+  const message = "Command substitution is not supported: systemd does not use a shell.";
   return { message, hint: IN_A_SHELL };
 }
 
@@ -130,14 +130,17 @@ const TAKES_NAMES = /^(?:cat|chgrp|chmod|chown|cp|ln|ls|mkdir|mv|rm|rmdir|touch)
 /** In quotes a shell would not look for files either. */
 function findPattern(raw: string): Finding | undefined {
   if (!/^\/.*\*/.test(raw)) return undefined;
-  return { message: `No file is looked for by ${raw}: systemd runs no shell.`, hint: IN_A_SHELL };
+  return {
+    message: `The glob ${raw} is not expanded: systemd does not use a shell.`,
+    hint: IN_A_SHELL,
+  };
 }
 
 /** `a; b`, where only a lone `;` parts commands. In braces, as nft has them, it is the program's own. */
 function findSemicolon(raw: string, left: number): Finding | undefined {
   if (left === 0 || !/^[^\s;=,'"\\]+;$/.test(raw)) return undefined;
-  const message = `The ; belongs to ${raw.slice(0, -1)} here.`;
-  return { message, hint: "Put a space before it: then another command follows." };
+  const message = `The ; is part of the argument ${raw.slice(0, -1)}.`;
+  return { message, hint: "Put a space before it to start another command." };
 }
 
 /** What shells do themselves, and the setting that does it here. */
@@ -145,7 +148,7 @@ const BUILTINS: Readonly<Record<string, string>> = {
   cd: "Use WorkingDirectory=.",
   export: "Use Environment=.",
   source: "Use EnvironmentFile=, or a shell: /bin/sh -c '…'.",
-  ulimit: "Use LimitNOFILE= and its kin.",
+  ulimit: "Use LimitNOFILE= or another Limit*= key.",
   umask: "Use UMask=.",
 };
 
@@ -155,7 +158,7 @@ export const SHELL_BUILTINS: readonly string[] = Object.keys(BUILTINS);
 /** `"/bin/a --b"`: a program's name hardly has an option or a path in it. */
 function findQuotedLine(raw: string, text: string): Finding | undefined {
   if (!/["']/.test(raw) || !/\s[-/]/.test(text)) return undefined;
-  const message = "The quotes make one word of this: all of it is the program's name.";
+  const message = "The whole quoted string is treated as the program name.";
   return { message, hint: "Remove them, and quote only arguments with spaces." };
 }
 
@@ -163,11 +166,11 @@ function findQuotedLine(raw: string, text: string): Finding | undefined {
 function findBuiltin(program: string, hasPrefixes: boolean): Finding | undefined {
   const name = hasPrefixes ? program.replace(/^[-@:+!]+/, "") : program;
   if (/^[A-Za-z_]\w*=/.test(name)) {
-    const message = `${name} is taken for the program: systemd runs no shell.`;
+    const message = `${name} is treated as the program: systemd does not use a shell.`;
     return { message, hint: `Write Environment=${name} on a line of its own.` };
   }
   if (!Object.hasOwn(BUILTINS, name)) return undefined;
-  return { message: `${name} is a command of the shell, not a program.`, hint: BUILTINS[name]! };
+  return { message: `${name} is a shell builtin, not a program.`, hint: BUILTINS[name]! };
 }
 
 /** A format of date(1), or of its like, whose letters systemd has a meaning of its own for. */
@@ -181,7 +184,8 @@ function findDate(raw: string, isDated: boolean): Finding | undefined {
     (date !== -1 && /\+["']?%[A-Za-z]/.test(raw.slice(date))) ||
     DATE_FORMAT.test(raw);
   if (!isFormat) return undefined;
-  const message = "systemd replaces these % before the program sees them, and not by the time.";
+  const message =
+    "systemd expands these % sequences as specifiers, not as date formats, before the program runs.";
   return { message, hint: "Write %% for each percent sign." };
 }
 
@@ -193,8 +197,8 @@ function findBareVariable(raw: string, text: string): Finding | undefined {
   const name = /^[^$']*\$([A-Za-z_]\w*)/.exec(raw)?.[1];
   if (name === undefined || text === `$${name}` || /\s/.test(text)) return undefined;
   if (MQTT_TOPIC.test(text)) return undefined;
-  const message = `$${name} is not replaced within a word.`;
-  return { message, hint: `Write \${${name}}, or $$${name} for that very text.` };
+  const message = `$${name} is not expanded within a word.`;
+  return { message, hint: `Write \${${name}}, or $$${name} for the literal text.` };
 }
 
 const MQTT_TOPIC = /^\$(?:SYS|share|queue)\//;
@@ -212,7 +216,7 @@ function findLostVariable(script: string): Finding | undefined {
     if (name === undefined) continue;
     own ??= new Set(Array.from(script.matchAll(SET_VARIABLES), ([, one, other]) => one ?? other));
     if (!own.has(name)) continue;
-    const message = `systemd replaces ${whole} before the shell sets it.`;
+    const message = `systemd expands ${whole} before the shell sets it.`;
     return { message, hint: `Write $${whole}, or $${name}.` };
   }
   return undefined;

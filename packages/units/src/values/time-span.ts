@@ -61,7 +61,7 @@ export function parseMicroseconds(text: string, defaultUnit: bigint = SECOND): b
   if (typeof span === "bigint") return span;
   const shown = JSON.stringify(text);
   if (span === "out-of-range") {
-    const hint = "Time spans are positive, and infinity is one, too.";
+    const hint = "Use a non-negative time span, or infinity.";
     throw new UnitsError("out-of-range", `The time span ${shown} is out of range.`, { hint });
   }
   const hint = "Write it as 90, 1min 30s, 500ms or infinity.";

@@ -122,7 +122,7 @@ export function splitWords(text: string, options: WordOptions = {}): string[] {
     const word = nextWord(text, at, options);
     if (word === undefined) return words;
     if ("problem" in word) {
-      const what = word.problem === "quote" ? "A quote is not closed" : "There is no such escape";
+      const what = word.problem === "quote" ? "A quote is not closed" : "Unknown escape sequence";
       throw new UnitsError("invalid-quoting", `${what}: ${JSON.stringify(text)}.`);
     }
     words.push(word.text);

@@ -32,7 +32,7 @@ const BY_TYPE: Readonly<Record<string, Form>> = {
   "octal mode": own((mode: number) => mode.toString(8).padStart(4, "0")),
   "unit names": each(),
   condition: each(),
-  "condition on a path": each(),
+  "path condition": each(),
   "resource limit, or soft:hard": ({ soft, hard }: ResourceLimit, key) => ({
     [key]: [limit(hard)],
     [`${key}Soft`]: [limit(soft)],
@@ -48,8 +48,8 @@ const BY_TYPE: Readonly<Record<string, Form>> = {
         .map((pair) => pair.join(":")),
     };
   },
-  "label, also behind -": own(optionalPath),
-  "absolute paths, also behind - and +": own(words),
+  "label, optionally prefixed with -": own(optionalPath),
+  "absolute paths, optionally prefixed with - or +": own(words),
   "numbers and ranges": own(formatRanges),
 };
 

@@ -78,9 +78,9 @@ export async function readUnitFolder(
 }
 
 function refuseFolder(given: string, cause: unknown): never {
-  throw new CliError(`${given} is no folder that can be read: ${messageOf(cause)}`, {
+  throw new CliError(`cannot read directory ${given}: ${messageOf(cause)}`, {
     cause,
-    hint: "name a folder of unit files, and behind it those to start alone",
+    hint: "give a directory of unit files, optionally followed by the units to start",
   });
 }
 

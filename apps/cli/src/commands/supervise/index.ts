@@ -5,21 +5,20 @@ import type { SuperviseOptions } from "./run.js";
 /** `flotilla supervise`: a folder of unit files run on this machine, without a cluster. */
 export function superviseCommand(): Command {
   return new Command("supervise")
-    .argument("<dir>", "a folder of your unit files, laid out as systemd's are")
-    .argument("[units...]", "start these, not all that [Install] or .wants folders name")
-    .description("run a folder of units on this machine, without a cluster, until SIGTERM")
-    .option("--state <dir>", "journals and what the units need while they run", defaultState())
-    .option(
-      "--until-idle",
-      "end when nothing runs any more; exit code 1 if a unit has failed",
-      false,
+    .argument("<dir>", "directory of unit files, in systemd's layout")
+    .argument(
+      "[units...]",
+      "units to start (default: all enabled by [Install] or .wants directories)",
     )
+    .description("run a directory of units on this machine, without a cluster, until SIGTERM")
+    .option("--state <dir>", "directory for journals and runtime state", defaultState())
+    .option("--until-idle", "exit when no unit is running; exit code 1 if a unit failed", false)
     .option(
       "--keep <span>",
-      "should this process be killed, keep the units so long for the next",
+      "if this process is killed, keep units running this long for the next one to adopt",
       "0",
     )
-    .option("--quiet", "do not print what the units write; it is in their journals", false)
+    .option("--quiet", "do not print unit output; it is still written to the journals", false)
     .action(async (directory: string, units: string[], options: SuperviseOptions) => {
       const { supervise } = await import("./run.js");
       await supervise(directory, units, options, (line) =>

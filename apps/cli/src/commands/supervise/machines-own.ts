@@ -12,9 +12,9 @@ const MACHINES_OWN = /^\/(?:etc|run|lib|usr\/lib|usr\/local\/lib)\/systemd\//;
 export function refuseMachinesOwn(given: string): void {
   if (!MACHINES_OWN.test(`${realPath(given)}/`)) return;
   throw new CliError(
-    `${given} holds this machine's own units: to start them all may empty /tmp and mount disks`,
+    `${given} contains this machine's system units: starting them all may empty /tmp and mount disks`,
     {
-      hint: `name those to start: flotilla supervise ${given} UNIT...; default.target means all, to boot a container`,
+      hint: `name the units to start: flotilla supervise ${given} UNIT...; use default.target to start all, as when booting a container`,
       exitCode: 2,
     },
   );

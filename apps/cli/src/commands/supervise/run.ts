@@ -57,14 +57,14 @@ export async function supervise(
     });
   }
   if (folder.units.size === 0) {
-    throw new CliError(`${directory} holds no unit files`, {
-      hint: "put files such as web.service there",
+    throw new CliError(`${directory} contains no unit files`, {
+      hint: "add unit files, such as web.service",
     });
   }
   const absent = roots.filter((name) => !holds(folder, name));
   if (absent.length > 0) {
     throw new CliError(`${directory} has no ${absent.join(" and no ")}`, {
-      hint: `ls ${directory} shows what there is`,
+      hint: `list the available units with: ls ${directory}`,
     });
   }
   const ownNames = roots.map((name) => folder.aliases.get(name) ?? name);
@@ -98,7 +98,10 @@ async function openState(
 ): Promise<{ runtime: LocalRuntime; supervisor: LocalSupervisor }> {
   const adoptMs = spanOption("--keep", keep);
   let isLossTold = false;
-  const tell = setTimeout(() => print(`flotilla: waits for whoever still uses ${state}`), TELL_MS);
+  const tell = setTimeout(
+    () => print(`flotilla: waiting for another process to release ${state}`),
+    TELL_MS,
+  );
   try {
     const runtime = await createRuntime({ directory: join(state, "runtime"), adoptMs });
     const supervisor = await createSupervisor({
@@ -108,7 +111,10 @@ async function openState(
       onEmergencyAction: (action) => emergency.take(action),
       onJournalLoss: (_, error) => {
         // It is the same for all units. How much was lost each journal says when there is room again.
-        if (!isLossTold) print(`flotilla: what units write is lost: ${state}: ${messageOf(error)}`);
+        if (!isLossTold)
+          print(
+            `flotilla: cannot write unit output to the journal in ${state}: ${messageOf(error)}`,
+          );
         isLossTold = true;
       },
     }).catch(async (error: unknown) => {
@@ -122,8 +128,8 @@ async function openState(
     throw new CliError(
       isUsed
         ? `another flotilla supervise uses ${state}`
-        : `${state} cannot be used: ${messageOf(cause)}`,
-      { cause, hint: "--state DIR names another folder for journals and what units need" },
+        : `cannot use state directory ${state}: ${messageOf(cause)}`,
+      { cause, hint: "choose another directory with --state DIR" },
     );
   } finally {
     clearTimeout(tell);
@@ -223,10 +229,10 @@ class FolderRun {
       const wanted = await this.#inTurn(async () =>
         this.#take(await readUnitFolder(this.#directory, this.#roots)),
       );
-      this.#print(`flotilla: ${this.#directory} was read again`);
+      this.#print(`flotilla: reloaded ${this.#directory}`);
       await Promise.all(wanted.map((name) => this.#start(name)));
     } catch (error) {
-      this.#print(`flotilla: ${this.#directory} could not be read again: ${messageOf(error)}`);
+      this.#print(`flotilla: cannot reload ${this.#directory}: ${messageOf(error)}`);
     }
   }
 
@@ -248,7 +254,7 @@ class FolderRun {
       const isThere = units.has(ofTemplate ?? name) || targets.has(name);
       if (!isThere) await this.#unload(name);
     }
-    for (const name of missing) this.#print(`${name}: there is no such file, or it cannot be read`);
+    for (const name of missing) this.#print(`${name}: the file is missing or unreadable`);
     for (const name of folder.containers) this.#print(`${name} is skipped: ${NO_CONTAINERS}`);
     for (const [name, text] of units) {
       // What an adopted unit wrote while nobody was there has come by now.
@@ -303,7 +309,7 @@ class FolderRun {
   async #start(name: string): Promise<void> {
     try {
       const result = await this.#supervisor.start(name);
-      if (result !== "done") this.#print(`${name}: start ended with "${result}"`);
+      if (result !== "done") this.#print(`${name}: start failed with result "${result}"`);
     } catch (error) {
       this.#tell(name, error);
     }

@@ -248,7 +248,7 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
       run(directory, { units: ["wep"] }).then(({ ended }) => ended),
     ).rejects.toMatchObject({
       message: `${directory} has no wep.service`,
-      hint: `ls ${directory} shows what there is`,
+      hint: `list the available units with: ls ${directory}`,
     });
   });
 
@@ -260,7 +260,7 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
     const directory = await folderOf({ etc: "->/etc", "systemd/system/a.service": "[Service]\n" });
     expect(() => refuseMachinesOwn(join(directory, "systemd/system"))).not.toThrow();
     if (existsSync("/etc/systemd")) {
-      expect(() => refuseMachinesOwn(join(directory, "etc/systemd/"))).toThrow("own units");
+      expect(() => refuseMachinesOwn(join(directory, "etc/systemd/"))).toThrow("system units");
     }
   });
 
@@ -268,12 +268,12 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
     const directory = await folderOf({ "a.service": `[Service]\nExecStart=/bin/true\n${INSTALL}` });
     const { ended } = await run(directory, { state: join(directory, "a.service") });
     await expect(ended).rejects.toMatchObject({
-      message: expect.stringContaining(`${directory}/a.service cannot be used: `),
+      message: expect.stringContaining(`cannot use state directory ${directory}/a.service: `),
       hint: expect.stringContaining("--state DIR"),
     });
     const state = await folderOf({ state: "a file, where a folder is to be" });
     await expect((await run(directory, { state })).ended).rejects.toMatchObject({
-      message: expect.stringContaining(`${state} cannot be used: `),
+      message: expect.stringContaining(`cannot use state directory ${state}: `),
     });
     const { ended: unclear } = await run(directory, { keep: "long" });
     await expect(unclear).rejects.toMatchObject({ message: expect.stringContaining("--keep") });
@@ -284,7 +284,7 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
       message: expect.stringContaining("no unit files"),
     });
     await expect((await run("/no/such/folder")).ended).rejects.toMatchObject({
-      hint: expect.stringContaining("name a folder"),
+      hint: expect.stringContaining("give a directory"),
     });
   });
 });

@@ -69,7 +69,7 @@ export function answerEscape(name: string, options: EscapeOptions): EscapeAnswer
     const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(stdout);
     return { result: text.slice(0, -1) };
   } catch {
-    return { error: "The result is not UTF-8, and JSON has no other text." };
+    return { error: "The result is not valid UTF-8 and cannot be written as JSON." };
   }
 }
 

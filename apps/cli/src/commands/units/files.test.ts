@@ -49,7 +49,7 @@ describe("units lint", () => {
     );
     const { out, code } = await run("lint", wrong);
     expect(code).toBe(1);
-    expect(out).toContain("wrong.service:4:5: error: CPU=1500m: neither a number of CPUs");
+    expect(out).toContain("wrong.service:4:5: error: CPU=1500m: not a number of CPUs");
     expect(out).toContain("wrong.service:6:5: error: TCP=none: must be a port");
   });
 

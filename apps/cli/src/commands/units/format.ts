@@ -21,7 +21,7 @@ export async function format(paths: readonly string[], options: FormatOptions): 
   const sources = await readSources(paths, "stdin");
   const broken = sources.find(({ text }) => UNDECODED.test(text));
   if (broken) {
-    const hint = "save it as UTF-8, which systemd asks for";
+    const hint = "save it as UTF-8, which systemd requires";
     throw new CliError(`${broken.path} is not UTF-8`, { hint, exitCode: 2 });
   }
   const formatted = sources.map((source) => ({
@@ -53,6 +53,6 @@ async function writeBack({ path }: Source, text: string): Promise<void> {
   try {
     await writeFile(path, text);
   } catch (cause) {
-    throw new CliError(`${path} cannot be written: ${messageOf(cause)}`, { cause });
+    throw new CliError(`cannot write ${path}: ${messageOf(cause)}`, { cause });
   }
 }

@@ -27,7 +27,7 @@ export async function graph(names: readonly string[], options: GraphOptions): Pr
   for (const { name, state, diagnostics } of units) {
     if (state !== "bad-setting") continue;
     const why = diagnostics.find(({ severity }) => severity === "error")?.message ?? "";
-    await printError(`${name} is left out: ${why}\n`);
+    await printError(`${name} is skipped: ${why}\n`);
   }
   const models = units.flatMap(({ unit }) => (unit === undefined ? [] : withNames(unit, nameOf)));
   const found = dependencyGraph(models);

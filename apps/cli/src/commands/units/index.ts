@@ -12,7 +12,7 @@ import type { CatOptions } from "./stored.js";
  * asked for.
  */
 export function unitsCommand(environment: Readonly<Record<string, string | undefined>>): Command {
-  const units = new Command("units").description("unit files of this machine; needs no node");
+  const units = new Command("units").description("inspect local unit files; no cluster needed");
   addAnalysis(units, environment["TZ"]);
   addFiles(units);
   return units;
@@ -21,9 +21,9 @@ export function unitsCommand(environment: Readonly<Record<string, string | undef
 function addAnalysis(units: Command, timeZone: string | undefined): void {
   units
     .command("calendar <expressions...>")
-    .description("normalise calendar expressions and tell when they elapse, as systemd-analyze")
-    .option("--iterations <n>", "how many times to tell", "1")
-    .option("--base-time <timestamp>", "tell the times after this one instead of now")
+    .description("normalise calendar expressions and print when they elapse, like systemd-analyze")
+    .option("--iterations <n>", "number of elapse times to print", "1")
+    .option("--base-time <timestamp>", "compute elapse times from this timestamp instead of now")
     .addOption(output("text", "json", "yaml"))
     .action(async (expressions: string[], options: CalendarOptions) => {
       const { calendar } = await import("./analyze.js");
@@ -31,7 +31,7 @@ function addAnalysis(units: Command, timeZone: string | undefined): void {
     });
   units
     .command("timespan <spans...>")
-    .description("read time spans and print them anew, as systemd-analyze")
+    .description("parse and normalise time spans, like systemd-analyze")
     .addOption(output("text", "json", "yaml"))
     .action(async (spans: string[], options: AnalyzeOptions) => {
       const { timespan } = await import("./analyze.js");
@@ -39,13 +39,13 @@ function addAnalysis(units: Command, timeZone: string | undefined): void {
     });
   units
     .command("escape [names...]")
-    .description("make text fit for unit names, and undo it, as systemd-escape")
-    .option("--suffix <type>", "put a type behind each name")
-    .option("--template <name>", "make instances of a template")
-    .option("--instance", "with -u, the instance part only")
-    .option("-u, --unescape", "undo it")
-    .option("-m, --mangle", "make the unit name that was probably meant")
-    .option("-p, --path", "the text is a path")
+    .description("escape or unescape text for unit names, like systemd-escape")
+    .option("--suffix <type>", "append this unit type suffix to each name")
+    .option("--template <name>", "insert each name as the instance of this template")
+    .option("--instance", "with -u, unescape only the instance part")
+    .option("-u, --unescape", "unescape instead of escaping")
+    .option("-m, --mangle", "convert the text to a valid unit name")
+    .option("-p, --path", "treat the text as a path")
     .addOption(output("text", "json", "yaml"))
     .action(async (names: string[], options: EscapeOptions & AnalyzeOptions) => {
       const { escapeNames } = await import("./analyze.js");
@@ -54,17 +54,21 @@ function addAnalysis(units: Command, timeZone: string | undefined): void {
 }
 
 function output(...formats: string[]): Option {
-  return new Option("-o, --output <format>", "how to print").choices(formats).default(formats[0]);
+  return new Option("-o, --output <format>", "output format").choices(formats).default(formats[0]);
 }
 
 function addFiles(units: Command): void {
   units
     .command("lint <files...>")
-    .description("tell what is wrong with unit files, or all in a folder (- is standard input)")
-    .option("--fail-on <severity>", "exit with 1 from info, warning or error on, or never", "error")
+    .description("check unit files, or directories of them (- is standard input)")
+    .option(
+      "--fail-on <severity>",
+      "lowest severity that causes exit code 1: info, warning, error or never",
+      "error",
+    )
     .option(
       "--name <unit>",
-      "what standard input is called: web.service, or web.service.d/more.conf",
+      "file name for standard input, such as web.service or web.service.d/more.conf",
       "stdin.service",
     )
     .addOption(output("text", "json", "yaml"))
@@ -74,9 +78,9 @@ function addFiles(units: Command): void {
     });
   units
     .command("format <files...>")
-    .description("print unit files in one style (- is standard input)")
-    .option("--check", "name the files that would change; exit with 1 if there are any")
-    .option("-w, --write", "write them back, and name those that changed")
+    .description("format unit files (- is standard input)")
+    .option("--check", "list the files that would change; exit with 1 if there are any")
+    .option("-w, --write", "rewrite the files in place and list those that changed")
     .addOption(output("text", "json", "yaml"))
     .action(async (files: string[], options: FormatOptions) => {
       const { format } = await import("./format.js");
@@ -84,34 +88,34 @@ function addFiles(units: Command): void {
     });
   units
     .command("schema")
-    .description(
-      "print a JSON Schema of unit files written as JSON, or of what a verb's -o json writes",
+    .description("print the JSON Schema of unit files as JSON, or of a subcommand's -o json output")
+    .addArgument(
+      new Argument("[verb]", "subcommand whose output to describe").choices(Object.keys(OUTPUTS)),
     )
-    .addArgument(new Argument("[verb]", "the verb").choices(Object.keys(OUTPUTS)))
     .action(async (verb: string | undefined) => {
       const { schema } = await import("./schema.js");
       return schema(verb);
     });
   units
     .command("lsp")
-    .description("a language server for editors, on standard input and output")
-    .option("--stdio", "as is said anyway; editors like to say it")
+    .description("run a language server on standard input and output")
+    .option("--stdio", "accepted for editor compatibility; always on")
     .action(async () => {
       const { serve } = await import("./lsp/server.js");
       return serve(process.stdin, process.stdout);
     });
   stored(units.command("cat <units...>"))
-    .description("print the files that make a unit, drop-ins included")
+    .description("print a unit's file and its drop-ins")
     .addOption(output("text", "json", "yaml"))
     .action(async (names: string[], options: CatOptions) => {
       const { cat } = await import("./stored.js");
       return cat(names, options);
     });
   stored(units.command("graph [units...]"))
-    .description("what units depend on, and the cycles in their order; all units without names")
+    .description("print unit dependencies and ordering cycles (default: all units)")
     .addOption(output("text", "json", "yaml", "dot"))
     .addOption(
-      new Option("--fail-on <what>", "exit with 1 for cycles, or never")
+      new Option("--fail-on <what>", "when to exit with 1: cycles or never")
         .choices(["cycle", "never"])
         .default("cycle"),
     )
@@ -123,6 +127,9 @@ function addFiles(units: Command): void {
 
 function stored(command: Command): Command {
   return command
-    .option("--path <folders>", "look in these folders, with colons between, not in systemd's")
-    .option("--root <folder>", "look below another root");
+    .option(
+      "--path <folders>",
+      "colon-separated directories to search instead of systemd's search path",
+    )
+    .option("--root <folder>", "search under this root directory");
 }

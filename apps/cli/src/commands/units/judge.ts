@@ -55,6 +55,6 @@ export function refusedByCluster(name: string, file: UnitFile): readonly Diagnos
 /** An empty file, as a link to /dev/null is one, too. */
 export function masked({ file }: UnitFile): Diagnostic {
   const start = { line: 1, column: 1, offset: 0 };
-  const message = "The file is empty: that masks the unit, and nothing can start it.";
+  const message = "The file is empty, which masks the unit: it cannot be started.";
   return { code: "masked", severity: "info", message, file, span: { start, end: start } };
 }

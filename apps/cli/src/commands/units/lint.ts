@@ -33,8 +33,8 @@ export async function lint(paths: readonly string[], options: LintOptions): Prom
 export function levelOf(text: string): Level {
   const level = LEVELS.find((one) => one === text);
   if (level !== undefined) return level;
-  throw new CliError(`--fail-on: there is no severity "${text}"`, {
-    hint: `there are ${LEVELS.join(", ")}`,
+  throw new CliError(`--fail-on: unknown severity "${text}"`, {
+    hint: `use one of ${LEVELS.join(", ")}`,
     exitCode: 2,
   });
 }

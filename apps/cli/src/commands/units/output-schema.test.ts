@@ -60,7 +60,11 @@ const CASES: readonly (readonly [code: number, args: string, wanted: unknown])[]
   [0, "timespan 90min infinity", [{ milliseconds: 5_400_000 }, { milliseconds: null }]],
   [1, "timespan 5 soon", [{ normalized: "5s" }, { span: "soon", error: expect.any(String) }]],
   [0, "escape -p --suffix mount /srv/a", [{ name: "/srv/a", result: "srv-a.mount" }]],
-  [1, "escape -u \\xff", [{ error: "The result is not UTF-8, and JSON has no other text." }]],
+  [
+    1,
+    "escape -u \\xff",
+    [{ error: "The result is not valid UTF-8 and cannot be written as JSON." }],
+  ],
 ];
 
 it.each(CASES)("exit code %i, as the schema has it: %s", async (code, args, wanted) => {

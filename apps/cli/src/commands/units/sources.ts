@@ -34,7 +34,8 @@ export async function readSources(paths: readonly string[], stdinName: string): 
     }
     const files = (await isFolder(path)) ? await filesBelow(path) : [path];
     if (files.length === 0) {
-      const hint = "their names end in a type, as web.service does; links are left out";
+      const hint =
+        "unit file names end in a type suffix, as in web.service; symbolic links are skipped";
       throw new CliError(`there are no unit files in ${path}`, { hint, exitCode: 2 });
     }
     for (const file of files) {
@@ -79,7 +80,7 @@ function read(path: string): string {
     return decodeUnitFile(readUnitBytes(path));
   } catch (cause) {
     if (cause instanceof CliError) throw cause;
-    throw new CliError(`${path} cannot be read: ${messageOf(cause)}`, {
+    throw new CliError(`cannot read ${path}: ${messageOf(cause)}`, {
       ...{ cause, hint: hintOfName(path), exitCode: 2 },
     });
   }
@@ -89,7 +90,7 @@ function read(path: string): string {
 function hintOfName(text: string): string | undefined {
   const name = [text, `${text}.service`].find(isValidUnitName);
   const { path } = name ? new UnitStore({ fileSystem: nodeFileSystem() }).load(name) : {};
-  return path && `name the unit's file: ${path}`;
+  return path && `give the unit's file name: ${path}`;
 }
 
 async function readStdin(): Promise<string> {

@@ -52,8 +52,8 @@ export function loadNamed(store: UnitStore, texts: readonly string[]): readonly 
 function namesLike(store: UnitStore, pattern: string): readonly string[] {
   const names = store.names.filter(compilePattern(pattern)).sort();
   if (names.length > 0) return names;
-  throw new CliError(`no unit file is called ${pattern}`, {
-    hint: "the whole name counts, with its type: web*, or *.timer",
+  throw new CliError(`no unit file matches ${pattern}`, {
+    hint: "patterns match the whole name, including the suffix: web* or *.timer",
   });
 }
 
@@ -65,10 +65,13 @@ function refusePath(text: string): void {
   const isFolder = stat?.isDirectory() === true && !text.startsWith("/");
   if (!isUnit && !isFolder) return;
   const meant = isUnit ? `--path ${dirname(text)} ${basename(text)}` : `--path ${text}`;
-  throw new CliError(`${text} is a ${isUnit ? "file" : "folder"}: units go by their names here`, {
-    hint: `write ${meant}`,
-    exitCode: 2,
-  });
+  throw new CliError(
+    `${text} is a ${isUnit ? "file" : "directory"}: this command takes unit names`,
+    {
+      hint: `write ${meant}`,
+      exitCode: 2,
+    },
+  );
 }
 
 /** As systemctl says it. */

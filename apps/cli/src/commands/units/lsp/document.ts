@@ -81,7 +81,7 @@ export class UnitDocument {
   /** What there is to say of a unit that is named here: Markdown. */
   about(unit: string, open: Iterable<UnitDocument>): string {
     const path = this.fileOf(unit, open);
-    if (path === undefined) return `**${unit}** has no file here.`;
+    if (path === undefined) return `**${unit}** was not found.`;
     const file = parseUnitFile(UnitDocument.#diskOf(open).readFile(path) ?? "");
     const description = file.values("Unit", "Description").at(-1);
     return [`**${unit}**${description ? ` ${description}` : ""}`, path].join("\n\n");

@@ -75,13 +75,13 @@ it("renames one instance that has a file of its own, and no other", () => {
 });
 
 it.each([
-  ["db.service", "db", "is no name of a unit"],
-  ["db.service", "db.socket", "has to end in .service"],
+  ["db.service", "db", "is not a valid unit name"],
+  ["db.service", "db.socket", "must also end in .service"],
   ["db.service", "db@.service", "Only a template"],
   ["db.service", "web@.service", "Only a template"],
   ["db.socket", "all.socket", undefined],
   ["web@1.service", "site.service", "Only a template"],
-  ["sshd.service", "ssh.service", "no file in this folder"],
+  ["sshd.service", "ssh.service", "no file in this directory"],
 ])("of %s to %s: %s", (unit, newName, problem) => {
   const rename = (): unknown => outcome("all.target", unit, newName);
   if (problem === undefined) expect(rename).not.toThrow();

@@ -27,7 +27,7 @@ export function renameUnit(
   const problem = problemOf(name, newName);
   if (problem !== undefined) throw refused(problem);
   const target = join(dirname(path), newName);
-  if (document.fileOf(newName, open) === target) throw refused(`${newName} is there already.`);
+  if (document.fileOf(newName, open) === target) throw refused(`${newName} already exists.`);
   const edits = new Map<string, TextDocumentEdit>();
   for (const reference of document.references(name, open)) {
     const newText = renamed(reference, name, newName);
@@ -51,17 +51,17 @@ export function renamedFile(
 ): string {
   const path = document.fileOf(unit, open);
   if (path !== undefined && dirname(path) === document.folder) return path;
-  throw refused(`${unit} has no file in this folder.`);
+  throw refused(`${unit} has no file in this directory.`);
 }
 
 function problemOf(name: string, newName: string): string | undefined {
   const typeOf = (one: string): string => one.slice(one.lastIndexOf("."));
   const isName = isQuadletName(name) ? isQuadletName(newName) : isValidUnitName(newName);
-  if (!isName) return `${JSON.stringify(newName)} is no name of a unit.`;
-  if (typeOf(newName) !== typeOf(name)) return `It has to end in ${typeOf(name)}, as it does now.`;
+  if (!isName) return `${JSON.stringify(newName)} is not a valid unit name.`;
+  if (typeOf(newName) !== typeOf(name)) return `The new name must also end in ${typeOf(name)}.`;
   if (isQuadletName(name)) return undefined;
   if (parseUnitName(name).isTemplate === parseUnitName(newName).isTemplate) return undefined;
-  return `Only a template's name has nothing between @ and ${typeOf(name)}.`;
+  return `Only a template can have an empty instance between @ and ${typeOf(name)}.`;
 }
 
 /** What is to stand there instead, the instance of a template as it was; undefined for another name of the unit. */
