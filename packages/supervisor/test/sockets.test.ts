@@ -271,7 +271,7 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
     await supervisor.load("e.socket", `${text}TimeoutSec=200ms\n`);
     expect(await supervisor.start("e.socket")).toBe("failed");
     expect((await supervisor.status("e.socket"))?.result).toBe("timeout");
-    expect((await notes("e.socket")).join()).toContain("ExecStartPost= has failed.");
+    expect((await notes("e.socket")).join()).toContain("ExecStartPost= failed.");
     await untilRefused(path);
     await supervisor.load("f.service", "[Service]\nExecStart=/bin/true\n");
     await supervisor.load("f.socket", text);

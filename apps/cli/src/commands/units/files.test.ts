@@ -287,7 +287,7 @@ describe("units cat and graph", () => {
     const { out } = await run("cat", "--path", folder, "web*");
     expect(out.match(/^# .*$/gm)).toEqual([`# ${folder}/web-a.service`, `# ${folder}/web-b.timer`]);
     const none = await run("cat", "--path", folder, "db*");
-    expect([none.code, none.err]).toEqual([1, expect.stringContaining("called db*")]);
+    expect([none.code, none.err]).toEqual([1, expect.stringContaining("matches db*")]);
     const missing = { out: "", err: "No files found for db.service.\n", code: 1 };
     expect(await run("cat", "--path", folder, "db")).toEqual(missing);
     expect(await run("graph", "--path", folder, "db")).toEqual(missing);
