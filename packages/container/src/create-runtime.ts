@@ -14,48 +14,51 @@ import { openOciHost } from "./oci/launcher.js";
 import type { Warning } from "./process/sandbox.js";
 import { defaultPerl } from "./programs.js";
 
-/** What a runtime needs to know. */
+/** Options for {@link createRuntime}. */
 export interface RuntimeOptions {
-  /** Runtime state: bundles, locks. Made if missing; one runtime at a time uses it. */
+  /**
+   * The state directory for bundles and locks. Created if missing. One runtime can use it at a
+   * time.
+   */
   readonly directory: string;
   /**
-   * The cgroup below which sandboxes get theirs, relative to each tree's root, such as
-   * `flotilla/n1`. One runtime at a time uses it, and what it finds there at start it kills.
-   * Default: a name made from `directory`.
+   * The parent cgroup of all sandboxes, relative to each hierarchy's root, such as `flotilla/n1`.
+   * One runtime can use it at a time, and processes found in it at start are killed. Default:
+   * derived from `directory`.
    */
   readonly cgroupParent?: string;
   /**
-   * What makes containers: `crun`, `runc`, the absolute path of either, `auto` (the first of the two
-   * that is installed), or `none`. Default `auto`.
+   * The OCI runtime: `crun`, `runc`, the absolute path of either, `auto` (the first of the two that
+   * is installed), or `none`. Default `auto`.
    */
   readonly oci?: "auto" | "crun" | "runc" | "none" | (string & {});
-  /** `none` does without cgroups even where they work. Default `auto`. */
+  /** `none` disables cgroups. Default `auto`. */
   readonly cgroups?: "auto" | "none";
-  /** Between SIGTERM and SIGKILL for all units once the daemon is gone. Default 0: SIGKILL at once. */
+  /** The delay between SIGTERM and SIGKILL after the daemon exits. Default 0: immediate SIGKILL. */
   readonly graceMs?: number;
   /**
-   * Once the daemon is gone without closing the runtime, keep everything running for so long, until
-   * a runtime of the same directory takes it over; then it is stopped as without this. It needs
-   * cgroups. Default 0: nothing outlives the daemon.
+   * How long sandboxes keep running if the daemon exits without closing the runtime. They are
+   * killed unless a runtime with the same directory adopts them in that time. Needs cgroups.
+   * Default 0.
    */
   readonly adoptMs?: number;
-  /** How long to wait for a predecessor that still kills its units. Default 10,000. */
+  /** How long to wait for a previous runtime to finish killing its units. Default 10,000. */
   readonly lockWaitMs?: number;
   /** The Perl interpreter. Default: `perl` in the system directories or on PATH. */
   readonly perl?: string;
-  /** The helper script, where a bundler has moved it. Default: the one in this package. */
+  /** The path of the helper script, if a bundler has moved it. Default: the one in this package. */
   readonly helper?: string;
-  /** Told of settings that could not be applied and were left out. */
+  /** Called when a setting cannot be applied and is skipped. */
   readonly onWarning?: (warning: Warning) => void;
 }
 
 /**
- * Makes a runtime on this machine: bare processes in cgroups, started by a small helper process.
- * When this process ends, however it ends, the helper kills everything that the runtime started (or,
- * with `adoptMs`, keeps it for the next runtime of the same directory).
+ * Creates a runtime that starts processes in cgroups through a small helper process. If this
+ * process exits for any reason, the helper kills everything that the runtime started, or keeps it
+ * for adoption if `adoptMs` is set.
  *
- * Throws a `ContainerError`: "helper-unavailable" without perl, "in-use" when another runtime has
- * the directory or the cgroup parent.
+ * @throws ContainerError "helper-unavailable" if perl is missing, or "in-use" if another runtime
+ * holds the directory or the parent cgroup.
  *
  * @example
  * ```ts

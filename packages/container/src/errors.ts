@@ -1,4 +1,4 @@
-/** What can go wrong when a runtime is made or used. */
+/** The codes of {@link ContainerError}. */
 export type ContainerErrorCode =
   /** An option or a specification that cannot be carried out as written. */
   | "invalid-argument"
@@ -30,7 +30,7 @@ export type ContainerErrorCode =
 const BRAND = Symbol.for("@flotilla/container.ContainerError");
 
 /**
- * The one error class of `@flotilla/container`; tell cases apart by `code`.
+ * The error class of `@flotilla/container`. `code` identifies the case.
  *
  * @example
  * ```ts
@@ -40,7 +40,7 @@ const BRAND = Symbol.for("@flotilla/container.ContainerError");
  * ```
  */
 export class ContainerError extends Error {
-  /** Which case it is; `message` is for people and may change. */
+  /** A stable identifier. `message` is for users and may change. */
   readonly code: ContainerErrorCode;
 
   constructor(code: ContainerErrorCode, message: string, options?: ErrorOptions) {

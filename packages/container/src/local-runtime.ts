@@ -31,30 +31,30 @@ import type {
 
 /** A sandbox of a {@link LocalRuntime}. */
 export interface LocalSandbox extends Sandbox {
-  /** Limits of the specification that this machine cannot enforce, by their names there. */
+  /** The names of the specification's limits that this machine cannot enforce. */
   readonly ignoredLimits: readonly string[];
   watch(pid: number): Promise<Pick<RunningProcess, "pid" | "exited">>;
 }
 
-/** The runtime that `createRuntime` gives. */
+/** The runtime that `createRuntime` returns. */
 export interface LocalRuntime extends Runtime {
-  /** How processes are kept together: see {@link CgroupMode}. */
+  /** The cgroup layout in use. */
   readonly cgroups: CgroupMode;
-  /** What makes containers here; specifications with a `rootDirectory` need one. */
+  /** The OCI runtime in use. Containers need one. */
   readonly oci: "crun" | "runc" | "none";
-  /** The helper's pid, for curious people; 0 while there is none. */
+  /** The helper's PID, or 0 while there is no helper. */
   readonly helperPid: number;
-  /** What an earlier runtime of this directory left; only with `adoptMs`. */
+  /** The adoptable state left by an earlier runtime of this directory. Only with `adoptMs`. */
   readonly remains: RuntimeRemains | undefined;
   create(spec: SandboxSpec): Promise<LocalSandbox>;
   adopt(id: string): Promise<LocalSandbox>;
   listen(spec: ListenerSpec): Promise<Listener>;
   keptDescriptors(id: string): readonly KeptDescriptor[];
   /**
-   * Should this process go, others may take over no longer than `ms` from now: then everything is
-   * stopped. The newest call counts, in place of `adoptMs`; a lease's holder calls it with each
-   * renewal, so that what ran under the lease never outlives it. A sandbox that is `leased` ends then
-   * even while this process is there, and runs nothing until the next call.
+   * Sets a deadline `ms` from now. If this process exits and no other adopts its sandboxes by then,
+   * they are killed. The latest call applies, in place of `adoptMs`. Call it on each lease renewal
+   * so that processes never outlive the lease. A `leased` sandbox is killed at the deadline even if
+   * this process is alive, and runs nothing until the next call.
    */
   hold(ms: number): void;
   /**

@@ -6,37 +6,40 @@ import { ContainerError } from "./errors.js";
 import { helperScript } from "./helper/script.js";
 import { defaultPerl } from "./programs.js";
 
-/** In characters. */
+/** A terminal's size in characters. */
 export interface TerminalSize {
   readonly rows: number;
   readonly columns: number;
 }
 
-/** A terminal that a program holds in place of a person (pty(7)); who disposes of it hangs it up. */
+/** A pseudo-terminal (pty(7)). Disposing of it hangs it up. */
 export interface PseudoTerminal extends Disposable {
   /** Such as `/dev/pts/3`, for `ProcessSpec.stdin`. */
   readonly path: string;
-  /** What is typed; its end is typed as ^D. */
+  /** The terminal's input. Ending the stream sends ^D. */
   readonly input: Writable;
-  /** What is shown. It ends once a process has had the terminal and none has it any more. */
+  /** The terminal's output. It ends when the last process that opened the terminal closes it. */
   readonly output: Readable;
-  /** The processes in its foreground get SIGWINCH. */
+  /** Resizes the terminal. Its foreground processes receive SIGWINCH. */
   resize(size: TerminalSize): void;
 }
 
-/** What a terminal is held by, and what it cannot do by itself. */
+/** Options for {@link openPseudoTerminal}. */
 export interface PseudoTerminalOptions {
   readonly perl?: string;
   /**
-   * Called with SIGINT or SIGQUIT where its key was typed, and the kernel keeps that from the first process of a
-   * container (pid_namespaces(7)): `Sandbox.signal` ends it as it does any other.
+   * Called with SIGINT or SIGQUIT if its key was typed and the kernel withholds the signal from a
+   * container's PID 1 (pid_namespaces(7)). Deliver it with `Sandbox.signal`.
    */
   readonly onWithheld?: (signal: string) => void;
 }
 
 /**
- * Opens a terminal for one process and its children. Who is slow at its output holds up who writes there.
- * Throws "helper-unavailable" without perl, "resources" where the machine has no terminal left.
+ * Opens a terminal for one process and its children. A slow reader of its output blocks the
+ * writers.
+ *
+ * @throws ContainerError "helper-unavailable" if perl is missing, or "resources" if no terminal is
+ * free.
  *
  * @example
  * ```ts

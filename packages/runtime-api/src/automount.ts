@@ -1,39 +1,41 @@
-/** A directory that gets its file system when somebody looks there (systemd.automount(5)), by the kernel's autofs. */
+/** An autofs mount point, whose file system is mounted on first access (systemd.automount(5)). */
 export interface AutomountSpec {
-  /** Unique on the machine. One of this name that an earlier user of the runtime made is used again. */
+  /** Unique on the machine. An existing one with this ID, left by an earlier client, is reused. */
   readonly id: string;
-  /** The directory; it is there. */
+  /** The mount point, which must exist. */
   readonly path: string;
-  /** More options of the kernel's autofs, such as `strictexpire`. */
+  /** Additional autofs options, such as `strictexpire`. */
   readonly options?: string;
-  /** A file system that nobody has used for so long is idle; without, none ever is. */
+  /** The file system is idle after this long without use. If absent, it never is. */
   readonly idleMs?: number;
 }
 
-/** What the kernel has somebody wait for: one wish of each kind at a time. */
+/** A mount or unmount request from the kernel. At most one of each kind is pending. */
 export interface AutomountWish {
-  /** That there is a file system, or that it is gone. */
+  /** Whether the file system should be mounted or unmounted. */
   readonly wants: "mount" | "unmount";
-  /** The process that looks there; 0 where the kernel itself asks. */
+  /** The accessing process, or 0 if the kernel made the request. */
   readonly pid: number;
-  /** Lets everybody go who waits for it. Where it has not come true they find no device (ENODEV). */
+  /** Releases all blocked processes. If the request failed, they get ENODEV. */
   settle(isTrue: boolean): Promise<void>;
 }
 
-/** What becomes of an automount. */
+/** Callbacks for an automount point. */
 export interface AutomountEvents {
-  /** One that nobody has settled yet is told again to the next user of the runtime. */
+  /** Called for each request. An unsettled request is repeated to the runtime's next client. */
   wanted(wish: AutomountWish): void;
-  /** Somebody else has unmounted it: nobody waits there any more. */
+  /** Called if another process unmounts the automount point. Accesses no longer block. */
   unmounted(): void;
-  /** The runtime has lost it. Who looks there waits until it is made again. */
+  /** Called if the runtime loses the automount point. Accesses block until it is recreated. */
   lost(): void;
 }
 
 /** An automount that the runtime holds. */
 export interface Automount {
-  /** Has the kernel look whether the file system is idle: then it wants it unmounted. */
+  /** Asks the kernel to request an unmount if the file system is idle. */
   expire(): Promise<void>;
-  /** Unmounts it with what is mounted over it, also what is in use. Whoever waits gets an error. */
+  /**
+   * Unmounts the automount point and its file system, even if busy. Blocked processes get an error.
+   */
   close(): Promise<void>;
 }

@@ -12,33 +12,36 @@ export type * from "./process.js";
 export type * from "./protection.js";
 export type * from "./sandbox.js";
 
-/** What outlives a user of the runtime that was killed, for the one that comes after it. */
+/** The adoptable state that an earlier client of the runtime left behind. */
 export interface RuntimeRemains {
-  /** Sandboxes that were left, by their `id`; each gives its events once it was adopted. */
+  /** The IDs of adoptable sandboxes. Each delivers its events after adoption. */
   readonly sandboxes: readonly string[];
-  /** What was noted. */
+  /** The values stored with `Runtime.note`. */
   readonly notes: ReadonlyMap<string, string>;
 }
 
-/** Makes sandboxes, and holds what outlives the processes in them. Its disposal kills all that runs. */
+/**
+ * Creates sandboxes and holds state that outlives their processes. Disposing of it kills all
+ * processes.
+ */
 export interface Runtime extends AsyncDisposable {
   create(spec: SandboxSpec): Promise<Sandbox>;
-  /** There when an earlier user of the runtime left something: it was killed, or let go. */
+  /** Present if an earlier client was killed or detached and left state behind. */
   readonly remains?: RuntimeRemains | undefined;
-  /** Makes a socket or FIFO to hand to processes (`ProcessSpec.listeners`). */
+  /** Creates a socket or FIFO to pass to processes (`ProcessSpec.listeners`). */
   listen?(spec: ListenerSpec): Promise<Listener>;
-  /** Has a directory wait for its file system. Absent where the kernel has no autofs. */
+  /** Creates an automount point. Absent if the kernel has no autofs. */
   automount?: ((spec: AutomountSpec, events: AutomountEvents) => Promise<Automount>) | undefined;
   /**
-   * What processes of a sandbox of this `id` sent and had kept, newest first, those of an earlier user of the
-   * runtime included. Absent where nothing is kept.
+   * Returns the descriptors stored for a sandbox `id`, newest first, including those of an earlier
+   * client. Absent if the runtime has no descriptor store.
    */
   keptDescriptors?(id: string): readonly KeptDescriptor[];
-  /** Takes over a sandbox of `remains`. */
+  /** Adopts a sandbox listed in `remains`. */
   adopt?(id: string): Promise<Sandbox>;
   /**
-   * Keeps a value for the next user, for as long as the processes live; "" forgets it. Absent when
-   * nothing outlives this user.
+   * Stores a value for the next client, for as long as the processes live. "" deletes it. Absent if
+   * the runtime does not support adoption.
    */
   note?: ((key: string, value: string) => void) | undefined;
   /**
@@ -46,6 +49,6 @@ export interface Runtime extends AsyncDisposable {
    * its part of the event loop with the output of sandboxes. Absent if the runtime sets no such limit.
    */
   pace?(costMs: number): Promise<void>;
-  /** Lets go of everything without stopping it, in place of disposal. */
+  /** Disconnects without stopping anything. Use it in place of disposal. */
   detach?(): Promise<void>;
 }

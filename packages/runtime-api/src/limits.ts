@@ -1,77 +1,77 @@
-/** How much of the machine processes may take together. */
+/** Resource limits for a group of processes. */
 export interface ResourceLimits {
   /** Percent of one CPU. */
   readonly cpuQuotaPercent?: number;
-  /** The time in which the quota is counted; 100 by default, from 1 to 1000. */
+  /** The period over which the quota is measured, from 1 to 1000. Default 100. */
   readonly cpuQuotaPeriodMs?: number;
-  /** 1 to 10000, 100 where none is asked for; 0: only what nobody else wants. */
+  /** 1 to 10000, default 100. 0 means only idle CPU time. */
   readonly cpuWeight?: number;
   /** Numbers and ranges of processors: `0-3,7`. */
   readonly allowedCpus?: string;
   readonly allowedMemoryNodes?: string;
-  /** Memory that is never taken away from them; Infinity: all that they have. */
+  /** Memory that is never reclaimed. Infinity protects all of it. */
   readonly memoryMinBytes?: number;
-  /** Memory that is taken away only where nobody has any without such a claim. */
+  /** Memory that is reclaimed only if no unprotected memory is available. */
   readonly memoryLowBytes?: number;
-  /** Above it, processes are slowed down and made to give memory back. */
+  /** Above this, processes are throttled and their memory is reclaimed. */
   readonly memoryHighBytes?: number;
   readonly memoryMaxBytes?: number;
   readonly memorySwapMaxBytes?: number;
   readonly tasksMax?: number;
-  /** Of I/O beside others: 1 to 10000, 100 where none is asked for. */
+  /** The relative I/O weight, 1 to 10000. Default 100. */
   readonly ioWeight?: number;
   readonly ioDevices?: readonly DeviceLimits[];
-  /** The device nodes that they may open and make; all when absent. */
+  /** The device nodes that processes may open and create. Default: all. */
   readonly devices?: readonly DeviceAccess[];
-  /** Who may be at the other end of the sockets that they make. */
+  /** The remote addresses that processes may communicate with. */
   readonly addresses?: AddressRules;
-  /** What sockets they may bind. */
+  /** The addresses that processes may bind. */
   readonly binds?: BindRules;
 }
 
-/** Ranges such as `10.0.0.0/8` and `::1`. What is in none may be there. */
+/** Ranges such as `10.0.0.0/8` and `::1`. An address in neither list is allowed. */
 export interface AddressRules {
-  /** These may, whatever else is denied. */
+  /** Takes precedence over the deny list. */
   readonly allowed: readonly string[];
   readonly denied: readonly string[];
 }
 
-/** What is in neither list may be bound. */
+/** Rules for bind(2). An address in neither list is allowed. */
 export interface BindRules {
-  /** These may, whatever else is denied. */
+  /** Takes precedence over the deny list. */
   readonly allowed: readonly BindRule[];
   readonly denied: readonly BindRule[];
 }
 
-/** What it does not name may be any. */
+/** A bind rule. An absent field matches anything. */
 export interface BindRule {
   readonly family?: "ipv4" | "ipv6";
   readonly protocol?: "tcp" | "udp";
-  /** The first and the last. */
+  /** The first and last port of the range. */
   readonly ports?: readonly [number, number];
 }
 
-/** Rights on device nodes. */
+/** Permissions on device nodes. */
 export interface DeviceAccess {
   readonly type: "block" | "char";
-  /** Numbers as of mknod(2); any when absent. */
+  /** Device numbers, as in mknod(2). An absent number matches any. */
   readonly major?: number;
   readonly minor?: number;
-  /** Some of `rwm`: to read, to write, to make nodes. */
+  /** A subset of `rwm`: read, write and mknod. */
   readonly rights: string;
 }
 
-/** What may be taken of a block device. */
+/** I/O limits for a block device. */
 export interface DeviceLimits {
-  /** Its node, or a file that is on it. */
+  /** The device node, or a file on the device. */
   readonly path: string;
   readonly weight?: number;
-  /** A second. */
+  /** Bytes per second. */
   readonly readBytesMax?: number;
   readonly writeBytesMax?: number;
   readonly readsMax?: number;
   readonly writesMax?: number;
-  /** Others are slowed down where these processes wait longer. */
+  /** Other groups are throttled if this group's I/O latency exceeds it. */
   readonly latencyTargetMs?: number;
 }
 

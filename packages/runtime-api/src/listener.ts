@@ -1,6 +1,6 @@
 /** A socket or FIFO that a unit is activated by (systemd.socket(5)), or a path (systemd.path(5)). */
 export interface ListenerSpec {
-  /** Unique on the machine. One of this name that an earlier user of the runtime made is used again. */
+  /** Unique on the machine. An existing one with this ID, left by an earlier client, is reused. */
   readonly id: string;
   readonly type:
     | "stream"
@@ -26,30 +26,33 @@ export interface ListenerSpec {
     | { readonly family: "vsock"; readonly cid: number; readonly port: number }
     /** What the kernel tells (netlink(7)): a protocol and its groups. */
     | { readonly family: "netlink"; readonly protocol: number; readonly groups: number };
-  /** Of a file; 0o666 by default. */
+  /** The mode of a socket file or FIFO. Default 0o666. */
   readonly mode?: number;
   /** 4096 by default. */
   readonly backlog?: number;
   /** In place of TCP or UDP. */
   readonly protocol?: "sctp" | "udplite";
   /**
-   * A socket's options by their names in socket(7), ip(7), ipv6(7), netlink(7) and tcp(7), and `F_SETPIPE_SZ` of a FIFO
-   * (fcntl(2)), set in this order. Without SO_BINDTODEVICE and IPV6_V6ONLY there is no socket; of others that the kernel
-   * refuses `Listener.refusedOptions` tells.
+   * Socket options by their names in socket(7), ip(7), ipv6(7), netlink(7) and tcp(7), or
+   * `F_SETPIPE_SZ` for a FIFO, applied in order. Failure to set SO_BINDTODEVICE or IPV6_V6ONLY is
+   * fatal. Other failures are listed in `Listener.refusedOptions`.
    */
   readonly options?: Readonly<Record<string, number | string>>;
-  /** Of a special file; it is only read without. */
+  /** Opens a special file for writing too. Default: read-only. */
   readonly writable?: boolean;
-  /** The most of a message queue that is made; the kernel's own bounds without. */
+  /** The limits of a new message queue. Default: the kernel's. */
   readonly queue?: { readonly messages: number; readonly messageBytes: number };
-  /** The network that a socket is made in, such as a path below /run/netns; else that of the runtime. */
+  /** The network namespace for the socket, such as a path in /run/netns. Default: the runtime's. */
   readonly networkNamespace?: string;
 }
 
 /** A connection that the runtime holds, to hand to a process (`ProcessSpec.listeners`). */
 export interface Connection {
   readonly id: string;
-  /** Who has come: a process of this machine (0 and the overflow user where it cannot be told), or an address. */
+  /**
+   * The remote address, or the local peer process. An unknown process has PID 0 and the overflow
+   * UID.
+   */
   readonly peer:
     | { readonly family: "unix"; readonly pid: number; readonly uid: number }
     | {
@@ -66,28 +69,30 @@ export interface Connection {
         readonly localCid: number;
         readonly localPort: number;
       };
-  /** Processes that have it keep it. */
+  /** Closes the runtime's copy. Processes that received the connection keep it. */
   close(): Promise<void>;
 }
 
 /** A listener that the runtime holds. */
 export interface Listener {
   readonly id: string;
-  /** Where a port was asked for: the one that it has. */
+  /** The bound port, for a listener that has one. */
   readonly port: number;
-  /** Options that it has not got, each with the kernel's reason: `TCP_CONGESTION: No such file or directory`. */
+  /**
+   * Options that the kernel rejected, with reasons: `TCP_CONGESTION: No such file or directory`.
+   */
   readonly refusedOptions: readonly string[];
-  /** Calls back once, when a connection or data waits; again only when armed again. */
+  /** Calls back once when a connection or data is pending. Arm it again for the next event. */
   arm(
     incoming: () => void,
     options?: {
-      /** What waits already is dropped. */
+      /** Discards pending connections and data. */
       readonly flush?: boolean;
     },
   ): Promise<void>;
-  /** Takes the connection that waits; undefined where it has gone again. */
+  /** Accepts a pending connection. Resolves to undefined if there is none. */
   accept(): Promise<Connection | undefined>;
   close(): Promise<void>;
-  /** Called when the runtime has lost it: nobody listens there any more. */
+  /** Called if the runtime loses the listener, which is then closed. */
   onLost: (() => void) | undefined;
 }

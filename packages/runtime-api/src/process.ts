@@ -1,30 +1,32 @@
 import type { ContainerSpec } from "./container.js";
 import type { Protection } from "./protection.js";
 
-/** How the kernel shares out processors and disks (sched(7), ioprio_set(2)). */
+/** CPU and I/O scheduling settings (sched(7), ioprio_set(2)). */
 export interface Scheduling {
   readonly policy?: "other" | "batch" | "idle" | "fifo" | "rr";
-  /** Of `fifo` and `rr`, from 1 to 99. */
+  /** For `fifo` and `rr`: 1 to 99. */
   readonly priority?: number;
-  /** Its children are scheduled as usual. */
+  /** Resets the policy in child processes. */
   readonly resetOnFork?: boolean;
   /** Numbers of the processors that it may run on. */
   readonly processors?: readonly number[];
-  /** Which nodes of a NUMA machine its memory is taken from (set_mempolicy(2)). */
+  /** The NUMA memory policy (set_mempolicy(2)). */
   readonly memoryPolicy?: {
     readonly mode: "default" | "preferred" | "bind" | "interleave" | "local";
     readonly nodes: readonly number[];
   };
   readonly ioClass?: "none" | "realtime" | "best-effort" | "idle";
-  /** From 0, the first, to 7. */
+  /** From 0 (highest) to 7. */
   readonly ioPriority?: number;
   readonly timerSlackNs?: number;
 }
 
-/** Where a process writes to in place of `Sandbox.onOutput`. */
+/** A file that receives a process's output in place of `Sandbox.onOutput`. */
 export interface OutputFile {
   readonly path: string;
-  /** `overwrite` begins at the file's start and cuts nothing; a `terminal` is there and is one, or it fails. */
+  /**
+   * `overwrite` writes from the start without truncating. `terminal` requires an existing terminal.
+   */
   readonly open: "append" | "truncate" | "overwrite" | "terminal";
 }
 
@@ -33,7 +35,7 @@ export interface HeldDescriptor {
   readonly listener: string;
 }
 
-/** What to execute, as whom, and with what; what is absent is as the runtime itself has it. See systemd.exec(5). */
+/** A process to execute. Absent settings are inherited from the runtime. See systemd.exec(5). */
 export interface ProcessSpec {
   /** Absolute, or a bare name to find in PATH. */
   readonly path: string;
@@ -62,14 +64,14 @@ export interface ProcessSpec {
   readonly group?: string;
   readonly supplementaryGroups?: readonly string[];
   /**
-   * What its user and its group leave in shared memory, semaphores and message queues goes with the last sandbox in
-   * which such a user, or group, has run. Root's stays.
+   * Removes the IPC objects of the process's user and group when the last sandbox that used them is
+   * deleted. Root's objects are kept.
    */
   readonly removesIpc?: boolean;
   readonly umask?: number;
   readonly nice?: number;
   readonly scheduling?: Scheduling;
-  /** From -1000 (never killed for want of memory) to 1000 (first). */
+  /** From -1000 (never OOM-killed) to 1000 (killed first). */
   readonly oomScoreAdjust?: number;
   /** Starts with SIGPIPE ignored, as systemd's services do. */
   readonly ignoreSigpipe?: boolean;
@@ -88,51 +90,54 @@ export interface ProcessSpec {
      * away, or fails.
      */
     | { readonly terminal: string; readonly taken: "wait" | "force" | "fail" };
-  /** `stdin`: the same as that. */
+  /** `stdin` uses the same file as standard input. */
   readonly stdout?: OutputFile | HeldDescriptor | "stdin";
-  /** The same file as `stdout` is opened once for both. */
+  /** If it is the same file as `stdout`, the file is opened only once. */
   readonly stderr?: OutputFile | HeldDescriptor | "stdin";
-  /** A terminal that is put in order before the process starts, and when its sandbox goes. */
+  /** A terminal to reset before the process starts and when its sandbox is deleted. */
   readonly terminal?: {
     readonly path: string;
-    /** Whoever has it loses it. */
+    /** Disconnects all clients of the terminal. */
     readonly hangsUp?: boolean;
-    /** Its modes are the usual ones again. */
+    /** Restores the default terminal modes. */
     readonly resets?: boolean;
-    /** Nothing is left on its screen; a virtual one that nobody looks at goes. */
+    /** Clears the screen, and deallocates an inactive virtual terminal. */
     readonly clears?: boolean;
     readonly rows?: number;
     readonly columns?: number;
   };
-  /** It is noted as a login, and its end after it (utmp(5)); not in a container. */
+  /** Records the login and logout in utmp(5). Not supported in a container. */
   readonly login?: {
     readonly id: string;
-    /** `user`: by the name of its user. */
+    /** `user` records the name of the process's user. */
     readonly as: "init" | "login" | "user";
-    /** Its path; "" for none. */
+    /** The terminal's path, or "" for none. */
     readonly terminal: string;
   };
   readonly limits?: Readonly<Record<string, { readonly soft: number; readonly hard: number }>>;
   /** Listeners, connections and kept descriptors to hand over as descriptors 3 and up, in this order, with LISTEN_FDS and LISTEN_PID. */
   readonly listeners?: readonly string[];
-  /** The sockets of them do not block (O_NONBLOCK). */
+  /** Sets O_NONBLOCK on the passed sockets. */
   readonly nonBlocking?: boolean;
-  /** Variables in which it finds its own PID; not in a container. */
+  /** Variables to set to the process's own PID. Not supported in a container. */
   readonly pidVariables?: readonly string[];
   /**
-   * `exec` resolves when `executed` does, which saves an exchange for those who wait for both; should
-   * the set-up take long, it does not wait for that.
+   * Makes `exec` resolve together with `executed`, which saves a round trip. If setup is slow,
+   * `exec` resolves earlier.
    */
   readonly untilExecuted?: boolean;
-  /** Ready to execute, it waits for SIGCONT, but no longer than this; not in a container. */
+  /** Waits up to this long for SIGCONT before execve. Not supported in a container. */
   readonly waitsMs?: number;
-  /** It mounts and unmounts what automounts wait for: none has it wait, too. Not in a container. */
+  /**
+   * The process does not block on automount points, so it can mount and unmount them. Not supported
+   * in a container.
+   */
   readonly passesAutomounts?: boolean;
-  /** Told again of the process to the one who adopts it ({@link AdoptedProcess}). */
+  /** A label that is returned on adoption ({@link AdoptedProcess}). */
   readonly tag?: string;
 }
 
-/** How a process ended (wait(2)); `signal` by its name, such as SIGTERM. */
+/** A process's exit status (wait(2)). `signal` is a name such as SIGTERM. */
 export type ProcessExit =
   | { readonly type: "exited"; readonly code: number }
   | { readonly type: "signaled"; readonly signal: string; readonly coreDumped: boolean };
@@ -152,7 +157,7 @@ export interface RunningProcess {
   readonly exited: Promise<ProcessExit>;
 }
 
-/** A process that an earlier user of the runtime started; it may have ended since. */
+/** A process that an earlier client of the runtime started. It may have exited since. */
 export interface AdoptedProcess extends RunningProcess {
   readonly tag: string;
 }

@@ -1,6 +1,6 @@
 /**
- * What a process sees of the file system in place of the machine's. Rules are applied in their order;
- * one for a path inside another's comes after that.
+ * A change to a process's view of the file system. Rules are applied in order, and a rule for a
+ * path must follow those for its parents.
  */
 export type MountRule =
   /** With all that is below; what is below and stays as it is has a `keep`. */
@@ -31,68 +31,70 @@ export type MountRule =
   /** A /dev with nothing but null, zero, full, random, urandom and terminals. */
   | { readonly kind: "devices" };
 
-/** What becomes of a system call: `kill` ends the process, a number is the error that it gets. */
+/**
+ * The action for a system call: `kill` terminates the process, and a number is the errno to return.
+ */
 export type CallOutcome = "allow" | "log" | "kill" | number;
 
-/** Holds when an argument, taken as 32 bits, is one of the values; with `not`, when it is none. */
+/** Matches if an argument, as 32 bits, is one of the values. `not` inverts the test. */
 export interface ArgumentTest {
   /** Counted from 0. */
   readonly argument: number;
-  /** The bits that count; all when absent. */
+  /** The bits to compare. Default: all. */
   readonly mask?: number;
   readonly values: readonly number[];
   readonly not?: boolean;
 }
 
-/** What becomes of some calls, where all of the tests hold. */
+/** The action for some system calls, if all tests match. */
 export interface SystemCallRule {
-  /** Names as in syscalls(2); those that an architecture does not have do not count there. */
+  /** Names from syscalls(2). Names that an architecture lacks are ignored there. */
   readonly calls: readonly string[];
   readonly outcome: CallOutcome;
   readonly when?: readonly ArgumentTest[];
 }
 
-/** Of several rules for a call the first that applies counts. */
+/** A seccomp filter. The first matching rule applies. */
 export interface SystemCallFilter {
   readonly rules: readonly SystemCallRule[];
-  /** Of calls without a rule. Where it refuses them, those that are not known get ENOSYS. */
+  /** The action for calls without a rule. If it denies them, unknown calls return ENOSYS. */
   readonly otherwise: CallOutcome;
 }
 
-/** What a process is kept from, beside its user and limits. */
+/** A process's sandboxing settings, in addition to its user and limits. */
 export interface Protection {
-  /** Neither setuid programs nor file capabilities give it more than it has. */
+  /** Prevents gaining privileges through setuid programs or file capabilities. */
   readonly noNewPrivileges?: boolean;
-  /** Names such as `CAP_KILL` that it and its children can ever have; all when absent. */
+  /** The capability bounding set, as names such as `CAP_KILL`. Default: all. */
   readonly capabilities?: readonly string[];
-  /** Taken out of those. */
+  /** Capabilities to remove from the bounding set. */
   readonly droppedCapabilities?: readonly string[];
   /** Capabilities that it has although its user is not root. */
   readonly ambientCapabilities?: readonly string[];
   /**
-   * Namespaces of its own; `mounts` comes with mount rules. All processes of the sandbox that ask for a `network` or
-   * `ipc` have the same, for as long as the sandbox is there. One that is `joined` comes first.
+   * Private namespaces. Mount rules imply `mounts`. All processes of a sandbox share one private
+   * `network` and `ipc` namespace for its lifetime. A `joined` namespace takes precedence.
    */
   readonly namespaces?: readonly ("network" | "ipc" | "uts" | "mounts")[];
   /** Paths of namespaces that it joins, such as those below /run/netns. */
   readonly joined?: Readonly<Partial<Record<"network" | "ipc", string>>>;
-  /** A session keyring of its own, or one that has the user's linked; else that of the runtime. */
+  /** A private session keyring, or one linked to the user's keyring. Default: the runtime's. */
   readonly keyring?: "private" | "shared";
-  /** It sees root and its own user alone, and has no rights outside of that. */
+  /** Uses a user namespace that maps only root and the process's user, without host privileges. */
   readonly ownUsers?: boolean;
   /** Names such as `noroot` and `keep-caps-locked`; see capabilities(7). */
   readonly secureBits?: readonly string[];
   readonly mounts?: readonly MountRule[];
   /**
-   * It has mounts of its own, and sees those that the machine gets later (`slave`) or not; without this, a process
-   * that has them sees them and passes them on to namespaces that it makes itself.
+   * Uses a private mount namespace, and sets whether it receives later host mounts (`slave`). By
+   * default, a private mount namespace receives them and propagates them to namespaces that the
+   * process creates.
    */
   readonly propagation?: "slave" | "private";
-  /** Of several filters the strictest answer counts. */
+  /** If several filters match, the strictest action applies. */
   readonly systemCalls?: readonly SystemCallFilter[];
   /**
-   * Architectures such as `x86` whose system calls it may make beside the machine's own; all when
-   * absent.
+   * Allowed system call architectures in addition to the native one, such as `x86`. Default: all.
    */
   readonly architectures?: readonly string[];
 }

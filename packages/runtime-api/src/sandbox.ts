@@ -1,42 +1,45 @@
 import type { ResourceLimits, SliceSpec } from "./limits.js";
 import type { AdoptedProcess, ProcessSpec, RunningProcess } from "./process.js";
 
-/** What a unit's processes share: their cgroup, limits and (for a container) root filesystem. */
+/**
+ * The settings that a unit's processes share: cgroup, limits and, for a container, root file
+ * system.
+ */
 export interface SandboxSpec extends ResourceLimits {
   /** Unique on the machine while it lives: the unit's name. */
   readonly id: string;
   /** A directory: the unit runs in a container with this root filesystem. */
   readonly rootDirectory?: string;
-  /** Make a notify socket; its path is `Sandbox.notifySocket`. */
+  /** Creates a notify socket at `Sandbox.notifySocket`. */
   readonly notify: boolean;
-  /** The slices that it is in, outermost first; their limits hold for all that is in them. */
+  /** The enclosing slices, outermost first. Their limits apply to everything inside them. */
   readonly slices?: readonly SliceSpec[];
-  /** Where the kernel kills one of its processes for want of memory, it kills all: cgroup v2 alone can. */
+  /** An OOM kill of one process kills all of them. Needs cgroup v2. */
   readonly oomKillsAll?: boolean;
   /**
-   * Its processes may make cgroups below their own, which belongs to the user that they run as. These controllers of
-   * cgroup v2, such as `memory`, are there for them.
+   * Delegates the cgroup to the processes' user, with these cgroup v2 controllers, such as
+   * `memory`.
    */
   readonly delegated?: readonly string[];
   /** Its processes may use a real-time scheduling policy, which some kernels refuse in a cpu cgroup. */
   readonly realTime?: boolean;
-  /** It runs under the lease that the runtime is told of, and never longer. */
+  /** The sandbox is killed when the runtime's lease expires. */
   readonly leased?: boolean;
   /**
-   * Where processes of sandboxes with the same name here have a network or IPC of their own
-   * (`Protection.namespaces`), it is the same for all. Without cgroups each sandbox has its own.
+   * Sandboxes with the same group share their private network and IPC namespaces
+   * (`Protection.namespaces`). Without cgroups, each sandbox has its own.
    */
   readonly namespaceGroup?: string;
 }
 
-/** A piece of output as it came, not split into lines. */
+/** A chunk of raw output, not split into lines. */
 export interface OutputChunk {
   readonly stream: "stdout" | "stderr";
   readonly pid: number;
   readonly data: Uint8Array;
 }
 
-/** What all processes of a sandbox use: CPU microseconds since it was made, bytes and tasks now. */
+/** A sandbox's total CPU time in microseconds, and its current memory and task count. */
 export interface ResourceUsage {
   readonly cpuUsec: number;
   readonly memoryBytes: number;
@@ -46,38 +49,39 @@ export interface ResourceUsage {
 /** A descriptor that a process has sent with a notification; the runtime holds it. */
 export interface SentDescriptor {
   /**
-   * Keeps it for whatever runs in a sandbox of this `id` later (`Runtime.keptDescriptors`); false where
-   * the same one is kept already. `untilHungUp`: it goes when its other end does.
+   * Stores the descriptor for later sandboxes with this `id` (`Runtime.keptDescriptors`). Returns
+   * false for a duplicate. With `untilHungUp`, it is dropped when the other end closes.
    */
   keep(name: string, untilHungUp: boolean): Promise<boolean>;
-  /** Does nothing to one that is kept. */
+  /** Closes the descriptor, unless it has been stored. */
   close(): void;
 }
 
-/** One that is kept: hand it to a process by its `id` ({@link ProcessSpec.listeners}). */
+/** A stored descriptor. Pass its `id` in {@link ProcessSpec.listeners}. */
 export interface KeptDescriptor {
   readonly id: string;
   readonly name: string;
   close(): void;
 }
 
-/** A place for the processes of one unit: they are limited, found and killed together, however they fork. */
+/** The processes of one unit. They are limited, listed and killed together, even if they fork. */
 export interface Sandbox {
   readonly id: string;
-  /** What to put in NOTIFY_SOCKET, as seen by the unit's processes. */
+  /** The value for NOTIFY_SOCKET, as the unit's processes see it. */
   readonly notifySocket?: string;
-  /** Of a sandbox that was adopted: its processes, ended ones included, oldest first. */
+  /** For an adopted sandbox: its processes, including exited ones, oldest first. */
   readonly adopted?: readonly AdoptedProcess[] | undefined;
   /** Limits of the specification that this machine cannot enforce: `tasksMax`, `tasksMax of a.slice`. */
   readonly ignoredLimits?: readonly string[];
   /**
-   * Output of every process of the sandbox; not reading it blocks the writer, never grows memory without bound.
-   * A reader that returns a promise gets the next chunk when that has settled.
+   * Receives the output of all processes. Unread output blocks the writer, so memory stays bounded.
+   * If the callback returns a promise, the next chunk waits for it.
    */
   onOutput: ((chunk: OutputChunk) => unknown) | undefined;
   /**
-   * A datagram on the notify socket, split at newlines. `pid` is 0 where the sender cannot be told. The
-   * descriptors that came along are the reader's to close. A returned promise holds back the next datagram.
+   * Receives each notify datagram, split into lines. `pid` is 0 if the sender is unknown. The
+   * callback must close any attached descriptors. If it returns a promise, the next datagram waits
+   * for it.
    */
   onNotify:
     | ((
@@ -86,29 +90,29 @@ export interface Sandbox {
         descriptors?: readonly SentDescriptor[],
       ) => unknown)
     | undefined;
-  /** Called when the last process of the sandbox is gone. */
+  /** Called when the sandbox's last process exits. */
   onEmpty: (() => void) | undefined;
-  /** Called when the OOM killer strikes, where the runtime can tell at once; `oomKilled` tells everywhere. */
+  /** Called on an OOM kill, if the runtime can detect it immediately. `oomKilled` always works. */
   onOomKilled: (() => void) | undefined;
-  /** True when the kernel's OOM killer struck here since the last `exec` of an empty sandbox. */
+  /** Reports whether an OOM kill occurred since the last `exec` into an empty sandbox. */
   oomKilled(): Promise<boolean>;
   exec(spec: ProcessSpec): Promise<RunningProcess>;
-  /** Sends to one process of the sandbox. */
+  /** Sends a signal to one process of the sandbox. */
   signal(pid: number, signal: string): Promise<void>;
-  /** Sends to every process of the sandbox, those that detached included. */
+  /** Sends a signal to every process of the sandbox, including detached ones. */
   signalAll(signal: string): Promise<void>;
   pids(): Promise<readonly number[]>;
   /**
-   * The end of a process that another one of the sandbox left behind, a daemon. Rejects where its
-   * end cannot be told. Absent where none can be.
+   * Waits for an orphaned process, such as a forked daemon, to exit. Rejects if its status is
+   * unavailable. Absent if the runtime cannot watch orphans.
    */
   watch?(pid: number): Promise<Pick<RunningProcess, "pid" | "exited">>;
   /**
-   * The number of a user and group that nobody else has while the sandbox lives: one of those preferred
-   * if it is free, and the same whenever it is asked for. Absent where there can be none.
+   * Allocates a UID and GID that are exclusive for the sandbox's lifetime, using a preferred one if
+   * it is free. Repeated calls return the same ID. Absent if dynamic users are not supported.
    */
   lendUser?(name: string, preferred: readonly number[]): Promise<number>;
   stats(): Promise<ResourceUsage>;
-  /** Kills what is left and removes cgroup, socket and bundle. */
+  /** Kills the remaining processes and removes the cgroup, socket and bundle. */
   delete(): Promise<void>;
 }

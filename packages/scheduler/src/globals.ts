@@ -2,9 +2,9 @@ import { Scheduler } from "./scheduler.js";
 import type { ClusterState, Machine, UnitJob } from "./types.js";
 
 /**
- * The names of the global units that must run on the machine, sorted: those that are wanted, whose
- * MachineMetadata= it meets, for which there is room, and that conflict neither with a unit that is
- * placed there nor with a global unit that comes before them by name. None on a machine that leaves.
+ * Returns the sorted names of the global units that must run on the machine. Such a unit is not
+ * inactive, matches the machine's metadata, fits, and conflicts with no placed unit or global unit
+ * that sorts before it. A `leaving` machine has none.
  *
  * @example
  * ```ts

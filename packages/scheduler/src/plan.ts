@@ -2,14 +2,14 @@ import { Scheduler } from "./scheduler.js";
 import type { ClusterState, ExplainedPlan, MachineVerdict } from "./types.js";
 
 /**
- * What has to change so that every wanted unit runs where it may, and nothing else: fleet's rules,
- * then room, then the machine that the unit and the strategy prefer, ties by machine ID. Pure and
- * deterministic: the order of the input does not matter, and the plan of a cluster to which its
- * plan was applied is empty. It is the definition of what a {@link Scheduler} tells.
+ * Returns the actions needed to place every wanted unit and remove all others. It applies fleet's
+ * constraints, then capacity, then preferences, and breaks ties by machine ID. It is pure and
+ * independent of input order. After a plan is applied, the next is empty. A {@link Scheduler}
+ * returns the same plans.
  *
- * Actions come in an order in which each is safe by itself: first all that ends, followers before
- * those whom they name in MachineOf=, then all that begins, the other way round. Global units are
- * not in a plan: see `globalUnitsFor`.
+ * The actions are safe to apply in order. Unschedule actions come first, MachineOf= followers
+ * before their leaders; then schedule actions, leaders first. Global units are not included; see
+ * `globalUnitsFor`.
  *
  * @example
  * ```ts
@@ -24,7 +24,7 @@ export function plan(state: ClusterState): ExplainedPlan {
 }
 
 /**
- * What speaks for and against running the unit on each machine: see {@link Scheduler.explain}.
+ * Evaluates each machine for a unit; see {@link Scheduler.explain}.
  *
  * @example
  * ```ts

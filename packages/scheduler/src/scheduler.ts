@@ -28,11 +28,9 @@ interface Outcome extends Assignment {
 }
 
 /**
- * A cluster that is followed through its changes: it takes what has become different and tells what
- * should be done, in a time that depends on the changes and on what waits, not on the size of the
- * cluster. Its plan is always that of {@link plan} for the same state, whatever led there.
- *
- * A plan changes nothing here: what of it was carried out is told like every other change.
+ * An incremental scheduler. Its cost depends on the changes and the pending units, not on the size
+ * of the cluster. Its plan always equals that of {@link plan} for the same state. Planning does not
+ * change its state: report the actions that were carried out like any other change.
  *
  * @example
  * ```ts
@@ -56,24 +54,24 @@ export class Scheduler {
     this.#scheduling = { cluster, preference, candidates: new Candidates(cluster) };
   }
 
-  /** A session that was told of everything in `state`. */
+  /** Creates a session from a complete state. */
   static of(state: ClusterState): Scheduler {
     const scheduler = new Scheduler({ strategy: state.strategy });
     scheduler.#base.begin(state);
     return scheduler;
   }
 
-  /** Takes what has become different. What is told again and is the same costs a comparison. */
+  /** Applies changes. An unchanged entry costs one comparison. */
   apply(changes: Changes): void {
     if (this.#base.apply(changes)) this.#plan = undefined;
   }
 
-  /** As `apply` of the placements that the actions lead to. */
+  /** Applies the placements that result from the actions. */
   applyActions(actions: readonly Action[]): void {
     if (this.#base.apply({ placements: placementsOf(actions) })) this.#plan = undefined;
   }
 
-  /** What has to change so that every wanted unit runs where it may, and nothing else. */
+  /** Returns the actions needed to place every wanted unit and remove all others. */
   plan(): Plan {
     this.#plan ??= this.#try(({ waiting, reasons }) => ({
       actions: actions(this.#base, reasons),
@@ -82,15 +80,17 @@ export class Scheduler {
     return this.#plan;
   }
 
-  /** Who waits once the plan was carried out, by name, and why each machine refuses. */
+  /**
+   * Returns the units that remain pending after the plan, sorted by name, with each machine's
+   * refusal.
+   */
   unplaced(): readonly Unplaced[] {
     return this.#try(({ waiting }) => explainUnplaced(sortedByName(waiting), this.#scheduling));
   }
 
   /**
-   * For every machine, by ID: everything that speaks against running the unit there, or nothing.
-   * What holds no longer (a unit that has to leave its machine) does not count; the unit itself
-   * counts as not placed. Empty when there is no unit of that name.
+   * Returns every reason why each machine, sorted by ID, cannot run the unit. The unit counts as
+   * not placed, and units that must be evicted are ignored. Empty for an unknown unit.
    */
   explain(unit: string): readonly MachineVerdict[] {
     const node = this.#base.cluster.units.byName.get(unit);
@@ -114,10 +114,10 @@ export class Scheduler {
   }
 
   /**
-   * Moves of units that run well where they are, to even out the cluster (or, when it packs, to
-   * empty machines): at most `maxMoves`, each an unschedule and a schedule. Who leaves goes where the plan
-   * puts it once all of them have left. Nothing while the plan itself has something to do. No plan ever
-   * holds such moves.
+   * Returns up to `maxMoves` moves that even out the load or, with `pack`, empty machines. Each
+   * move is an unschedule and a schedule action. Targets are where the plan would put the units
+   * after all have been unscheduled. Empty while `plan()` has actions. A plan never contains such
+   * moves.
    */
   rebalance(maxMoves: number): readonly Action[] {
     let leaving = this.#moves("rebalanced", () =>
@@ -142,10 +142,10 @@ export class Scheduler {
   }
 
   /**
-   * Moves of units off the machines that are `draining`, each an unschedule and a schedule: so many
-   * that no more than `atOnce` units are on their way, when `underWay` are already. Units that
-   * MachineOf= ties together move together, however many they are; who has nowhere to go stays.
-   * Nothing while the plan itself has something to do. No plan ever holds such moves.
+   * Returns moves off `draining` machines, so that at most `atOnce` are in progress, including the
+   * `underWay` that already are. Each move is an unschedule and a schedule action. A MachineOf=
+   * group moves together regardless of its size. A unit that fits nowhere else stays. Empty while
+   * `plan()` has actions. A plan never contains such moves.
    */
   drain(atOnce: number, underWay = 0): readonly Action[] {
     return this.#moves("the machine is drained", () => drain(atOnce, underWay, this.#scheduling));

@@ -1,9 +1,9 @@
 import type { FleetSection } from "@flotilla/units";
 
-/** What is wanted of a unit, in fleet's words: no machine, a machine, or to run there. */
+/** A unit's desired state, as in fleet: unscheduled, scheduled, or scheduled and running. */
 export type DesiredState = "inactive" | "loaded" | "launched";
 
-/** Amounts that machines have and units ask for. */
+/** A machine's capacity or a unit's request. */
 export interface Resources {
   /** Thousandths of a CPU. */
   readonly cpu: number;
@@ -13,51 +13,51 @@ export interface Resources {
   readonly tasks: number;
 }
 
-/** What a unit asks of its machine. */
+/** A unit's resource requests. */
 export interface UnitRequests extends Partial<Resources> {
   /**
-   * A share of the CPUs when they are scarce, as CPUWeight= has it. It keeps the unit from no machine, but machines
-   * that have much of it already count as fuller: 10,000, the most that a unit can have, as one CPU.
+   * A relative CPU share, as in CPUWeight=. It never excludes a machine, but counts towards the
+   * machine's utilisation, with the maximum of 10,000 as one CPU.
    */
   readonly cpuWeight?: number;
 }
 
 /**
- * Which of the machines that can run a unit gets it, when the unit itself prefers none:
+ * How to choose among machines that the unit prefers equally:
  *
- * - `least-units`: fleet's rule, the fewest units first, whatever they ask for
- * - `spread`: the least filled first
- * - `pack`: the fullest that has room first, so that few machines are used
+ * - `least-units`: the fewest units, regardless of their requests, as in fleet
+ * - `spread`: the lowest utilisation
+ * - `pack`: the highest utilisation, so that few machines are used
  */
 export type Strategy = "least-units" | "spread" | "pack";
 
 /**
- * What a machine does with units:
+ * Whether a machine keeps and accepts units:
  *
- * - `active`: keeps what it has, and takes more
- * - `cordoned`: keeps what it has
- * - `draining`: the same, while `Scheduler.drain` moves its units away, a few at a time
- * - `leaving`: keeps nothing; all its units go at once
+ * - `active`: keeps its units and accepts more
+ * - `cordoned`: keeps its units
+ * - `draining`: like `cordoned`, but `Scheduler.drain` moves its units away in batches
+ * - `leaving`: all its units are evicted immediately
  *
- * Global units run on all but those that leave.
+ * Global units run on all machines that are not `leaving`.
  */
 export type Availability = "active" | "cordoned" | "draining" | "leaving";
 
-/** A machine that is alive; `metadata` is what MachineMetadata=, affinities and spreads look at. */
+/** A live machine. MachineMetadata=, affinities and spreading use `metadata`. */
 export interface Machine {
   readonly id: string;
   readonly metadata: Readonly<Record<string, string>>;
   /** `active` by default. */
   readonly availability?: Availability;
-  /** What units may ask for together; an amount that is absent is without bound. */
+  /** The total that units may request. An absent resource is unlimited. */
   readonly capacity?: Partial<Resources>;
 }
 
-/** A wish, not a demand: machines whose metadata has the pair are taken sooner, or later. */
+/** A preference for or against machines that have this metadata. */
 export interface Affinity {
   readonly key: string;
   readonly value: string;
-  /** −100 to 100; what a machine fulfils adds up. */
+  /** −100 to 100. The weights of all matching affinities are summed. */
   readonly weight: number;
 }
 
@@ -78,16 +78,15 @@ export interface PortClaim {
   readonly ip?: string;
 }
 
-/** A unit with all that decides where it runs. */
+/** A unit and its scheduling inputs. */
 export interface UnitJob {
   readonly name: string;
   readonly desired: DesiredState;
   readonly fleet: FleetSection;
-  /** What has to be free on its machine; nothing by default. */
+  /** The resources that must be free on its machine. Default: none. */
   readonly requests?: UnitRequests;
   /**
-   * 0 to 100, 50 by default. The higher is placed first, and takes the room of lower ones where
-   * there is no other.
+   * 0 to 100, default 50. Higher priorities are placed first and preempt lower ones if necessary.
    */
   readonly priority?: number;
   readonly affinity?: readonly Affinity[];
@@ -96,11 +95,11 @@ export interface UnitJob {
    * then of the second, and so on.
    */
   readonly spread?: readonly string[];
-  /** IDs of machines where it failed too often: it is not tried there as long as they stand here. */
+  /** IDs of machines where the unit failed too often. It is not placed on them. */
   readonly failedOn?: readonly string[];
   /**
-   * A batch unit that did its work. It stays on its machine, where it is in nobody's way, but gets
-   * no other.
+   * A batch unit that has completed. It stays on its machine, blocks no other unit and is not
+   * rescheduled.
    */
   readonly finished?: boolean;
   /** Applies in addition to MachineID=. It has no effect on a global unit. */
@@ -113,24 +112,24 @@ export interface UnitJob {
   readonly ports?: readonly PortClaim[];
 }
 
-/** What is: everything that a decision depends on. Unit names and machine IDs are unique. */
+/** The complete input of a plan. Unit names and machine IDs must be unique. */
 export interface ClusterState {
   readonly machines: readonly Machine[];
   readonly units: readonly UnitJob[];
-  /** Unit name → machine ID, as decided before. */
+  /** The current placements: unit name → machine ID. */
   readonly placements: ReadonlyMap<string, string>;
   /** `least-units` by default. */
   readonly strategy?: Strategy;
 }
 
-/** What has become different: by name, the new value, or undefined for what is no more. */
+/** Changed entries by name. Undefined marks a removal. */
 export interface Changes {
   readonly machines?: ReadonlyMap<string, Machine | undefined>;
   readonly units?: ReadonlyMap<string, UnitJob | undefined>;
   readonly placements?: ReadonlyMap<string, string | undefined>;
 }
 
-/** One step of a plan: a unit gets a machine, or leaves the one that it has. */
+/** One step of a plan: scheduling a unit on a machine, or unscheduling it. */
 export interface Action {
   readonly type: "schedule" | "unschedule";
   readonly unit: string;
@@ -141,7 +140,7 @@ export interface Action {
   readonly after?: readonly string[];
 }
 
-/** Why one machine was not taken. */
+/** The reason why a machine was rejected. */
 export interface Refusal {
   readonly machine: string;
   readonly option:
@@ -159,40 +158,40 @@ export interface Refusal {
   readonly reason: string;
 }
 
-/** A wanted unit that no machine can run, with what speaks against each. */
+/** A wanted unit that no machine can run, with each machine's refusal. */
 export interface Unplaced {
   readonly unit: string;
-  /** One line for people. */
+  /** A one-line summary for users. */
   readonly reason: string;
   readonly refusals: readonly Refusal[];
 }
 
-/** What to do so that every unit is where the rules have it. */
+/** The actions that bring all placements in line with the rules. */
 export interface Plan {
-  /** In order: applied one after another they never break a rule on the way. */
+  /** Applying these in order never violates a constraint. */
   readonly actions: readonly Action[];
   /** Wanted units that have no machine once the actions are done, by name. */
   readonly waiting: readonly string[];
 }
 
-/** A plan that also tells of every waiting unit why it waits. */
+/** A plan with the reason why each pending unit is not placed. */
 export interface ExplainedPlan extends Plan {
   readonly unplaced: readonly Unplaced[];
 }
 
-/** What `explain` says of one machine. */
+/** The result of `explain` for one machine. */
 export interface MachineVerdict {
   readonly machine: string;
-  /** Units there now, global ones counted. */
+  /** The number of units on the machine, including global ones. */
   readonly load: number;
-  /** What is not asked for yet by the units there; Infinity where the machine states no capacity. */
+  /** Unrequested capacity. Infinity if the machine reports no capacity. */
   readonly free: Resources;
-  /** The sum of the weights of the unit's affinities that the machine fulfils. */
+  /** The summed weights of the unit's affinities that the machine matches. */
   readonly affinity: number;
   /** True when the unit is placed on this machine already. */
   readonly current: boolean;
-  /** Everything that speaks against the machine; empty when the unit can run there. */
+  /** Every reason why the machine cannot run the unit. Empty if it can. */
   readonly refusals: readonly Refusal[];
-  /** Among the machines that can run it, 1 for the one that it would get. */
+  /** The machine's rank among those that can run the unit. 1 is the one that would be chosen. */
   readonly choice?: number;
 }

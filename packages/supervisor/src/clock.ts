@@ -1,10 +1,10 @@
-/** Where the supervisor takes its time from; replace it in tests. */
+/** The supervisor's time source. Replace it in tests. */
 export interface Clock {
-  /** Milliseconds since the epoch, by a clock that can be set. */
+  /** Returns the wall clock time, in milliseconds since the epoch. */
   now(): number;
-  /** Milliseconds of a clock that nobody sets. It goes on until the machine's next start. */
+  /** Returns a monotonic time in milliseconds, valid until the machine reboots. */
   steady(): number;
-  /** Calls `run` once after `ms` (any finite number ≥ 0); returns how to cancel. */
+  /** Calls `run` once after `ms` (any finite number ≥ 0). Returns a function that cancels it. */
   setTimer(ms: number, run: () => void): () => void;
 }
 

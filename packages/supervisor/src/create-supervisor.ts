@@ -17,9 +17,9 @@ const SEGMENTS_MAX = 2;
 const UNLOADED_JOURNALS_MAX = 256;
 
 /**
- * Makes a supervisor: systemd's job engine over `options.runtime`. Nothing runs until units are
- * loaded and started; call `shutdown()` (or use `await using`) to stop what does. Where the runtime
- * kept the units of an earlier supervisor that was killed, they are loaded and go on, as they were.
+ * Creates a supervisor on `options.runtime`. Nothing runs until units are loaded and started. Call
+ * `shutdown()`, or use `await using`, to stop them. If the runtime kept the units of an earlier
+ * supervisor, they are adopted in their current state.
  *
  * @example
  * ```ts

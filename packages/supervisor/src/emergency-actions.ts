@@ -3,19 +3,19 @@ import type { UnitSettings } from "./settings/unit-settings.js";
 import type { JobResult, UnitStatus } from "./types.js";
 import type { CoarseChange } from "./unit.js";
 
-/** What a unit has asked to happen to whatever it runs under (systemd.unit(5), `FailureAction=`). */
+/** A system action that a unit has requested (systemd.unit(5), `FailureAction=`). */
 export interface EmergencyAction {
-  /** As it is written there: `-force` leaves out the units' own ends, `-immediate` everything. */
+  /** The action as written. `-force` skips stopping units, and `-immediate` skips all cleanup. */
   readonly action:
     | `${"reboot" | "poweroff"}${"" | "-force" | "-immediate"}`
     | "exit"
     | "exit-force";
   readonly unit: string;
-  /** What has happened, as `unit a.service failed`. */
+  /** The cause, such as `unit a.service failed`. */
   readonly reason: string;
-  /** Of `exit` and `exit-force`: the status to end with, 0 to 255. Without one nobody asked for any. */
+  /** For `exit` and `exit-force`: the requested exit status, 0 to 255, if any. */
   readonly exitStatus?: number;
-  /** Of `reboot` and its kin: what reboot(2) is given. */
+  /** For the reboot actions: the argument to reboot(2). */
   readonly rebootArgument?: string;
 }
 

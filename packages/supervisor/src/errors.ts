@@ -1,4 +1,4 @@
-/** What can go wrong when a supervisor is asked for something; a failing service is a result, not an error. */
+/** The codes of {@link SupervisorError}. A failing service is a job result, not an error. */
 export type SupervisorErrorCode =
   /** No unit of that name is loaded. */
   | "not-found"
@@ -28,7 +28,7 @@ export type SupervisorErrorCode =
 const BRAND = Symbol.for("@flotilla/supervisor.SupervisorError");
 
 /**
- * The one error class of `@flotilla/supervisor`; tell cases apart by `code`.
+ * The error class of `@flotilla/supervisor`. `code` identifies the case.
  *
  * @example
  * ```ts

@@ -2,18 +2,18 @@ import type { ExecCommand } from "@flotilla/units";
 import type { ProcessExit } from "./runtime.js";
 import type { ExecOptions, JobOptions, JobResult, Supervisor } from "./types.js";
 
-/** What `createSupervisor` gives: the supervisor of this package, with what only it can do. */
+/** The supervisor that `createSupervisor` returns, with the methods that only it supports. */
 export interface LocalSupervisor extends Supervisor {
   /** Runs ExecReload=; `invalid` when the unit is not active. */
   reload(name: string, options?: JobOptions): Promise<JobResult>;
   /**
-   * Starts a unit with what it needs, and stops everything else that is loaded, but for slices and
-   * units with IgnoreOnIsolate=yes. The unit has to have AllowIsolate=yes; throws `refused` if not.
+   * Starts a unit and its dependencies, and stops all other units except slices and those with
+   * IgnoreOnIsolate=yes. Throws `refused` unless the unit has AllowIsolate=yes.
    */
   isolate(name: string, options?: { readonly signal?: AbortSignal }): Promise<JobResult>;
   /**
-   * Runs a command in an active service's own surroundings: its user, environment, limits and
-   * container. Resolves to how it ended, or undefined where no such service runs.
+   * Runs a command with an active service's user, environment, limits and container. Resolves to
+   * its exit status, or to undefined if the service is not running.
    */
   exec(name: string, command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined>;
   /**
@@ -27,13 +27,13 @@ export interface LocalSupervisor extends Supervisor {
   /** The newest definition of a loaded unit, as it was given to `load`. */
   content(name: string): string | undefined;
   /**
-   * The loaded units that a stop of this one stops too, by what they say themselves or by what follows from
-   * that: whoever needs a path needs its mount.
+   * Returns the loaded units that stop when this one stops, through explicit or implicit
+   * dependencies. For example, a unit that needs a path depends on its mount.
    */
   stopsWith(name: string): readonly string[];
   /**
-   * Ends this supervisor and lets its units go on, for the next supervisor of the same runtime
-   * directory. Over a runtime that keeps nothing it is `shutdown()`.
+   * Closes this supervisor and leaves its units running for the next one with the same runtime
+   * directory. If the runtime does not support adoption, it acts as `shutdown()`.
    */
   detach(): Promise<void>;
 }

@@ -8,19 +8,25 @@ import type { Runtime } from "./runtime.js";
 export interface JournalSettings {
   /** A unit's journal file is closed at this size, in bytes (8 MiB by default). */
   readonly segmentBytesMax?: number;
-  /** And when its first entry is this old (30 days by default). */
+  /** A file is also closed when its first entry is this old. Default 30 days. */
   readonly segmentMsMax?: number;
   /** Files kept for each unit, the open one included (2 by default). */
   readonly segmentsMax?: number;
-  /** Journals kept of units that are no longer loaded, the newest (256 by default); there may be more for a minute. */
+  /**
+   * The number of journals kept for unloaded units, newest first. Default 256. It can be exceeded
+   * for a minute.
+   */
   readonly unloadedMax?: number;
 }
 
-/** What {@link createSupervisor} needs. */
+/** Options for {@link createSupervisor}. */
 export interface SupervisorOptions {
   /** Runs the units' processes; the supervisor disposes of it in `shutdown()`. */
   readonly runtime: Runtime;
-  /** Holds the journals (`journal/UNIT/`). Made when absent; one supervisor at a time. */
+  /**
+   * The directory for journals (`journal/UNIT/`). Created if missing. One supervisor can use it at
+   * a time.
+   */
   readonly directory: string;
   /** Values of specifiers in place of the machine's own, such as `{ H: "node-1" }`. */
   readonly specifiers?: MachineSpecifiers;
@@ -33,15 +39,15 @@ export interface SupervisorOptions {
    */
   readonly machineEnvironment?: Readonly<Record<string, string>>;
   /**
-   * Units beside the well-known targets that are known to be active without being loaded, such as
-   * `docker.service` of the host: requiring them is no error. What has `has` is asked each time.
+   * Units that count as active without being loaded, such as the host's `docker.service`, in
+   * addition to the boot targets. An object's `has` method is called on each lookup.
    */
   readonly activeUnits?: readonly string[] | { has(unit: string): boolean };
   /**
-   * Asked before a unit leaves its rest, whatever starts it: a caller, another unit or itself. It is for those who
-   * have to tell others first that it runs here, and is called again for each start. Where the answer is no, or there
-   * is none within 30 s, the unit stays as it is and the job ends as `refused`. `signal` aborts once nobody waits for
-   * the answer any more.
+   * Called before every start of an inactive unit, whatever triggered it. Use it to record
+   * elsewhere that the unit runs here. If it denies the start or does not answer within 30 s, the
+   * unit stays inactive and the job's result is `refused`. `signal` aborts when the answer is no
+   * longer needed.
    */
   readonly mayStart?: (unit: string, signal: AbortSignal) => boolean | Promise<boolean>;
   /**
@@ -50,17 +56,21 @@ export interface SupervisorOptions {
    */
   readonly hooks?: readonly PreparationHook[];
   /**
-   * Does what FailureAction=, SuccessAction=, StartLimitAction= and JobTimeoutAction= ask for: ends the supervisor, or
-   * its machine. Without it the units' journals say that nobody does.
+   * Performs FailureAction=, SuccessAction=, StartLimitAction= and JobTimeoutAction=, such as
+   * exiting or rebooting. If absent, journals report these settings as not enforced.
    */
   readonly onEmergencyAction?: (action: EmergencyAction) => void;
   /**
-   * Told when a unit's journal begins to fail, on a full disk, say: what the unit writes is lost until there is room.
+   * Called when writes to a unit's journal start to fail, for example on a full disk. Output is
+   * lost until they succeed again.
    */
   readonly onJournalLoss?: (unit: string, error: unknown) => void;
-  /** After this `shutdown()` kills what has not stopped by itself (120 s by default). */
+  /** The time after which `shutdown()` kills units that have not stopped. Default 120 s. */
   readonly shutdownTimeoutMs?: number;
-  /** Where RandomizedDelaySec= and RuntimeRandomizedExtraSec= take their chance from, from 0 up to 1 (`Math.random` by default). */
+  /**
+   * The random source in [0, 1) for RandomizedDelaySec= and RuntimeRandomizedExtraSec=. Default
+   * `Math.random`.
+   */
   readonly random?: () => number;
   /** The machine's clock by default. */
   readonly clock?: Clock;

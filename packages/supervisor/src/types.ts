@@ -50,7 +50,7 @@ export type SwapSubState =
   | "deactivating-sigterm"
   | "deactivating-sigkill"
   | "failed";
-/** SubState of any unit: those of targets are "dead" and "active", those of timers and paths more. */
+/** The SubState of any unit type. Targets use only "dead" and "active". */
 export type UnitSubState =
   | ServiceSubState
   | MountSubState
@@ -84,7 +84,7 @@ export type ServiceResult =
   | "unmounted"
   | "oom-kill"
   | "exec-condition";
-/** How a job ended. */
+/** The result of a job. */
 export type JobResult =
   | "done"
   | "canceled"
@@ -101,16 +101,16 @@ export type JobResult =
   | "refused";
 
 /**
- * How a request goes with the jobs that are queued already, and what follows from it: as `--job-mode=` of
- * systemctl(1).
+ * How a request interacts with queued jobs and dependencies, as in `systemctl --job-mode=`.
  *
- * - `replace`, the default: jobs that contradict it are canceled
- * - `fail`: it is refused (`conflict`) where there are such
- * - `replace-irreversibly`: and nothing that contradicts it is taken until it is over
- * - `isolate`: everything else stops; for a start alone
- * - `flush`: every other job is canceled
- * - `ignore-requirements`: nothing but the unit itself; `ignore-dependencies`: without waiting for others, too
- * - `triggering`: with the timers, paths and sockets that would start it again; for a stop alone
+ * - `replace` (default): cancels conflicting jobs
+ * - `fail`: throws `conflict` if there are conflicting jobs
+ * - `replace-irreversibly`: like `replace`, and later requests cannot cancel it
+ * - `isolate`: stops all other units; only for a start
+ * - `flush`: cancels all other jobs
+ * - `ignore-requirements`: affects only the unit itself
+ * - `ignore-dependencies`: also ignores ordering
+ * - `triggering`: also stops the timers, paths and sockets that trigger the unit; only for a stop
  */
 export type JobMode =
   | "replace"
@@ -122,9 +122,9 @@ export type JobMode =
   | "ignore-requirements"
   | "triggering";
 
-/** How a job is asked for. */
+/** Options for a job request. */
 export interface JobOptions {
-  /** Ends the waiting alone: the job goes on. */
+  /** Aborts the wait. The job continues. */
   readonly signal?: AbortSignal;
   readonly mode?: JobMode;
 }
@@ -152,7 +152,7 @@ export interface HealthFailure {
   readonly restarts: number;
 }
 
-/** A unit as `systemctl show` would tell it. Times are milliseconds since the epoch. */
+/** A unit's status, as in `systemctl show`. Times are milliseconds since the epoch. */
 export interface UnitStatus {
   readonly name: string;
   readonly description: string;
@@ -162,15 +162,15 @@ export interface UnitStatus {
   readonly result: ServiceResult;
   readonly mainPid: number;
   readonly statusText: string;
-  /** ERRNO= of sd_notify(3): the error that the service told of, by its number in errno(3). */
+  /** The errno(3) number that the service reported with ERRNO= of sd_notify(3). */
   readonly statusErrno?: number;
   readonly exitCode?: number;
   readonly exitSignal?: string;
   readonly restarts: number;
-  /** In `failed` or `inactive`: the unit restarts by itself, `auto-restart` follows at once. */
+  /** In `failed` or `inactive`: true if the unit is about to enter `auto-restart`. */
   readonly willRestart?: boolean;
   readonly stateChangedAt: number;
-  /** Of a timer: when it elapses next. */
+  /** For a timer: its next elapse. */
   readonly nextTriggerAt?: number;
   readonly memoryBytes?: number;
   readonly tasks?: number;
@@ -184,7 +184,9 @@ export interface UnitStatus {
   readonly healthCheck?: ContainerHealthCheck;
   /** See `LocalSupervisor.reportUnhealthy`. */
   readonly healthFailure?: HealthFailure;
-  /** The template that it was made of for one connection (Accept=yes); it goes when that is over. */
+  /**
+   * For a per-connection instance (Accept=yes): its template. The instance is unloaded afterwards.
+   */
   readonly ofTemplate?: string;
 }
 
@@ -206,55 +208,57 @@ export interface JournalEntry {
 }
 
 export interface JournalOptions {
-  /** The last so many entries; all kept when absent. */
+  /** Returns only this many of the latest entries. Default: all. */
   readonly lines?: number;
   readonly afterCursor?: number;
   readonly sinceMs?: number;
   /** Only entries of this priority and more important ones, which have lower numbers. */
   readonly priority?: number;
-  /** Go on with new entries until `signal` aborts. */
+  /** Keeps yielding new entries until `signal` aborts. */
   readonly follow?: boolean;
   readonly signal?: AbortSignal;
 }
 
-/** One machine's units. `createSupervisor(options)` makes it. */
+/** Manages the units of one machine. See `createSupervisor`. */
 export interface Supervisor extends AsyncDisposable {
-  /** Adds or replaces a unit's definition. A running unit keeps running on the old one until restarted. */
+  /** Adds or replaces a unit's definition. Running processes are not restarted. */
   load(name: string, content: string): Promise<UnitStatus>;
   /**
-   * Stops the unit if needed and forgets it, its journal kept until rotated. Rejects with `conflict` for a
-   * mount or swap that is in use: it stays, active and loaded.
+   * Stops the unit if needed and removes it. Its journal is kept until rotated. Rejects with
+   * `conflict` for a mount or swap that is in use, which stays active and loaded.
    */
   unload(name: string): Promise<void>;
-  /** Starts with everything it requires and wants; resolves when the job ended. */
+  /** Starts the unit and its dependencies. Resolves when the job finishes. */
   start(name: string, options?: JobOptions): Promise<JobResult>;
   stop(name: string, options?: JobOptions): Promise<JobResult>;
   restart(name: string, options?: JobOptions): Promise<JobResult>;
   /** Clears `failed` and the start limit. */
   resetFailed(name: string): void;
   status(name: string): Promise<UnitStatus | undefined>;
-  /** Without resource usage: cheap. */
+  /** Returns the status of all units, without resource usage, which is expensive to read. */
   list(): readonly UnitStatus[];
   journal(name: string, options?: JournalOptions): AsyncIterable<JournalEntry>;
-  /** Every change of state, in order; returns how to stop listening. */
+  /** Calls the listener on every state change, in order. Returns a function that unsubscribes. */
   onChange(listener: (status: UnitStatus) => void): () => void;
   /** Stops all units in reverse order and releases the runtime. */
   shutdown(): Promise<void>;
 }
 
-/** How a command is run beside a service. */
+/** Options for running a command in a service's environment. */
 export interface ExecOptions {
-  /** Kills it when it aborts. */
+  /** Kills the command when aborted. */
   readonly signal: AbortSignal;
-  /** Path of a file or FIFO that it reads; there is nothing to read without. */
+  /** The path of a file or FIFO for standard input. Default: no input. */
   readonly stdin?: string;
-  /** Paths of files or FIFOs that it writes to; what it prints is dropped without. */
+  /** Paths of files or FIFOs for output. By default, output is discarded. */
   readonly stdout?: string;
   readonly stderr?: string;
-  /** In place of those three a terminal that nobody else has, and what kind it is ($TERM). */
+  /** An unused terminal and its type ($TERM), in place of the three streams. */
   readonly terminal?: { readonly path: string; readonly kind: string };
-  /** Called once it runs, with what sends it a signal such as `SIGINT`. */
+  /**
+   * Called when the command has started, with a function that sends it a signal such as `SIGINT`.
+   */
   readonly onStarted?: (send: (signal: string) => void) => void;
-  /** Called where it cannot be started, with the reason. */
+  /** Called with the reason if the command cannot be started. */
   readonly onFailed?: (reason: string) => void;
 }

@@ -171,8 +171,8 @@ function splitOnce(field: string): readonly [name: string, value: string] {
 }
 
 /**
- * Why a unit whose file has no errors cannot be run by any supervisor of this package, as it would say when it
- * is loaded; undefined where one can. A template is judged as its instances are.
+ * Returns the reason why this package's supervisors refuse a valid unit, or undefined if it is
+ * supported. A template is checked like its instances.
  */
 export function whyUnsupported(
   { name, prefix, type, isTemplate }: UnitName,

@@ -1,8 +1,8 @@
 import type { Diagnostic } from "./types.js";
 
 /**
- * One diagnostic for a terminal: `web.service:3:5: error: … [bad-value]`, with the line and a mark
- * under the place when the source is given, and the hint below.
+ * Formats a diagnostic for a terminal: `web.service:3:5: error: … [bad-value]`, followed by the
+ * marked source line if `source` is given, and the hint.
  *
  * @example
  * ```ts

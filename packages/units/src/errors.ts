@@ -1,4 +1,4 @@
-/** What the throwing functions of this package can report. Unit files themselves never throw. */
+/** The codes of {@link UnitsError}. Problems in unit files are diagnostics, not errors. */
 export type UnitsErrorCode =
   /** Not a unit name: too long, a forbidden character, an unknown type. */
   | "invalid-name"
@@ -22,7 +22,7 @@ export type UnitsErrorCode =
 const BRAND = Symbol.for("@flotilla/units.UnitsError");
 
 /**
- * The one error class of `@flotilla/units`; tell cases apart by `code`. `hint` says how to mend it.
+ * The error class of `@flotilla/units`. `code` identifies the case, and `hint` suggests a fix.
  *
  * @example
  * ```ts
@@ -34,7 +34,7 @@ const BRAND = Symbol.for("@flotilla/units.UnitsError");
 export class UnitsError extends Error {
   readonly code: UnitsErrorCode;
   readonly hint: string | undefined;
-  /** What was meant, where that is clear. */
+  /** The corrected text, if it is unambiguous. */
   readonly replacement: string | undefined;
 
   constructor(

@@ -3,14 +3,14 @@ import type { ContainerSection } from "./container/types.js";
 import type { SecretUse } from "./quadlet/types.js";
 import type { IngressRule } from "./values/ingress-rule.js";
 
-/** Where in a text: 1-based physical line and column (UTF-16 units), 0-based offset. */
+/** A position: 1-based physical line and column (UTF-16 units), and 0-based offset. */
 export interface Position {
   readonly line: number;
   readonly column: number;
   readonly offset: number;
 }
 
-/** A stretch of a file; `end` is behind its last character. */
+/** A range in a file. `end` is exclusive. */
 export interface Span {
   readonly start: Position;
   readonly end: Position;
@@ -19,15 +19,15 @@ export interface Span {
 /** `error`: the unit is refused; `warning`: a line is ignored or misread; `info`: advice. */
 export type Severity = "error" | "warning" | "info";
 
-/** Something to tell about a unit file. Errors make systemd refuse the unit; warnings are ignored by it. */
+/** A problem in a unit file. systemd refuses a unit with errors, and tolerates warnings. */
 export interface Diagnostic {
   /** Stable, kebab-case: "unknown-key", "bad-value", "missing-exec-start", … */
   readonly code: string;
   readonly severity: Severity;
   readonly message: string;
-  /** How to mend it. */
+  /** How to fix the problem. */
   readonly hint?: string;
-  /** What should stand at `span` instead, where that is clear: editors offer it. */
+  /** The corrected text for `span`, if it is unambiguous. Editors offer it as a quick fix. */
   readonly replacement?: string;
   readonly file: string;
   readonly span: Span;
@@ -43,7 +43,7 @@ export interface Assignment {
   readonly valueSpan: Span;
 }
 
-/** What names of units end in, behind the last dot. */
+/** The unit type suffixes. */
 export const UNIT_TYPES = [
   "service",
   "socket",
@@ -88,27 +88,27 @@ export interface UnitSection {
   readonly after: readonly string[];
   readonly onFailure: readonly string[];
   readonly onSuccess: readonly string[];
-  /** Paths: the unit needs what is mounted there or above, and starts after it. */
+  /** Paths whose mounts the unit requires and is ordered after. */
   readonly requiresMountsFor: readonly string[];
   readonly defaultDependencies: boolean;
   /** StartLimitIntervalSec in milliseconds (10 s by default; Infinity possible) and StartLimitBurst (5). */
   readonly startLimitIntervalMs: number;
   readonly startLimitBurst: number;
-  /** Condition…= and Assert…=: what must hold when the unit starts. */
+  /** Condition…= and Assert…=, checked when the unit starts. */
   readonly conditions: readonly Condition[];
 }
 
 /** One Condition…= or Assert…= (systemd.unit(5), "Conditions and Asserts"). */
 export interface Condition {
-  /** What is looked at: `PathExists`, `Virtualization`, … */
+  /** The check, such as `PathExists` or `Virtualization`. */
   readonly name: string;
-  /** The operand, without its marks. */
+  /** The operand, without the `!` and `|` prefixes. */
   readonly argument: string;
-  /** Assert…=: the start fails where it does not hold; else it is skipped. */
+  /** If the check fails, an assertion fails the start and a condition skips it. */
   readonly isAssert: boolean;
-  /** `!`: it must not hold. */
+  /** `!`: the check is negated. */
   readonly isNegated: boolean;
-  /** `|`: of all that have it one is enough. */
+  /** `|`: at least one of the triggering conditions must be met. */
   readonly isTrigger: boolean;
 }
 
@@ -135,7 +135,7 @@ export type ServiceType =
   | "notify-reload"
   | "idle";
 
-/** After which ends a service is started again. */
+/** The value of Restart=. */
 export type RestartPolicy =
   | "no"
   | "on-success"
@@ -145,76 +145,76 @@ export type RestartPolicy =
   | "on-abort"
   | "always";
 
-/** Exit codes and signal names of SuccessExitStatus= and its kin. */
+/** Exit codes and signal names of SuccessExitStatus= and related keys. */
 export interface ExitStatusSet {
   readonly codes: readonly number[];
   readonly signals: readonly string[];
 }
 
-/** What the processes of a unit may take together (systemd.resource-control(5)); absent: no limit. */
+/** A unit's resource limits (systemd.resource-control(5)). An absent field means no limit. */
 export interface ResourceControl {
   /** Percent of one CPU (CPUQuota=50% → 50). */
   readonly cpuQuotaPercent?: number;
-  /** The time in which the quota is counted. */
+  /** The period over which the quota is measured. */
   readonly cpuQuotaPeriodMs?: number;
-  /** 0 for `idle`. Not whole where it comes from CPUShares=. */
+  /** 0 for `idle`. May be fractional if converted from CPUShares=. */
   readonly cpuWeight?: number;
   /** Numbers and ranges: `0-3,7`. */
   readonly allowedCpus?: string;
   readonly allowedMemoryNodes?: string;
-  /** Memory that is never taken away; Infinity: all that they have. */
+  /** Memory that is never reclaimed. Infinity protects all of it. */
   readonly memoryMinBytes?: number;
-  /** Memory that is taken away only where nobody has any without such a claim. */
+  /** Memory that is reclaimed only if no unprotected memory is available. */
   readonly memoryLowBytes?: number;
-  /** Above it processes are slowed down and made to give memory back. */
+  /** Above this, processes are throttled and their memory is reclaimed. */
   readonly memoryHighBytes?: number;
   readonly memoryMaxBytes?: number;
   readonly memorySwapMaxBytes?: number;
-  /** Of a slice: what units below it have that do not say. */
+  /** For a slice: the default for its child units. */
   readonly defaultMemoryMinBytes?: number;
   readonly defaultMemoryLowBytes?: number;
   readonly tasksMax?: number;
-  /** 1 to 10000, 100 where none is asked for. */
+  /** 1 to 10000. Default 100. */
   readonly ioWeight?: number;
   readonly ioDevices?: readonly DeviceLimits[];
-  /** Absent: `auto`, which allows all devices where `deviceAllow` is absent. */
+  /** Default `auto`, which allows all devices if `deviceAllow` is absent. */
   readonly devicePolicy?: "closed" | "strict";
   readonly deviceAllow?: readonly DeviceRights[];
-  /** Ranges such as `10.0.0.0/8`, or names of some: `any`, `localhost`, `link-local`, `multicast`. */
+  /** Ranges such as `10.0.0.0/8`, or `any`, `localhost`, `link-local` or `multicast`. */
   readonly ipAddressAllow?: readonly string[];
   readonly ipAddressDeny?: readonly string[];
   /** As in `ipv4:tcp:1000-2000`, `udp:any` and `any`. */
   readonly socketBindAllow?: readonly string[];
   readonly socketBindDeny?: readonly string[];
-  /** Controllers whose limits do not count for the unit, nor for those in it. */
+  /** Controllers whose limits are disabled for the unit and its children. */
   readonly disableControllers?: readonly string[];
-  /** Controllers that are handed over to a service with its cgroup; absent: it is not to make cgroups. */
+  /** Controllers delegated with the service's cgroup. If absent, the cgroup is not delegated. */
   readonly delegate?: readonly string[];
 }
 
-/** What a unit may do with a device. */
+/** A unit's permissions on a device. */
 export interface DeviceRights {
   /** A node in /dev; or `char-` or `block-`, and a number or a pattern for names in /proc/devices. */
   readonly device: string;
-  /** Some of `rwm`: to read, to write, to make nodes. */
+  /** A subset of `rwm`: read, write and mknod. */
   readonly rights: string;
 }
 
-/** What a unit may take of a block device. */
+/** I/O limits for a block device. */
 export interface DeviceLimits {
-  /** Its node, or a file that is on it. */
+  /** The device node, or a file on the device. */
   readonly path: string;
   readonly weight?: number;
-  /** A second. */
+  /** Bytes per second. */
   readonly readBytesMax?: number;
   readonly writeBytesMax?: number;
   readonly readsMax?: number;
   readonly writesMax?: number;
-  /** Others are slowed down where this unit waits longer. */
+  /** Other units are throttled if this unit's I/O latency exceeds it. */
   readonly latencyTargetMs?: number;
 }
 
-/** How the processes of a unit are ended (systemd.kill(5)). */
+/** How a unit's processes are stopped (systemd.kill(5)). */
 export interface KillControl {
   readonly killMode: "control-group" | "mixed" | "process" | "none";
   readonly killSignal: string;
@@ -267,11 +267,11 @@ export interface ServiceSection extends ResourceControl, KillControl {
   readonly standardOutput: string;
   readonly standardError: string;
   readonly syslogIdentifier?: string;
-  /** LimitNOFILE= and its kin: soft and hard, by upper-case name without the prefix ("NOFILE"). */
+  /** The soft and hard Limit*= values, by name without the prefix, such as "NOFILE". */
   readonly limits: Readonly<Record<string, { readonly soft: number; readonly hard: number }>>;
 }
 
-/** When a timer elapses: at calendar times, or a while after something happened. */
+/** A timer trigger: a calendar expression, or a delay after an event. */
 export type TimerTrigger =
   | {
       readonly base: "calendar";
@@ -290,7 +290,7 @@ export interface TimerSection {
   readonly triggers: readonly TimerTrigger[];
   readonly onClockChange: boolean;
   readonly onTimezoneChange: boolean;
-  /** The unit that it starts: the service of its own name unless Unit= says otherwise. */
+  /** The unit to start: Unit=, or else the service with the same name. */
   readonly unit: string;
   readonly persistent: boolean;
   readonly wakeSystem: boolean;
@@ -300,7 +300,7 @@ export interface TimerSection {
   readonly fixedRandomDelay: boolean;
 }
 
-/** What a path unit waits for. */
+/** A path that a path unit watches. */
 export interface PathWatch {
   readonly kind: "exists" | "exists-glob" | "changed" | "modified" | "directory-not-empty";
   readonly path: string;
@@ -309,7 +309,7 @@ export interface PathWatch {
 /** [Path]. */
 export interface PathSection {
   readonly watches: readonly PathWatch[];
-  /** The unit that it starts: the service of its own name unless Unit= says otherwise. */
+  /** The unit to start: Unit=, or else the service with the same name. */
   readonly unit: string;
   readonly makeDirectory: boolean;
   readonly directoryMode: number;
@@ -317,7 +317,7 @@ export interface PathSection {
   readonly triggerLimitBurst: number;
 }
 
-/** Something that a socket unit listens on. */
+/** An address that a socket unit listens on. */
 export interface Listener {
   readonly kind:
     | "stream"
@@ -332,7 +332,7 @@ export interface Listener {
   readonly address: string;
 }
 
-/** [Socket], as far as it decides on what is listened on and for whom. Times are milliseconds. */
+/** The [Socket] settings for addresses and activation. Times are milliseconds. */
 export interface SocketSection {
   readonly listeners: readonly Listener[];
   readonly accept: boolean;
@@ -345,8 +345,8 @@ export interface SocketSection {
   readonly removeOnStop: boolean;
   readonly flushPending: boolean;
   /**
-   * By which the service finds it: the unit's name unless FileDescriptorName= says otherwise, and
-   * `connection` where each connection has a service of its own.
+   * The name in LISTEN_FDNAMES: FileDescriptorName=, or else the unit's name (`connection` with
+   * Accept=yes).
    */
   readonly fileDescriptorName: string;
   readonly timeoutMs: number;
@@ -377,7 +377,7 @@ export interface SwapSection {
   readonly options?: string;
 }
 
-/** What `systemctl enable` does with a unit. */
+/** [Install], which `systemctl enable` reads. */
 export interface InstallSection {
   readonly alias: readonly string[];
   readonly wantedBy: readonly string[];
@@ -398,7 +398,10 @@ export interface FleetSection {
   readonly global: boolean;
 }
 
-/** [X-Flotilla]: what fleet lacked. `service` and `port` register the unit in discovery while it runs. */
+/**
+ * [X-Flotilla]: Flotilla's extensions. `service` and `port` register the unit for discovery while
+ * it runs.
+ */
 export interface FlotillaSection {
   readonly service?: string;
   readonly port?: number;
@@ -406,8 +409,8 @@ export interface FlotillaSection {
   /** ServiceConfig=: settings to publish with the endpoint. `${HOST}` and `${PORT}` stand for its address. */
   readonly serviceConfig?: Readonly<Record<string, string>>;
   /**
-   * What becomes of the unit on a machine that the cluster no longer hears: it goes on, though it may be
-   * started elsewhere, or it ends before that.
+   * The behaviour on a partitioned machine. `keep` leaves the unit running, although it may also be
+   * started elsewhere. `stop` stops it before that.
    */
   readonly whenCutOff: "keep" | "stop";
   /**
@@ -436,7 +439,7 @@ export interface StartCondition {
   readonly optional: boolean;
 }
 
-/** A unit with everything typed; the section of its type is there for units of that type only. */
+/** The typed model of a unit. Only the section for the unit's own type is present. */
 export interface UnitModel {
   readonly name: UnitName;
   readonly unit: UnitSection;
@@ -456,10 +459,13 @@ export interface UnitModel {
   readonly flotilla: FlotillaSection;
 }
 
-/** Values of specifiers that the machine decides; those of the name (%n %N %p %P %i %I %j %J %f) come from the name. */
+/**
+ * Values of machine specifiers. Name specifiers (%n %N %p %P %i %I %j %J %f) come from the unit
+ * name.
+ */
 export type MachineSpecifiers = Readonly<Partial<Record<string, string>>>;
 
-/** A unit's model, where systemd takes it, and all that is wrong. */
+/** A unit's diagnostics, and its model if systemd would accept it. */
 export interface LoadResult {
   /** Undefined when an error makes the unit unusable. */
   readonly unit?: UnitModel;

@@ -3,8 +3,8 @@ import { PacedQueue } from "./paced-queue.js";
 import type { Pacer } from "./pacer.js";
 
 /**
- * How much of a sandbox's output may be on its way or held here. When that much is unread, the
- * helper stops reading the pipes, and the writer blocks once its pipe (64 KiB) is full too.
+ * The maximum unread output of a sandbox. At this size the helper stops reading, and the writer
+ * blocks once its pipe (64 KiB) is also full.
  */
 export const OUTPUT_WINDOW_BYTES: number = 256 << 10;
 

@@ -45,7 +45,7 @@ export interface Launcher {
   delete(): Promise<void>;
 }
 
-/** A setting that could not be applied and does not matter enough to fail. */
+/** A non-fatal failure to apply a setting. */
 export interface Warning {
   readonly sandbox: string;
   readonly pid: number;

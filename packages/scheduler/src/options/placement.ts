@@ -13,9 +13,9 @@ const SPREAD_KEYS_MAX = 4;
  */
 const SECTIONS = ["X-Fleet", "X-Flotilla"];
 
-/** What a unit file says of its placement beyond fleet's options, as far as it says anything. */
+/** The placement options in a unit file that fleet did not have. */
 export type Placement = Pick<UnitJob, "priority" | "affinity" | "spread"> & {
-  /** CPU=, Memory= and Tasks=; what is not there follows from the limits in [Service]. */
+  /** CPU=, Memory= and Tasks=. Absent values default to the limits in [Service]. */
   readonly requests: Partial<Resources>;
 };
 
@@ -52,9 +52,9 @@ const OPTIONS: Readonly<Record<string, (value: string, into: Read) => string | u
 export const PLACEMENT_OPTIONS: readonly string[] = Object.keys(OPTIONS);
 
 /**
- * Reads `CPU=`, `Memory=`, `Tasks=`, `Priority=`, `Affinity=` and `Spread=` of [X-Fleet] and
- * [X-Flotilla]. Specifiers of fleet (`%n %N %p %i`) are replaced. A value that is wrong is an error
- * with its place in the file, and does not count.
+ * Reads `CPU=`, `Memory=`, `Tasks=`, `Priority=`, `Affinity=` and `Spread=` from [X-Fleet] and
+ * [X-Flotilla], expanding fleet's specifiers (`%n %N %p %i`). An invalid value is reported as an
+ * error and ignored.
  *
  * @example
  * ```ts
@@ -99,8 +99,8 @@ function placementOf({ cpu, memory, tasks, priority, affinity, spread }: Read): 
 }
 
 /**
- * What the unit asks of its machine: what its options say, else its limits, CPUQuota=, MemoryMax=
- * and TasksMax=. CPUWeight= counts where there is neither CPU= nor CPUQuota=.
+ * Returns a unit's resource requests: its placement options, or else CPUQuota=, MemoryMax= and
+ * TasksMax=. CPUWeight= is used if there is neither CPU= nor CPUQuota=.
  *
  * @example
  * ```ts

@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { type UnitModel, unitNameOfPath } from "@flotilla/units";
 import { isBind, isBoundToDevice } from "../mount/mount-options.js";
 
-/** What a mount or a swap has to do with the device that it is on. */
+/** The dependency of a mount or swap on its backing device. */
 export interface BackingDevice {
   readonly unit: string;
   readonly relation: "requires" | "bindsTo";

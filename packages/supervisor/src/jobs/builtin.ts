@@ -1,6 +1,6 @@
 /**
- * Targets of systemd.special(7) that a machine has reached by the time a supervisor runs. They count
- * as active and take part in no transaction, unless a unit of that name is loaded.
+ * The boot targets of systemd.special(7). They count as active and take part in no transaction,
+ * unless a unit of that name is loaded.
  */
 export const BUILTIN_TARGETS: ReadonlySet<string> = new Set([
   "basic.target",

@@ -7,16 +7,16 @@ import { inverseOf, type Relation } from "./relations.js";
 
 const NONE: ReadonlySet<string> = new Set();
 
-/** A unit as far as the graph goes. */
+/** The parts of a unit that the dependency graph needs. */
 export interface GraphUnit {
   readonly model: UnitModel;
-  /** What the model does not carry. */
+  /** Settings that are not in the model. */
   readonly settings?: UnitSettings;
-  /** Units that it starts by itself when it is time: it is ordered before them. */
+  /** Units that this one triggers. It is ordered before them. */
   readonly triggers?: readonly string[];
-  /** The slice that it is in: it needs that, where it is loaded. */
+  /** The unit's slice, which it requires if the slice is loaded. */
   readonly slice?: string | undefined;
-  /** The device that it is on, where those are waited for. */
+  /** The backing device, if the unit waits for devices. */
   readonly device?: BackingDevice | undefined;
 }
 
@@ -37,11 +37,11 @@ const OF_TYPE: Readonly<Record<string, readonly string[]>> = {
   path: ["paths.target"],
 };
 
-/** Who depends on whom and how, in both directions. Units that are named need not be loaded. */
+/** Dependencies between units, in both directions. Referenced units need not be loaded. */
 export class DependencyGraph {
   readonly #edges = new Map<string, Map<Relation, Set<string>>>();
 
-  /** The graph of these units' dependencies: what they say, and what they have by default. */
+  /** Builds the graph of these units' explicit and default dependencies. */
   static of(units: Iterable<GraphUnit>): DependencyGraph {
     const all = [...units];
     const models = all.map(({ model }) => model);
@@ -70,7 +70,7 @@ export class DependencyGraph {
     this.#insert(to, inverseOf(relation), from);
   }
 
-  /** The units that `name` stands in `relation` to. */
+  /** Returns the units to which `name` has this relation. */
   get(name: string, relation: Relation): ReadonlySet<string> {
     return this.#edges.get(name)?.get(relation) ?? NONE;
   }

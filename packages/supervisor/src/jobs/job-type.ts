@@ -1,6 +1,6 @@
 import type { ActiveState } from "../types.js";
 
-/** What is to be done to a unit. */
+/** The operation that a job performs. */
 export type JobType = "start" | "verify-active" | "stop" | "restart" | "reload";
 
 /**

@@ -9,35 +9,35 @@ import { RESTARTED_WITH, type Relation, STOPPED_WITH } from "./relations.js";
 export interface PlannedJob {
   readonly unit: string;
   readonly type: JobType;
-  /** Without it the request makes no sense. */
+  /** The request cannot succeed without this job. */
   readonly matters: boolean;
-  /** It was asked for; the others follow from it. */
+  /** The job was requested directly, not pulled in by a dependency. */
   readonly anchor: boolean;
 }
 
-/** What a request is made of and checked against. */
+/** A request and the state that it is planned against. */
 export interface TransactionInput {
   readonly type: JobType;
-  /** Their jobs are the ones that are asked for. */
+  /** The units whose jobs are requested. */
   readonly units: readonly string[];
   readonly graph: DependencyGraph;
-  /** `builtin` units are as they should be and take no job; `absent` ones are not loaded. */
+  /** Returns a unit's state. `builtin` units need no job, and `absent` ones are not loaded. */
   readonly stateOf: (unit: string) => ActiveState | "builtin" | "absent";
-  /** The job that an earlier request has left in the queue. */
+  /** Returns the unit's already queued job. */
   readonly jobOf: (unit: string) => JobType | undefined;
-  /** Without it every unit has something to reload. */
+  /** If absent, every unit supports reloading. */
   readonly canReload?: (unit: string) => boolean;
   /** `replace` when absent. */
   readonly mode?: JobMode;
-  /** The unit's job is not to be replaced by one that contradicts it. */
+  /** Checks whether the unit's queued job must not be replaced by a conflicting one. */
   readonly isIrreversible?: (unit: string) => boolean;
-  /** The unit's job waits for no other, and neither does what is merged into it. */
+  /** Checks whether the unit's queued job, and any job merged into it, ignores ordering. */
   readonly ignoresOrder?: (unit: string) => boolean;
   /** With the mode "isolate": units that are to stop unless the request needs them. */
   readonly others?: readonly string[];
 }
 
-/** What came of it: the jobs, or why there can be none. */
+/** The planned jobs, or the reason for refusal. */
 export type Transaction =
   /** One job a unit; `notes` tell what was left out, and why. */
   | { readonly ok: true; readonly jobs: readonly PlannedJob[]; readonly notes: readonly string[] }
@@ -48,8 +48,8 @@ export type Transaction =
     };
 
 /**
- * A unit that is required is `missing`, jobs contradict each other (`conflict`) or wait for each other (`cycle`), or
- * there is nothing to reload (`refused`).
+ * A required unit is `missing`, jobs `conflict`, jobs form a `cycle`, or the unit does not support
+ * reloading (`refused`).
  */
 export type RefusalReason = "missing" | "conflict" | "cycle" | "refused";
 
@@ -71,9 +71,10 @@ class Refusal extends Error {
 }
 
 /**
- * What follows from a request: the jobs that its dependencies ask for, contradictions and ordering
- * cycles resolved by leaving out what is only wanted, or refused. Pure; the way is that of systemd's
- * transactions (https://systemd.io, "transaction.c"): build, weigh, merge, drop what is so already, order.
+ * Computes the jobs of a request, including those that dependencies pull in. Conflicts and ordering
+ * cycles are resolved by dropping jobs that are only wanted; otherwise the request is refused. It
+ * is pure, and follows the steps of systemd's transaction.c: build, mark essential jobs, merge,
+ * drop redundant jobs and verify the order.
  *
  * @example
  * ```ts

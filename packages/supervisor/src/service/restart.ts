@@ -4,18 +4,18 @@ import type { ServiceResult } from "../types.js";
 import { matchesExitStatus } from "./exit-status.js";
 import type { ServiceSettings } from "./service-settings.js";
 
-/** What a service's end looked like when it is decided whether it starts again. */
+/** How a service stopped, as input to the restart decision. */
 export interface ServiceEnd {
   readonly result: ServiceResult;
-  /** How the main process ended, where there was one. */
+  /** The main process's exit status, if there was one. */
   readonly exit: ProcessExit | undefined;
-  /** True when somebody asked for the stop. */
+  /** True if the stop was requested. */
   readonly stopped: boolean;
 }
 
 /**
- * Restart= with RestartPreventExitStatus= and RestartForceExitStatus=: systemd.service(5), the table
- * "Exit causes and the effect of the Restart= settings".
+ * Decides whether to restart, from Restart=, RestartPreventExitStatus= and RestartForceExitStatus=:
+ * systemd.service(5), the table "Exit causes and the effect of the Restart= settings".
  */
 export function shallRestart(
   service: Pick<ServiceSection, "restart" | "restartPreventExitStatus" | "restartForceExitStatus">,

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import type { MachineSize } from "@flotilla/units";
 
-/** What a machine has for all units together; percentages of memory and tasks are taken of it. */
+/** Returns the machine's totals, which memory and task percentages refer to. */
 export function machineSize(): Required<MachineSize> {
   const threads = kernelNumber("threads-max");
   // No process has the last number, nor 0.

@@ -12,16 +12,16 @@ import {
 
 type Given = Pick<Assignment, "section" | "key" | "value">;
 
-/** What a file sets a key to, in the order of the file. */
+/** One assignment of a key, in file order. */
 export interface SettingValue {
   readonly key: string;
   readonly value: string;
 }
 
 /**
- * The settings of a unit that its typed model does not carry, by systemd's rules for assignments: an
- * empty value clears what came before, the last of a scalar counts, specifiers are replaced. What is
- * wrong with a value was told when the unit was loaded; here it does not count.
+ * The settings of a unit that are not in its typed model. systemd's rules apply: an empty value
+ * resets the key, the last scalar wins, and specifiers are expanded. Invalid values were reported
+ * at load time and are ignored.
  */
 export class UnitSettings {
   readonly name: UnitName;
@@ -38,14 +38,14 @@ export class UnitSettings {
     this.#machine = machine;
   }
 
-  /** The same with others after them. */
+  /** Returns these settings followed by others. */
   with(section: string, values: Readonly<Record<string, string>>): UnitSettings {
     const more = Object.entries(values).map(([key, value]) => ({ section, key, value }));
     const assignments = [...this.#assignments, ...more];
     return new UnitSettings(this.name, { assignments }, this.#machine);
   }
 
-  /** The same with nothing but these keys. */
+  /** Returns these settings restricted to the given keys. */
   only(keys: ReadonlySet<string>): UnitSettings {
     const assignments = this.#assignments.filter(({ key }) => keys.has(key));
     return new UnitSettings(this.name, { assignments }, this.#machine);
@@ -56,7 +56,9 @@ export class UnitSettings {
     return new Set(this.#in(section).map(({ key }) => key));
   }
 
-  /** All values of some keys that count, expanded; an empty one clears those of its own list. */
+  /**
+   * Returns the effective, expanded values of the given keys. An empty value resets its own list.
+   */
   all(section: string, keys: readonly string[]): readonly SettingValue[] {
     let found: SettingValue[] = [];
     for (const { key, value } of this.#in(section)) {
@@ -68,7 +70,7 @@ export class UnitSettings {
     return found;
   }
 
-  /** As `all`, in the form that the keys' own types give values. */
+  /** Like `all`, with each value parsed by its key's type. */
   typed<T>(section: string, keys: readonly string[]): readonly T[] {
     let found: { readonly key: string; readonly value: T }[] = [];
     for (const { key, value } of this.#in(section)) {
@@ -80,7 +82,7 @@ export class UnitSettings {
     return found.map(({ value }) => value);
   }
 
-  /** Every value of a key as it is written, empty ones too: for those where they mean something else. */
+  /** Returns a key's raw values, including empty ones, for keys where those do not mean a reset. */
   written(section: string, key: string): readonly string[] {
     return this.#in(section)
       .filter((one) => one.key === key)

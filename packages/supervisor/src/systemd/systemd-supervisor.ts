@@ -26,15 +26,15 @@ const RUNTIME_UNITS = "/run/systemd/system";
 const DIRECTORY = "/run/flotilla/units";
 const BUS = "/run/dbus/system_bus_socket";
 
-/** What {@link connectSystemd} needs; nothing, to drive the machine's own systemd as root. */
+/** Options for {@link connectSystemd}. The defaults use the host's systemd, as root. */
 export interface SystemdOptions {
   /** Where unit files are kept; systemd is given links to them. Default `/run/flotilla/units`. */
   readonly directory?: string;
   /** The bus, such as `unix:path=/run/dbus/system_bus_socket`, the default. */
   readonly busAddress?: string;
-  /** Where the root directory of that systemd is seen from here. Default `/`. */
+  /** The path at which that systemd's root directory is visible. Default `/`. */
   readonly root?: string;
-  /** Values of specifiers, for diagnostics alone. */
+  /** Specifier values, used only for diagnostics. */
   readonly specifiers?: MachineSpecifiers;
 }
 
@@ -59,12 +59,11 @@ interface KnownUnit {
 }
 
 /**
- * Drives the machine's own systemd through the interface that this package's supervisor has: units are
- * written, loaded, started and watched over D-Bus, and their journal is systemd's. Units that an
- * earlier user of the same `directory` left are known at once, running or not.
- *
- * It needs the package `dbus-native` and, for the journal, journalctl(1). When the bus goes away, every
- * call rejects; the units go on, and a new connection finds them.
+ * Connects to the host's systemd and returns it as a supervisor. Units are loaded, started and
+ * watched over D-Bus, and use systemd's journal. Units left in the same `directory` by an earlier
+ * connection are adopted, whether running or not. It needs the package `dbus-native` and, for the
+ * journal, journalctl(1). If the bus disconnects, every call rejects; the units keep running and a
+ * new connection adopts them.
  *
  * @example
  * ```ts

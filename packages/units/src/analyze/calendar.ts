@@ -8,19 +8,20 @@ import { UnitsError } from "../errors.js";
 import { readMicroseconds } from "../values/time-span.js";
 import { alignedRows, attempt, errnoMessage, type Outcome } from "./outcome.js";
 
-/** As the options of `systemd-analyze calendar`. */
+/** The options of `systemd-analyze calendar`. */
 export interface AnalyzeCalendarOptions {
-  /** How many times to tell; 1 by default. */
+  /** Number of elapse times to print. Default 1. */
   readonly iterations?: number;
-  /** Microseconds since 1970-01-01 UTC from which on the next times are sought; now by default. */
+  /** The time to search from, in microseconds since the epoch. Default: now. */
   readonly baseTime?: number;
-  /** What "From now" counts from; the clock by default. */
+  /** The reference time for "From now". Default: now. */
   readonly now?: number;
   readonly zones?: TimeZones;
 }
 
 /**
- * What `systemd-analyze calendar` prints for expressions: each normalised, and when it elapses next.
+ * Returns the output of `systemd-analyze calendar`: each expression's normalised form and next
+ * elapse.
  *
  * @example
  * ```ts

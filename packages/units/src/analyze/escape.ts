@@ -7,18 +7,21 @@ import { UNIT_TYPES } from "../types.js";
 
 /** systemd-escape's options, by its names. */
 export interface EscapeOptions {
-  /** `--suffix`: the type that is put behind each name. */
+  /** `--suffix`: the unit type to append to each name. */
   readonly suffix?: string;
-  /** `--template`: each name becomes an instance of it; with `unescape` the template it must have. */
+  /**
+   * `--template`: makes each name an instance of this template. With `unescape`, the required
+   * template.
+   */
   readonly template?: string;
-  /** `--instance`: with `unescape`, of a unit's name the instance only. */
+  /** `--instance`: with `unescape`, returns only the instance part of a unit name. */
   readonly instance?: boolean;
   readonly unescape?: boolean;
   readonly mangle?: boolean;
   readonly path?: boolean;
 }
 
-/** What `systemd-escape` prints; names can unescape to any bytes. */
+/** The output of `systemd-escape`. Unescaped names can contain any bytes. */
 export interface EscapeOutcome {
   readonly stdout: Uint8Array;
   readonly stderr: string;
@@ -29,8 +32,7 @@ export interface EscapeOutcome {
 class Refusal extends Error {}
 
 /**
- * What `systemd-escape` prints for names: one line with all of them. Like systemd's it stops at the
- * first that cannot be done.
+ * Returns the output of `systemd-escape`: all names on one line. Stops at the first invalid name.
  *
  * @example
  * ```ts

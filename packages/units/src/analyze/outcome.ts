@@ -1,10 +1,10 @@
 import { UnitsError } from "../errors.js";
 
-/** What a command prints, and how it ends. */
+/** The output and exit code of a command. */
 export interface Outcome {
   readonly stdout: string;
   readonly stderr: string;
-  /** 0 when all went well, else 1, as systemd's tools have it. */
+  /** 0 on success, otherwise 1. */
   readonly exitCode: 0 | 1;
 }
 

@@ -4,8 +4,8 @@ import { calendarHint, timestampHint } from "./calendar.js";
 import { alignedRows, errnoMessage, type Outcome } from "./outcome.js";
 
 /**
- * What `systemd-analyze timespan` prints for time spans: each in microseconds and for people. Like
- * systemd's it stops at the first that it cannot read.
+ * Returns the output of `systemd-analyze timespan`: each span in microseconds and in readable form.
+ * Stops at the first invalid span.
  *
  * @example
  * ```ts

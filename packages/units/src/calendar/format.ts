@@ -9,7 +9,7 @@ import { defaultTimeZones, type TimeZones } from "./time-zone.js";
 export const WEEKDAYS = ["Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun"] as const;
 
 /**
- * The normalised form that `systemd-analyze calendar` prints.
+ * Returns the normalised form that `systemd-analyze calendar` prints.
  *
  * @example
  * ```ts

@@ -17,11 +17,12 @@ export const TIMESTAMP_MAX = 253_402_214_399_000_000;
 const ROUNDS_MAX = 1000;
 
 /**
- * When an expression elapses next after a date, now by default; undefined for never. To the millisecond:
- * {@link nextElapse} has systemd's microseconds. Where systemd's search finds no end, this one does: a
- * timer need not stop there.
+ * Returns the next elapse after a date (default: now), or undefined if there is none. The precision
+ * is milliseconds; {@link nextElapse} uses microseconds. Unlike `nextElapse`, it returns a result
+ * even if systemd's search would loop.
  *
  * @throws UnitsError as `nextElapse`.
+ *
  * @example
  * ```ts
  * nextDate(parseCalendar("Mon..Fri 09:00 Europe/Berlin")); // a Date
@@ -40,12 +41,13 @@ export function nextDate(
 }
 
 /**
- * When an expression elapses next after an instant, in microseconds since 1970-01-01 UTC; undefined
- * for never (2199 is the last year). Clock changes are systemd's: of an hour that comes twice the
- * reading in the offset at hand counts, and a time that the clock leaves out is passed over.
+ * Returns the next elapse after an instant, in microseconds since the epoch, or undefined if there
+ * is none before the end of 2199. Clock changes are handled as in systemd: a repeated hour uses the
+ * current offset, and a time that does not exist is skipped.
  *
- * @throws UnitsError "invalid-value" for an instant that is out of range, "endless" where systemd's search
- * goes in a circle and its timer ends: so does `0/7:00` in Berlin on the evening before summer time.
+ * @throws UnitsError "invalid-value" if the instant is out of range, or "endless" if systemd's
+ * search loops, as it does for `0/7:00` in Berlin on the evening before daylight saving time.
+ *
  * @example
  * ```ts
  * const zones = intlTimeZones("Europe/Berlin");
@@ -83,7 +85,7 @@ function endless(spec: CalendarSpec, zones: TimeZones): UnitsError {
 }
 
 /**
- * The instants at which an expression elapses after one, the soonest first; ends with the last.
+ * Yields the elapse times after an instant, in order, until there are no more.
  *
  * @example
  * ```ts

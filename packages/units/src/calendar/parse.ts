@@ -19,11 +19,12 @@ const INSTANT_MAX = 67767976233532799n;
 const INSTANT_MIN = -67768040609740800n;
 
 /**
- * Reads a calendar expression such as `Mon..Fri 9:00`, `*-*~1`, `hourly` or `*:0/15 Europe/Berlin`
- * (systemd.time(7), "Calendar Events"), normalised.
+ * Parses and normalises a calendar expression such as `Mon..Fri 9:00`, `*-*~1`, `hourly` or
+ * `*:0/15 Europe/Berlin` (systemd.time(7), "Calendar Events").
  *
- * @param zones - where its zone is looked up, and which is the local one.
- * @throws UnitsError "invalid-value", "out-of-range" for numbers that are too large, "too-many-values".
+ * @param zones - the source of named time zones and of the local zone.
+ * @throws UnitsError "invalid-value", "out-of-range" or "too-many-values".
+ *
  * @example
  * ```ts
  * formatCalendar(parseCalendar("Sat,Sun 12")); // throws: a time has a colon

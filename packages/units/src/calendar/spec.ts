@@ -5,12 +5,11 @@ export interface CalendarComponent {
   readonly repeat?: number;
 }
 
-/** The values that a part of a time may have; undefined: any. */
+/** The allowed values of one date or time field. Undefined matches any value. */
 export type CalendarField = readonly CalendarComponent[] | undefined;
 
 /**
- * A calendar expression, normalised: what stands behind `OnCalendar=` (systemd.time(7), "Calendar
- * Events"). Made by `parseCalendar`.
+ * A normalised `OnCalendar=` expression (systemd.time(7), "Calendar Events"), from `parseCalendar`.
  */
 export interface CalendarSpec {
   /** Bits from Monday (1) to Sunday (64); undefined: every day. */
@@ -23,7 +22,7 @@ export interface CalendarSpec {
   readonly hour: CalendarField;
   readonly minute: CalendarField;
   readonly microsecond: CalendarField;
-  /** The zone that it names; undefined: the local one. */
+  /** The named time zone, or undefined for the local one. */
   readonly zone?: string;
   /** Local standard or daylight-saving time was named (as `CET` or `CEST`). */
   readonly isDst?: boolean;

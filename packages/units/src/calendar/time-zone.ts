@@ -1,26 +1,30 @@
-/** What a zone's clocks show at one instant. */
+/** A time zone's offset at one instant. */
 export interface ZoneMoment {
   /** Seconds east of UTC. */
   readonly offset: number;
   readonly isDst: boolean;
-  /** As `CET`, `EDT` or `+03`. */
+  /** For example `CET`, `EDT` or `+03`. */
   readonly abbreviation: string;
 }
 
-/** The clock of a place. */
+/** The rules of one time zone. */
 export interface TimeZone {
   readonly name: string;
-  /** What standard and daylight-saving time are called; twice the same where there is one only. */
+  /**
+   * Abbreviations for standard and daylight saving time. Both are equal if the zone has only one.
+   */
   readonly abbreviations: readonly [string, string];
-  /** The clock at a number of seconds since 1970-01-01 00:00:00 UTC. */
+  /** Returns the offset at a time given in seconds since the epoch. */
   at(seconds: number): ZoneMoment;
 }
 
-/** Where zones come from: {@link intlTimeZones}, or the system's own files (`@flotilla/units/node`). */
+/**
+ * A source of time zones: {@link intlTimeZones}, or `systemTimeZones` in `@flotilla/units/node`.
+ */
 export interface TimeZones {
-  /** The zone of expressions that name none. */
+  /** The zone for expressions that do not name one. */
   readonly local: TimeZone;
-  /** The zone of that name; names are case-sensitive, as systemd's are. */
+  /** Looks up a zone by name. Names are case-sensitive, as in systemd. */
   find(name: string): TimeZone | undefined;
 }
 
@@ -34,13 +38,12 @@ export const UTC: TimeZone = {
 };
 
 /**
- * The zones that the JavaScript engine knows, through `Intl`; no data of our own. `local` is the
- * engine's zone unless one is named.
+ * Returns the JavaScript engine's time zones, through `Intl`. `local` defaults to the engine's
+ * zone. The later of a year's two offsets counts as daylight saving time, and abbreviations come
+ * from English locales. Both can differ from the tz database in a few zones.
  *
- * Daylight saving is what is ahead of the earlier of the year's two clocks, and abbreviations are
- * those that English locales write: both can differ from the tz database in a few zones.
+ * @throws RangeError if `local` is not a time zone.
  *
- * @throws RangeError when `local` is not a zone.
  * @example
  * ```ts
  * const zones = intlTimeZones("Europe/Berlin");

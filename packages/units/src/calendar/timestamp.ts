@@ -6,9 +6,9 @@ import { TIMESTAMP_MAX } from "./next.js";
 import { SECOND_MICROSECONDS } from "./spec.js";
 import { defaultTimeZones, type TimeZone, type TimeZones, UTC } from "./time-zone.js";
 
-/** What relative timestamps count from, and the zones that they may name. */
+/** The reference time and time zones for parsing timestamps. */
 export interface TimestampOptions {
-  /** Microseconds since 1970-01-01 UTC; the clock's by default. */
+  /** Microseconds since the epoch. Default: the current time. */
   readonly now?: number;
   readonly zones?: TimeZones;
 }
@@ -157,9 +157,10 @@ function readTime(fields: Fields): Pick<CivilTime, "hour" | "minute" | "second">
 }
 
 /**
- * Prints an instant as systemd does: `Sun 2024-03-31 03:00:00 CEST`.
+ * Formats an instant as systemd does: `Sun 2024-03-31 03:00:00 CEST`.
  *
- * @param timestamp - microseconds since 1970-01-01 UTC; parts of a second are not shown.
+ * @param timestamp - microseconds since the epoch. Fractions of a second are omitted.
+ *
  * @example
  * ```ts
  * formatTimestamp(0, intlTimeZones("UTC").local); // "Thu 1970-01-01 00:00:00 UTC"
@@ -185,7 +186,7 @@ const MONTH = 2_629_800 * SECOND_MICROSECONDS;
 const YEAR = 31_557_600 * SECOND_MICROSECONDS;
 
 /**
- * Prints how far an instant is from now, as systemd does: `2 weeks 3 days ago`, `5h 20min left`.
+ * Formats an instant relative to now, as systemd does: `2 weeks 3 days ago`, `5h 20min left`.
  *
  * @example
  * ```ts

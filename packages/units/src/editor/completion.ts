@@ -5,22 +5,22 @@ import { describeKey } from "./key-docs.js";
 import { assignmentAt, sectionAt, specOf, tableOf, wordAt } from "./place.js";
 import { SPECIFIER_DOCS, specifierAt } from "./specifiers.js";
 
-/** Something that could stand at a place. */
+/** A completion candidate. */
 export interface Completion {
   readonly kind: "section" | "key" | "value" | "unit" | "specifier";
   readonly label: string;
-  /** What is put between `start` and `end`, which are offsets. */
+  /** The text that replaces the offsets from `start` to `end`. */
   readonly text: string;
   readonly start: number;
   readonly end: number;
-  /** A line about it. */
+  /** A one-line description. */
   readonly detail?: string;
   readonly deprecated?: true;
 }
 
 /**
- * What could be written at an offset of a file: sections behind `[`, keys, the words that a key takes,
- * names from `units` where it takes units, and specifiers behind `%`.
+ * Returns the completions at an offset: sections after `[`, keys, a key's allowed values, names
+ * from `units` for keys that take units, and specifiers after `%`.
  *
  * @example
  * ```ts

@@ -11,7 +11,7 @@ import { describeKey, manualOf } from "./key-docs.js";
 import { assignmentAt, specOf } from "./place.js";
 import { describeSpecifier, specifierAt } from "./specifiers.js";
 
-/** What there is to say of a place. */
+/** Hover help for a position. */
 export interface Hover {
   /** Markdown. */
   readonly text: string;
@@ -19,7 +19,7 @@ export interface Hover {
 }
 
 /**
- * What the key at an offset is for, or what a specifier stands for; of a calendar expression when it elapses next.
+ * Describes the key or specifier at an offset. For a calendar expression, gives its next elapse.
  *
  * @example
  * ```ts

@@ -471,7 +471,7 @@ const DOCS: ReadonlyMap<string, string> = new Map(
 );
 
 /**
- * What a key of a unit file is for, in a line.
+ * Returns a one-line description of a key.
  *
  * @example
  * ```ts
@@ -506,7 +506,7 @@ const MANUALS_OF_TABLES: readonly (readonly [string, string])[] = [
 ];
 
 /**
- * Where to read more of a key; undefined where systemd has no page for it.
+ * Returns the manual page that documents a key, or undefined if there is none.
  *
  * @example
  * ```ts

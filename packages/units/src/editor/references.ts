@@ -6,15 +6,15 @@ import { expandSpecifiers } from "../values/specifiers.js";
 import { takesUnits } from "./completion.js";
 import { assignmentAt, specOf } from "./place.js";
 
-/** Where a unit or a quadlet file is named. */
+/** A reference to a unit or Quadlet file. */
 export interface UnitReference {
-  /** Its name, specifiers of the naming unit's own name replaced. */
+  /** The referenced name, with the referring unit's name specifiers expanded. */
   readonly unit: string;
   readonly span: Span;
 }
 
 /**
- * The units and quadlet files that a file names, for "find references".
+ * Returns the units and Quadlet files that a file refers to, for "find references".
  *
  * @example
  * ```ts
@@ -26,7 +26,7 @@ export function referencesIn(name: string, file: UnitFile): readonly UnitReferen
 }
 
 /**
- * What is named at an offset, for "go to definition".
+ * Returns the reference at an offset, for "go to definition".
  *
  * @example
  * ```ts

@@ -3,10 +3,10 @@ import { parseUnitFile } from "../syntax/parse.js";
 import type { AssignmentNode, SyntaxNode, UnitFile } from "../syntax/tree.js";
 
 /**
- * The text of a unit file in one style: `Key=value` without blanks around, one empty line above each
- * section, none elsewhere more than once or at the ends, `\n` line ends, nothing behind a line's last
- * character. Comments, continuation lines, order and every value stay as they are; formatting twice
- * changes nothing more. A file whose broken lines allow no such text comes back as it is.
+ * Formats a unit file: `Key=value` without surrounding spaces, one blank line before each section,
+ * no repeated, leading or trailing blank lines, `\n` line endings and no trailing whitespace.
+ * Comments, continuation lines, order and values are preserved, and formatting is idempotent. If
+ * malformed lines make that impossible, the text is returned unchanged.
  *
  * @example
  * ```ts

@@ -10,18 +10,17 @@ export interface UnitWithFiles {
   readonly files: readonly UnitFile[];
 }
 
-/** What `checkOrder` may know already. */
+/** Options for `checkOrder`. */
 export interface OrderOptions {
-  /** The cycles to tell, where more is known of the order than the units say: those of `orderingCycles`. */
+  /** The cycles to report, from `orderingCycles` on a fuller graph than the units alone give. */
   readonly cycles?: readonly (readonly string[])[];
-  /** The own name of the unit that an alias leads to; by default there are no aliases. */
+  /** Resolves an alias to the unit's primary name. By default there are no aliases. */
   readonly nameOf?: (name: string) => string;
 }
 
 /**
- * The cycles in the order of units, each told at one of the lines that make it: at one of its first unit's own where
- * there is one. No unit has them alone, and so
- * `checkUnit` does not know of them.
+ * Returns a diagnostic for each ordering cycle, at one of the lines that cause it, preferably in
+ * its first unit. Cycles span several units, so `checkUnit` cannot detect them.
  *
  * @example
  * ```ts

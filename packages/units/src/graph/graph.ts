@@ -16,14 +16,14 @@ export type DependencyKind =
   | "onSuccess"
   | "triggers";
 
-/** What one unit says of another: `a.service` is `after` `b.service`. */
+/** One dependency, such as `a.service` `after` `b.service`. */
 export interface DependencyEdge {
   readonly from: string;
   readonly to: string;
   readonly kind: DependencyKind;
 }
 
-/** Units and what they say of one another; also units that are named only are among `units`. */
+/** Units and their dependencies. `units` includes those that are only referenced. */
 export interface DependencyGraph {
   readonly units: readonly string[];
   readonly edges: readonly DependencyEdge[];
@@ -44,9 +44,9 @@ const KINDS = [
 ] as const satisfies readonly DependencyKind[];
 
 /**
- * The graph of what units say of one another. Dependencies that systemd adds on its own
- * (DefaultDependencies=) are not in it, but in that of `@flotilla/supervisor`; what a timer, path or socket starts is,
- * and so are the mounts among the units that RequiresMountsFor= asks for.
+ * Builds the graph of explicit dependencies. It includes the units that timers, paths and sockets
+ * trigger, and the given mounts that RequiresMountsFor= needs. Default dependencies are not
+ * included; the graph in `@flotilla/supervisor` has them.
  *
  * @example
  * ```ts
@@ -80,7 +80,7 @@ export function dependencyGraph(models: Iterable<UnitModel>): DependencyGraph {
 }
 
 /**
- * A unit with those that it names called otherwise: aliases by the name that the unit has itself, so that a graph has
+ * Returns a unit with its references renamed. Use it to resolve aliases, so that a graph contains
  * each unit once.
  *
  * @example
@@ -95,9 +95,9 @@ export function withNames(model: UnitModel, nameOf: (name: string) => string): U
 }
 
 /**
- * The cycles among Before= and After=: of each knot of units that all wait for one another a shortest
- * one, its first name the least. systemd breaks such a cycle by leaving out a unit, or refuses to
- * start. With `through`, only cycles through one of those units are told, and begin with it.
+ * Returns one shortest Before=/After= cycle for each strongly connected component, starting at its
+ * lowest name. systemd breaks such a cycle by dropping a job, or refuses the start. With `through`,
+ * returns only cycles through one of those units, starting at that unit.
  *
  * @example
  * ```ts
@@ -199,7 +199,7 @@ const COLORS: Readonly<Partial<Record<DependencyKind, string>>> = {
 };
 
 /**
- * The graph for Graphviz; orderings all point from the unit that waits to the one that it waits for.
+ * Formats the graph for Graphviz. Ordering edges point from the later unit to the earlier one.
  *
  * @example
  * ```ts

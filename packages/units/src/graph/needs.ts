@@ -4,14 +4,14 @@ import type { DependencyKind } from "./graph.js";
 /** A dependency by which a unit stops with another. */
 export type StoppingKind = Extract<DependencyKind, "requires" | "bindsTo" | "requisite" | "partOf">;
 
-/** How a unit depends on another without which it cannot start (Requires=, BindsTo=, Requisite=). */
+/** The dependencies without which a unit cannot start: Requires=, BindsTo= and Requisite=. */
 export const NEEDS: readonly StoppingKind[] = ["requires", "bindsTo", "requisite"];
 
-/** How a unit depends on another with which it stops: it needs that, or is part of it (PartOf=). */
+/** The dependencies that propagate a stop to a unit: {@link NEEDS} and PartOf=. */
 export const STOPS_WITH: readonly StoppingKind[] = [...NEEDS, "partOf"];
 
 /**
- * The units that one depends on in any of these ways, by what its file says.
+ * Returns the units that a unit's file names in any of these dependency kinds.
  *
  * @example
  * ```ts

@@ -1,7 +1,7 @@
 import { SECTIONS } from "./sections.js";
 import type { KeySpec, ValueType } from "./value-type.js";
 
-/** A JSON Schema (draft 2020-12), as far as it is used here. */
+/** The subset of JSON Schema (draft 2020-12) that this package uses. */
 export interface JsonSchema {
   readonly $schema?: string;
   readonly title?: string;
@@ -18,9 +18,9 @@ export interface JsonSchema {
 }
 
 /**
- * A JSON Schema of unit files that are written as JSON, `{ "Service": { "ExecStart": "/bin/true" } }`,
- * made from the key table: every section, every key, what kind of value it takes, the words of those
- * that take a few, and what is deprecated. Lists may be arrays.
+ * Returns a JSON Schema for unit files written as JSON, such as
+ * `{ "Service": { "ExecStart": "/bin/true" } }`. It covers every section and key, with value types,
+ * enumerations and deprecations. Lists may be arrays.
  *
  * @example
  * ```ts

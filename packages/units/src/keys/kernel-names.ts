@@ -3,7 +3,7 @@ function names(list: string): ReadonlySet<string> {
   return new Set(list.split(/\s+/));
 }
 
-/** capabilities(7). */
+/** The capability names in capabilities(7). */
 export const CAPABILITIES: ReadonlySet<string> = names(
   `CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_FOWNER CAP_FSETID CAP_KILL CAP_SETGID
    CAP_SETUID CAP_SETPCAP CAP_LINUX_IMMUTABLE CAP_NET_BIND_SERVICE CAP_NET_BROADCAST CAP_NET_ADMIN
@@ -40,7 +40,7 @@ const ERROR_NAMES: ReadonlySet<string> = names(
    ERFKILL EHWPOISON`,
 );
 
-/** Errors by their names. */
+/** Error numbers by name. */
 export const ERROR_NUMBERS: ReadonlyMap<string, number> = new Map([
   ...[...ERROR_NAMES].map((name, index) => [name, index + 1] as const),
   ["EWOULDBLOCK", 11],
@@ -54,7 +54,7 @@ export const SYSTEM_CALL_GROUPS: ReadonlySet<string> = names(
    @reboot @resources @setuid @signal @swap @sync @system-service @timer @known`,
 );
 
-/** syscalls(2), of every architecture. */
+/** The system call names of all architectures; see syscalls(2). */
 export const SYSTEM_CALLS: ReadonlySet<string> = names(
   `_llseek _newselect accept accept4 access acct add_key adjtimex alarm arc_gettls arc_settls
    arc_usr_cmpxchg arch_prctl arm_fadvise64_64 atomic_barrier atomic_cmpxchg_32 bind bpf brk

@@ -33,9 +33,9 @@ import { UNIT_TYPES, type UnitType } from "../types.js";
 import { SHELL_BUILTINS } from "../values/shell-syntax.js";
 
 /**
- * Quick tests for values with nothing remarkable in them, as most are. Each promises that the type's
- * `read` has nothing to complain of, and goes by the character codes from `from` to `to` alone, without
- * cutting the value out of its file: that is what makes it quick. What it is not sure of, `read` decides.
+ * A fast check for simple values. True guarantees that the type's `read` would report nothing. It
+ * reads only the character codes from `from` to `to`, without copying the value. If it returns
+ * false, `read` decides.
  */
 export type IsPlain = (
   codes: CharacterCodes,
@@ -45,9 +45,9 @@ export type IsPlain = (
 ) => boolean;
 
 /**
- * By character code the letters of specifiers that surely have a value, or stay as they are. Those whose value is made
- * of letters, digits, `:` and `_` are {@link SIMPLE}, and so are those that stay, for text is what they are then; those
- * that stand for a folder are {@link FOLDER}.
+ * The specifier letters that always expand or stay literal, indexed by character code.
+ * {@link SIMPLE} marks those that stay literal or expand to letters, digits, `:` and `_`.
+ * {@link FOLDER} marks those that expand to a directory.
  */
 export type Specifiers = Uint8Array;
 

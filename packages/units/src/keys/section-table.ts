@@ -7,9 +7,9 @@ import type { KeySpec, KeyTable, ValueType } from "./value-type.js";
 export interface SectionSpec {
   readonly keys: KeyTable;
   readonly types?: readonly UnitType[];
-  /** A key that is not in the table makes the unit refused, and names of one's own are not allowed. */
+  /** Unknown keys, including custom `X-` keys, are errors. */
   readonly isClosed?: true;
-  /** Its keys have names that anybody may think of: who writes one elsewhere did not mean this section. */
+  /** The section's key names are generic, so diagnostics for other sections never suggest it. */
   readonly isApart?: true;
 }
 

@@ -18,8 +18,8 @@ import type { KeySpec, KeyTable } from "./value-type.js";
 const PROCESS_KEYS: KeyTable = { ...EXEC_KEYS, ...RESOURCE_KEYS, ...KILL_KEYS };
 
 /**
- * Every section and key that systemd 252 knows in units, as `systemd --dump-configuration-items`
- * lists them, with fleet's and our own: what the model, the checks and their hints are made from.
+ * Every unit section and key of systemd 252 (`systemd --dump-configuration-items`), plus those of
+ * fleet and Flotilla. The model, checks and hints are derived from this table.
  */
 export const SECTIONS: Readonly<Record<string, SectionSpec>> = {
   Unit: { keys: UNIT_KEYS },
@@ -44,7 +44,7 @@ export const SECTIONS: Readonly<Record<string, SectionSpec>> = {
 export const UNIT_SECTIONS: SectionTable = new SectionTable(SECTIONS);
 
 /**
- * The row of a key, if the section and the key are known.
+ * Returns a key's specification, or undefined if the section or key is unknown.
  *
  * @example
  * ```ts
@@ -56,7 +56,7 @@ export function findKey(section: string, key: string): KeySpec | undefined {
 }
 
 /**
- * The section of that name, if known.
+ * Returns a section's specification, or undefined if it is unknown.
  *
  * @example
  * ```ts

@@ -1,70 +1,74 @@
 import type { Severity, UnitName } from "../types.js";
 import type { IsPlain } from "./plain.js";
 
-/** A complaint about a value; `index` and `length` count in the joined value, the whole by default. */
+/**
+ * A problem in a value. `index` and `length` refer to the joined value; the default is all of it.
+ */
 export interface ValueProblem {
   /** "bad-value" by default. */
   readonly code?: string;
-  /** "warning" by default: systemd ignores the assignment and goes on. */
+  /** Default "warning": systemd ignores the assignment and continues. */
   readonly severity?: Severity;
   readonly message: string;
   readonly hint?: string;
-  /** What should stand there instead, where that is clear. */
+  /** The corrected text, if it is unambiguous. */
   readonly replacement?: string;
   readonly index?: number;
   readonly length?: number;
 }
 
-/** How specifiers are replaced in a piece of a value. */
+/** Options for expanding specifiers in part of a value. */
 export interface ExpandOptions {
-  /** Where the piece stands in the value, for complaints. */
+  /** The part's index in the value, for diagnostics. */
   readonly index?: number;
   readonly length?: number;
-  /** The letters that may stand here; all by default. */
+  /** The allowed specifier letters. Default: all. */
   readonly allowed?: string;
-  /** Of the complaint about those that may not; "warning" by default, "none" keeps them as text. */
+  /** The severity for disallowed specifiers. Default "warning"; "none" keeps them as text. */
   readonly severity?: Severity | "none";
 }
 
-/** What a value type may know and do while it reads one value. */
+/** The context in which a value type reads one value. */
 export interface ValueContext {
   readonly unit: UnitName;
   readonly key: string;
   report(problem: ValueProblem): undefined;
-  /** Replaces specifiers; undefined when there are some that do not exist here, which are reported. */
+  /** Expands specifiers. Reports unknown ones and returns undefined. */
   expand(text: string, options?: ExpandOptions): string | undefined;
 }
 
-/** One kind of value: how keys that hold it are read, checked, named and completed. */
+/** A value type: how values are parsed, validated, described and completed. */
 export interface ValueType<T> {
-  /** For people: "boolean", "time span", "unit names". */
+  /** The display name, such as "boolean", "time span" or "unit names". */
   readonly name: string;
-  /** What an empty value does: clears what came before, is refused, or is read like any other. */
+  /** The effect of an empty value: it resets the key, is rejected, or is read normally. */
   readonly empty: "reset" | "refuse" | "read";
-  /** Values of lists pile up over assignments; of others the last valid one wins. */
+  /** Assignments accumulate. For other types, the last valid one wins. */
   readonly list: boolean;
-  /** The possible words, where they are few: for hints and completion. */
+  /** The allowed words, if there are few. Used for hints and completion. */
   readonly words?: readonly string[];
-  /** Names that its words can be, where they are too many for hints: for completion. */
+  /** The allowed words, if there are too many for hints. Used for completion. */
   readonly names?: Iterable<string>;
-  /** `yes` and `no` are among the words: any other boolean does as well. */
+  /** `words` includes `yes` and `no`, and any other boolean spelling is accepted too. */
   readonly boolean?: true;
-  /** Its words are parted by white space alone: a comma belongs to them. */
+  /** Only whitespace separates words; a comma is part of a word. */
   readonly spaced?: true;
-  /** What `read` finds is the value itself, letter by letter. */
+  /** `read` returns the value unchanged. */
   readonly isVerbatim?: boolean;
-  /** Free text, in which ` # ` is no mistake. */
+  /** The value is free text, so ` # ` is not reported as an inline comment. */
   readonly prose?: boolean;
   /**
-   * A quick test: true promises that `read` finds a value here and nothing to complain of, nor an
-   * inline comment. Files are checked by it, and values read when somebody asks for them.
+   * A fast check. True guarantees that `read` succeeds without diagnostics and that there is no
+   * inline comment. Such values are parsed only on demand.
    */
   readonly isPlain?: IsPlain;
-  /** Undefined: reported, and the assignment does not count. */
+  /**
+   * Parses a value. Returns undefined after reporting a problem; the assignment is then ignored.
+   */
   read(value: string, context: ValueContext): T | undefined;
   /**
-   * What a key holds after one more assignment, where lists do not simply pile up: `read` gives the words
-   * of one, and this the outcome of all. Undefined takes back what was set.
+   * Merges one more assignment into the key's value, for lists that do not simply accumulate.
+   * Returning undefined resets the key.
    */
   join?(before: T | undefined, next: T): T | undefined;
 }
@@ -72,13 +76,13 @@ export interface ValueType<T> {
 /** A key of a section. */
 export interface KeySpec {
   readonly type: ValueType<unknown>;
-  /** The key (`Key` or `Section.Key`) under which the value counts: an older spelling of it. */
+  /** The current name (`Key` or `Section.Key`) of which this key is an old spelling. */
   readonly renamed?: string;
   /** Two keys that this one sets at once. */
   readonly sets?: readonly [string, string];
-  /** Why it should not be used any more; what to use is said in `renamed` or here. */
+  /** The deprecation notice. The replacement is given here or in `renamed`. */
   readonly deprecated?: string;
-  /** systemd itself warns of it. */
+  /** systemd also warns about this key. */
   readonly warns?: true;
   /** systemd knows it, and ignores it with a warning. */
   readonly removed?: true;

@@ -1,21 +1,21 @@
 /**
- * Where units are loaded from: a disk (`nodeFileSystem` of `@flotilla/units/node`), or memory. Paths
- * are absolute. What cannot be read is as good as not there.
+ * The file system that units are loaded from: `nodeFileSystem` in `@flotilla/units/node`, or
+ * `memoryFileSystem`. Paths are absolute. Unreadable files count as missing.
  */
 export interface UnitFileSystem {
-  /** The text of a file, links followed; undefined where there is none. */
+  /** Returns a file's text, following links, or undefined if it is missing. */
   readFile(path: string): string | undefined;
-  /** The names in a folder; undefined where there is none. */
+  /** Returns the names in a directory, or undefined if it is missing. */
   readFolder(path: string): readonly string[] | undefined;
-  /** Where a symbolic link points to, as it is written; undefined for anything else. */
+  /** Returns a symbolic link's unresolved target, or undefined if the path is not a link. */
   readLink(path: string): string | undefined;
   /** The size of a regular file in bytes. With it, a large file is read only if its unit is loaded. */
   sizeOf?(path: string): number | undefined;
 }
 
 /**
- * Files in memory, for tests and for units that come from elsewhere: text by absolute path, or
- * `{ link }` for a symbolic link.
+ * Creates an in-memory file system. `files` maps absolute paths to text, or to `{ link }` for a
+ * symbolic link.
  *
  * @example
  * ```ts

@@ -5,7 +5,7 @@ import type { UnitFileSystem } from "./file-system.js";
 const MERGED = "/usr/lib/systemd/system";
 const SPLIT = "/lib/systemd/system";
 
-/** Where systemd looks for system units, the first before the others (systemd.unit(5)). */
+/** systemd's search path for system units, highest precedence first (systemd.unit(5)). */
 export const SYSTEM_UNIT_PATHS: readonly string[] = [
   "/etc/systemd/system.control",
   "/run/systemd/system.control",
@@ -36,9 +36,9 @@ export function systemUnitPaths(fileSystem: UnitFileSystem): readonly string[] {
 }
 
 /**
- * The names whose folders (`NAME.d`, `NAME.wants`) belong to a unit, the most specific first: its
- * own, its template's, and those of its dashed prefixes: `a-b@1.service`, `a-b@.service`,
- * `a-.service`, `a-@1.service`, `a-@.service`. `service.d` is not among them: it comes after all others.
+ * Returns the names whose directories (`NAME.d`, `NAME.wants`) apply to a unit, most specific
+ * first: `a-b@1.service`, `a-b@.service`, `a-.service`, `a-@1.service`, `a-@.service`. The type's
+ * directory, such as `service.d`, comes last and is not included.
  *
  * @example
  * ```ts

@@ -8,28 +8,28 @@ import type { UnitFileSystem } from "./file-system.js";
 import { NameMap } from "./name-map.js";
 import { folderNames, systemUnitPaths } from "./search-path.js";
 
-/** Where a store looks, and how it reads what it finds. */
+/** Options for {@link UnitStore}. */
 export interface UnitStoreOptions extends LoadOptions {
   readonly fileSystem: UnitFileSystem;
-  /** Folders to look in, the first before the others; systemd's for system units by default. */
+  /** Directories to search, highest precedence first. Default: systemd's system unit path. */
   readonly paths?: readonly string[];
-  /** What diagnostics call a file; by default its path. */
+  /** Returns a file's name in diagnostics. Default: its path. */
   readonly label?: (path: string) => string;
 }
 
-/** A unit as the search path has it. */
+/** A unit loaded from the search path. */
 export interface StoredUnit {
-  /** Its own name: what an alias leads to. */
+  /** The primary name, with aliases resolved. */
   readonly name: string;
   readonly aliases: readonly string[];
-  /** `bad-setting`: there is a file, and an error in it. */
+  /** `bad-setting` means that the file exists but has an error. */
   readonly state: "loaded" | "masked" | "not-found" | "bad-setting";
   /** The file that it comes from. */
   readonly path?: string;
   readonly file?: UnitFile;
-  /** In the order in which they count; one that is masked is there, and empty. */
+  /** The drop-ins in order of application. A masked drop-in is included and empty. */
   readonly dropIns: readonly { readonly path: string; readonly file: UnitFile }[];
-  /** Units in its `.wants` and `.requires` folders; the model has them among its own. */
+  /** Units in its `.wants` and `.requires` directories. The model's dependencies include them. */
   readonly wants: readonly string[];
   readonly requires: readonly string[];
   readonly unit?: UnitModel;
@@ -37,9 +37,9 @@ export interface StoredUnit {
 }
 
 /**
- * The units of a search path, as systemd finds them: the first folder wins, links are aliases or
- * masks, instances come from templates, drop-ins are laid over (systemd.unit(5), "Unit File Load
- * Path"). The names are read once; make a new store to see what has changed.
+ * Loads units from a search path as systemd does (systemd.unit(5), "Unit File Load Path"). The
+ * first directory wins, links are aliases or masks, instances use their templates, and drop-ins are
+ * applied. Names are read once; create a new store to see changes.
  *
  * @example
  * ```ts

@@ -4,26 +4,28 @@ import { parseExecLine } from "../values/exec.js";
 import { expandSpecifiers } from "../values/specifiers.js";
 import { parseTimeSpan } from "../values/time-span.js";
 
-/** One question to a service: asked at the machine's address, or by a command in its surroundings. */
+/**
+ * One probe. It connects to the machine's address or runs a command in the service's environment.
+ */
 export type HealthCheck =
   | { readonly type: "http"; readonly port: number; readonly path: string }
   | { readonly type: "tcp"; readonly port: number }
   | { readonly type: "exec"; readonly command: ExecCommand };
 
-/** How a unit's health is found out: its section [X-Health]. */
+/** A unit's health checks, from [X-Health]. */
 export interface HealthSettings {
-  /** Whether it has started: the others are asked when these have succeeded once. */
+  /** Startup probes. The other probes begin after these have succeeded once. */
   readonly startup: readonly HealthCheck[];
-  /** Whether it is well: it is started anew where it is not. */
+  /** Liveness probes. The unit is restarted if they fail. */
   readonly liveness: readonly HealthCheck[];
-  /** Whether it can be used: nobody is sent to it while it cannot. */
+  /** Readiness probes. The unit receives no traffic while they fail. */
   readonly readiness: readonly HealthCheck[];
   readonly intervalMs: number;
-  /** For one answer. */
+  /** The timeout for one probe. */
   readonly timeoutMs: number;
-  /** So many failures in a row make a unit unhealthy, or unready. */
+  /** The number of consecutive failures that makes a unit unhealthy or not ready. */
   readonly failures: number;
-  /** How long it may take to start: failures count from here on, or from the first success. */
+  /** The startup grace period. Failures count after it, or after the first success. */
   readonly startMs: number;
 }
 
@@ -67,7 +69,8 @@ const OPTIONS: Readonly<Record<string, (value: string, into: Draft) => string | 
 const SECTION = "X-Health";
 
 /**
- * Reads [X-Health]; undefined settings where the unit has no check. Unknown keys are `loadUnit`'s business.
+ * Reads [X-Health]. The settings are undefined if the unit has no probe. `loadUnit` reports unknown
+ * keys.
  *
  * @example
  * ```ts

@@ -21,27 +21,27 @@ import { Settings, type SettingsBySection } from "./settings.js";
 import { checkTypeSection, readTypeSection } from "./type-section.js";
 import { readInstallSection, readUnitSection } from "./unit-section.js";
 
-/** What is known of the machine, and the drop-ins that are laid over. */
+/** Machine properties and drop-ins for loading a unit. */
 export interface LoadOptions {
   /**
-   * Values of the machine's specifiers by letter (`{ H: "host1", m: "…" }`). With it, those that are
-   * missing are warned of; without it they stay as they are.
+   * Machine specifier values by letter: `{ H: "host1", m: "…" }`. If given, missing ones cause
+   * warnings. If absent, machine specifiers are left unexpanded.
    */
   readonly specifiers?: MachineSpecifiers;
-  /** What percentages of memory and tasks are taken from. */
+  /** The totals that memory and task percentages refer to. */
   readonly machine?: MachineSize;
-  /** Files that are laid over the unit's own, in their order: its drop-ins. */
+  /** Drop-ins to apply, in order. */
   readonly dropIns?: readonly UnitFile[];
 }
 
 /**
- * The typed model of a unit, with everything that is wrong or doubtful in it. What systemd warns of
- * and ignores is a warning; what makes systemd (or fleet, in [X-Fleet]) refuse the unit is an error,
- * and then there is no model. Never throws.
+ * Returns a unit's typed model and diagnostics. Never throws. Lines that systemd ignores are
+ * warnings. Anything that makes systemd (or fleet, in [X-Fleet]) refuse the unit is an error, and
+ * then there is no model.
  *
- * `name` decides on the type and the specifiers: the file `web@.service` loaded as `web@1.service` is
- * that instance. Loaded as a template, values that hold `%i`, `%I` or `%f` are read with an empty
- * instance, and what seems wrong with them is not told.
+ * `name` determines the type and the specifiers: loading the file `web@.service` as `web@1.service`
+ * gives that instance. For a template, values with `%i`, `%I` or `%f` are read with an empty
+ * instance and produce no diagnostics.
  *
  * @example
  * ```ts
@@ -81,8 +81,8 @@ function withServiceNames(fleet: FleetSection): FleetSection {
 }
 
 /**
- * What {@link loadUnit} has to say of a unit, without its model: for checking many files, several times
- * as fast. Never throws.
+ * Returns the diagnostics of {@link loadUnit} without building the model, which is several times
+ * faster. Never throws.
  *
  * @example
  * ```ts
@@ -99,8 +99,8 @@ export function checkUnit(
 }
 
 /**
- * What is wrong with the lines of a drop-in, which need not make a whole unit. `name` is the unit's that
- * it belongs to: `web.service` for `web.service.d/10-more.conf`. Never throws.
+ * Checks the lines of a drop-in, which need not form a complete unit. `name` is its unit's name:
+ * `web.service` for `web.service.d/10-more.conf`. Never throws.
  *
  * @example
  * ```ts
@@ -114,10 +114,10 @@ export function checkDropIn(name: string, file: UnitFile): readonly Diagnostic[]
 }
 
 /**
- * What a unit sets, each value as the type of its key reads it: also what the typed model leaves out,
- * as the sandbox of a service or the commands of a socket. Older spellings count under the new name;
- * what a timer, path or socket waits for is in `Triggers`, `Watches` and `Listeners`. Wrong values do
- * not count.
+ * Returns every setting of a unit, parsed by its key's type. This includes settings that the model
+ * omits, such as sandboxing and socket commands. Old spellings appear under the current name.
+ * Timer, path and socket triggers are in `Triggers`, `Watches` and `Listeners`. Invalid values are
+ * omitted.
  *
  * @example
  * ```ts

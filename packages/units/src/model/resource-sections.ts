@@ -18,7 +18,7 @@ import { defined } from "./defined.js";
 import { readIoControl } from "./io-control.js";
 import type { Settings } from "./settings.js";
 
-/** What percentages are percentages of. */
+/** The totals that percentages refer to. */
 export interface MachineSize {
   readonly memoryBytes?: number;
   readonly tasks?: number;

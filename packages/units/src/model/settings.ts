@@ -22,7 +22,7 @@ import { ReadingContext } from "./reading-context.js";
 import { findSwallowedLine } from "./swallowed-line.js";
 import { unknownKey, unknownSection } from "./unknown-names.js";
 
-/** Values as their keys' types read them: `{ Service: { Nice: 5, ExecStart: […] } }`. */
+/** Parsed values by section and key: `{ Service: { Nice: 5, ExecStart: […] } }`. */
 export type SettingsBySection = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
 const NONE: readonly never[] = [];

@@ -8,11 +8,12 @@ const COMPONENT_BYTES_MAX = 255;
 const SAFE = /[0-9A-Za-z:_.]/;
 
 /**
- * Makes any text fit for a unit name, as systemd-escape(1): `/` becomes `-`, and a leading dot and
- * every other byte that is not a letter, digit, `:`, `_` or `.` becomes `\xhh`. With `path` the
- * slashes at the ends and repeated ones go first, and the root is `-`.
+ * Escapes text for a unit name, like systemd-escape(1): `/` becomes `-`, and a leading dot and
+ * every other byte that is not a letter, digit, `:`, `_` or `.` becomes `\xhh`. With `path`
+ * leading, trailing and repeated slashes are removed first, and the root is `-`.
  *
- * @throws UnitsError "invalid-escape" when a path is `.` or holds `..`.
+ * @throws UnitsError "invalid-escape" when a path is `.` or contains `..`.
+ *
  * @example
  * ```ts
  * escapeUnitName("/var/lib/web data", { path: true }); // "var-lib-web\\x20data"
@@ -44,10 +45,11 @@ function fitsPath(sizes: readonly number[]): boolean {
 }
 
 /**
- * The text that `escapeUnitName` was given; with `path` an absolute path.
+ * Reverses `escapeUnitName`. With `path`, returns an absolute path.
  *
  * @throws UnitsError "invalid-escape" for a backslash that does not begin `\xhh`, or bytes that are
  * not UTF-8.
+ *
  * @example
  * ```ts
  * unescapeUnitName("var-lib-web\\x20data", { path: true }); // "/var/lib/web data"
@@ -72,9 +74,10 @@ function isPlainName(name: string): boolean {
 }
 
 /**
- * As `unescapeUnitName`, whatever the bytes are; as in C, an escaped NUL ends them.
+ * Like `unescapeUnitName`, but returns raw bytes. An escaped NUL ends them, as in C.
  *
  * @throws UnitsError "invalid-escape"
+ *
  * @example
  * ```ts
  * [...unescapeUnitNameBytes("a\\xff")]; // [97, 255]

@@ -5,10 +5,12 @@ import { sipHash24 } from "./siphash.js";
 import { isValidUnitName, UNIT_NAME_LENGTH_MAX } from "./unit-name.js";
 
 /**
- * The unit of a path: `/var/lib` is `var-lib.mount`. A name that would be too long ends in a hash,
- * as systemd's do.
+ * Returns the unit name for a path: `/var/lib` gives `var-lib.mount`. A name that would be too long
+ * ends in a hash, as in systemd.
  *
- * @throws UnitsError "invalid-escape" for a path with `..`, "invalid-name" where none comes of it.
+ * @throws UnitsError "invalid-escape" for a path with `..`, or "invalid-name" if no valid name
+ * results.
+ *
  * @example
  * ```ts
  * unitNameOfPath("/dev/disk/by-label/a b", "device"); // "dev-disk-by\\x2dlabel-a\\x20b.device"
@@ -37,11 +39,12 @@ function hashed(name: string, type: UnitType): string {
 }
 
 /**
- * What a person probably meant by a word where a unit name belongs, as `systemctl` and
- * `systemd-escape --mangle` take it: a path is its mount (or its device, under /dev and /sys), a word
- * without a type is a service, and characters that cannot stand in a name are escaped.
+ * Converts user input to a unit name, like `systemctl` and `systemd-escape --mangle`. A path
+ * becomes its mount unit (or device unit, under /dev and /sys), a name without a type becomes a
+ * service, and invalid characters are escaped.
  *
- * @throws UnitsError "invalid-name" where none comes of it.
+ * @throws UnitsError "invalid-name" if no valid name results.
+ *
  * @example
  * ```ts
  * mangleUnitName("web"); // "web.service"
@@ -70,7 +73,7 @@ function nameOfPath(path: string, type: UnitType): string | undefined {
 }
 
 /**
- * The mount units that a path can lie on, from the root on.
+ * Returns the names of the mount units that could contain a path, starting at the root.
  *
  * @example
  * ```ts

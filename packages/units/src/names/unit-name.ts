@@ -20,10 +20,11 @@ const TEMPLATE_TYPES: ReadonlySet<UnitType> = new Set<UnitType>([
 ]);
 
 /**
- * Takes a unit name apart by the rules of systemd.unit(5). The instance runs from the first `@` to
- * the last `.`, so `foo@bar@baz.service` has the instance `bar@baz`.
+ * Parses a unit name by the rules of systemd.unit(5). The instance runs from the first `@` to the
+ * last `.`, so `foo@bar@baz.service` has the instance `bar@baz`.
  *
  * @throws UnitsError "invalid-name", with a hint.
+ *
  * @example
  * ```ts
  * parseUnitName("web@8080.service").template; // "web@.service"
@@ -57,10 +58,12 @@ export function tryParseUnitName(name: string): UnitName | undefined {
 }
 
 /**
- * The instance of a template: `instanceName("web@.service", "a")` is `web@a.service`.
+ * Returns the name of a template's instance: `instanceName("web@.service", "a")` is
+ * `web@a.service`.
  *
- * @throws UnitsError "invalid-name" when `template` is not one or the instance cannot stand in a name
- * (escape it with `escapeUnitName` first).
+ * @throws UnitsError "invalid-name" if `template` is not a template or the instance is invalid.
+ * Escape the instance with `escapeUnitName` first.
+ *
  * @example
  * ```ts
  * instanceName("web@.service", "a"); // "web@a.service"
@@ -145,7 +148,7 @@ function assemble(name: string, dot: number, at: number, type: UnitType): UnitNa
 }
 
 /**
- * True where units of the type can come from templates.
+ * Checks whether a unit type supports templates.
  *
  * @example
  * ```ts

@@ -4,8 +4,8 @@ import { isUtf8 } from "node:buffer";
 const LONE_SURROGATE = "\udfff";
 
 /**
- * The text of a unit file. What is not UTF-8 becomes a character that the parser refuses, as systemd refuses
- * the bytes: everywhere but in comments.
+ * Decodes a unit file. Invalid UTF-8 becomes a character that the parser rejects outside comments,
+ * as systemd does.
  *
  * @example
  * ```ts

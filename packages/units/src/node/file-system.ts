@@ -3,9 +3,9 @@ import { resolveLink, type UnitFileSystem } from "../load/file-system.js";
 import { decodeUnitFile } from "./decode.js";
 
 /**
- * The disk, for `UnitStore`. With `root`, paths are below that folder, as those of `systemctl --root`
- * are; links are read as they are written, and those that are absolute count from `root`, too.
- * `beforeRead` gets the path and size of each file; it may throw to refuse one that is too large.
+ * Returns the real file system, for `UnitStore`. With `root`, paths and absolute link targets are
+ * relative to that directory, as with `systemctl --root`. `beforeRead` receives each file's path
+ * and size, and may throw to reject a file that is too large.
  *
  * @example
  * ```ts

@@ -8,9 +8,9 @@ import { zoneOfRule } from "./zone-rule.js";
 const ZONEINFO = "/usr/share/zoneinfo";
 
 /**
- * The zones of the system's tz database, which systemd reads, too: the same names, abbreviations and
- * daylight saving. `local` is what `TZ` can be: a zone's name, a file, or a rule as `CET-1CEST,M3.5.0,M10.5.0/3`;
- * without it the zone is that of `localFile`, /etc/localtime. As in the C library, one that does not exist is UTC.
+ * Returns the zones of the system's tz database, which systemd also uses. `local` has the syntax of
+ * `TZ`: a zone name, a file, or a rule such as `CET-1CEST,M3.5.0,M10.5.0/3`. The default is the
+ * zone in `localFile` (/etc/localtime). An unknown zone means UTC, as in the C library.
  *
  * @example
  * ```ts

@@ -2,8 +2,8 @@ import { findDropIns, isMasked } from "../load/drop-ins.js";
 import type { UnitFileSystem } from "../load/file-system.js";
 
 /**
- * The paths of the drop-ins that podman lays over a quadlet file of a folder, in their order: for `a-b.container` those
- * in `a-b.container.d`, `a-.container.d` and `container.d`.
+ * Returns the paths of a Quadlet file's drop-ins, in the order in which Podman applies them. For
+ * `a-b.container` they come from `a-b.container.d`, `a-.container.d` and `container.d`.
  *
  * @example
  * ```ts

@@ -10,11 +10,11 @@ import type { QuadletSections, QuadletType } from "./types.js";
 /** The file name extensions of quadlet: `container`, `pod`, `volume`, … */
 export const QUADLET_TYPES: readonly string[] = [...QUADLET_KINDS.keys()];
 
-/** A quadlet file, read. `type` tells what `settings` are. */
+/** A parsed Quadlet file. `type` determines the type of `settings`. */
 export type QuadletModel = {
   [Type in QuadletType]: {
     readonly type: Type;
-    /** The service that quadlet makes of it. */
+    /** The name of the service that Quadlet generates. */
     readonly service: string;
     /** The file's own section, by the names of its keys. */
     readonly settings: QuadletSections[Type];
@@ -23,15 +23,17 @@ export type QuadletModel = {
   };
 }[QuadletType];
 
-/** The files beside a quadlet file, and the drop-ins that are laid over. */
+/** Options for loading a Quadlet file. */
 export interface QuadletOptions {
-  /** Whether there is a quadlet file of that name: those that are named and missing are told of. */
+  /**
+   * Checks whether another Quadlet file exists. If given, references to missing files are reported.
+   */
   readonly exists?: (name: string) => boolean;
-  /** Files that are laid over it, in their order: its drop-ins. */
+  /** Drop-ins to apply, in order. */
   readonly dropIns?: readonly UnitFile[];
 }
 
-/** A quadlet file's model, where podman takes it, and all that is wrong. */
+/** A Quadlet file's diagnostics, and its model if Podman would accept it. */
 export interface QuadletResult {
   /** Undefined when podman would refuse the file. */
   readonly quadlet?: QuadletModel;
@@ -51,9 +53,9 @@ export function isQuadletName(name: string): boolean {
 }
 
 /**
- * The typed model of a quadlet file (podman-systemd.unit(5), as of podman 5 and 6), with all that is
- * wrong in it. Podman itself stops at the first, and tells no line; what it would only see when the
- * service starts is a warning. Never throws.
+ * Returns the typed model and all diagnostics of a Quadlet file (podman-systemd.unit(5), Podman 5
+ * and 6). Problems that Podman would detect only when the service starts are warnings. Never
+ * throws.
  *
  * @example
  * ```ts
@@ -96,7 +98,7 @@ export function loadQuadlet(
 }
 
 /**
- * What {@link loadQuadlet} has to say of a file, without its model.
+ * Returns the diagnostics of {@link loadQuadlet} without the model.
  *
  * @example
  * ```ts
@@ -113,8 +115,8 @@ export function checkQuadlet(
 }
 
 /**
- * What is wrong with the lines of a quadlet file's drop-in, which need not make a whole file. `name` is that of the file
- * that it belongs to: `web.container` for `web.container.d/10-more.conf`. Never throws.
+ * Checks the lines of a Quadlet drop-in, which need not form a complete file. `name` is its Quadlet
+ * file's name: `web.container` for `web.container.d/10-more.conf`. Never throws.
  *
  * @example
  * ```ts

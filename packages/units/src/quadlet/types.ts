@@ -42,9 +42,9 @@ export interface Mount {
 export interface DeviceMapping {
   readonly host: string;
   readonly container?: string;
-  /** Some of `rwm`. */
+  /** A subset of `rwm`. */
   readonly rights?: string;
-  /** Left out where the host does not have it. */
+  /** The device is skipped if the host does not have it. */
   readonly optional: boolean;
 }
 
@@ -54,7 +54,7 @@ export interface SecretUse {
   readonly options: Readonly<Record<string, string | true>>;
 }
 
-/** UIDMap= and GIDMap=: `amount` IDs from `container` on are those from `from` on. */
+/** UIDMap= and GIDMap=: maps `amount` IDs starting at `container` to IDs starting at `from`. */
 export interface IdMapping {
   readonly container: number;
   readonly from: number;
@@ -63,7 +63,7 @@ export interface IdMapping {
   readonly flags: string;
 }
 
-/** Ulimit=; -1 for the most there is. */
+/** Ulimit=. -1 means the maximum. */
 export interface Ulimit {
   readonly name: string;
   readonly soft: number;
@@ -72,12 +72,12 @@ export interface Ulimit {
 
 type Pairs = Readonly<Record<string, string | undefined>>;
 
-/** What all sections of quadlet have. */
+/** Keys common to all Quadlet sections. */
 interface Common {
   readonly ContainersConfModule?: readonly string[];
   readonly GlobalArgs?: readonly string[];
   readonly PodmanArgs?: readonly string[];
-  /** Of the service that quadlet makes, without `.service`. */
+  /** The generated service's name, without `.service`. */
   readonly ServiceName?: string;
 }
 
@@ -98,7 +98,7 @@ interface Resolving {
   readonly DNSSearch?: readonly string[];
 }
 
-/** What [Container] and [Pod] say of the network. */
+/** Network keys common to [Container] and [Pod]. */
 interface Networking extends Resolving {
   readonly AddHost?: readonly HostMapping[];
   readonly IP?: string;
@@ -244,7 +244,7 @@ export interface NetworkSettings extends Common {
   readonly Subnet?: readonly string[];
 }
 
-/** How registries are spoken to. */
+/** Keys for connecting to image registries. */
 interface Registry extends Retrying {
   readonly AuthFile?: string;
   readonly TLSVerify?: boolean;
@@ -269,7 +269,7 @@ export interface ImageSettings extends Common, Pulling {
 
 /** [Kube]. */
 export interface KubeSettings extends Common, UserMappings {
-  /** `registry` or `local`, for one container behind its name and a slash. */
+  /** `registry` or `local`, optionally prefixed with a container name and a slash. */
   readonly AutoUpdate?: readonly string[];
   readonly ConfigMap?: readonly string[];
   readonly ExitCodePropagation?: "all" | "any" | "none";
@@ -297,7 +297,7 @@ export interface BuildSettings extends Common, Resolving, Registry {
   readonly Network?: readonly string[];
   readonly Pull?: PullPolicy;
   readonly Secret?: readonly SecretUse[];
-  /** A path, a URL, or `file` or `unit` for the folder of that file. */
+  /** A path, a URL, or `file` or `unit` for the directory of that file. */
   readonly SetWorkingDirectory?: string;
   readonly Target?: string;
   readonly Variant?: string;
@@ -310,7 +310,7 @@ export interface ArtifactSettings extends Common, Pulling {
   readonly Quiet?: boolean;
 }
 
-/** The sections of quadlet by the extensions of their files. */
+/** The Quadlet sections by file extension. */
 export interface QuadletSections {
   readonly container: ContainerSettings;
   readonly pod: PodSettings;
@@ -322,5 +322,5 @@ export interface QuadletSections {
   readonly artifact: ArtifactSettings;
 }
 
-/** What names of quadlet files end in. */
+/** A Quadlet file extension. */
 export type QuadletType = keyof QuadletSections;

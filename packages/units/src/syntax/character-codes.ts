@@ -1,6 +1,6 @@
 /**
- * A text as one byte a character: its code, or {@link BEYOND} where ASCII lacks it. Offsets are those of
- * the text. Reading bytes takes half the time of `charCodeAt`, and files are read character by character.
+ * A text with one byte per character: its code, or {@link BEYOND} for non-ASCII characters. Offsets
+ * match those of the text. The parser reads bytes because that is faster than `charCodeAt`.
  */
 export type CharacterCodes = Uint8Array;
 

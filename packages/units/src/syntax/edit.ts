@@ -3,12 +3,13 @@ import { parseUnitFile } from "./parse.js";
 import type { AssignmentNode, UnitFile } from "./tree.js";
 
 /**
- * Gives `key` one value in `section`: the last assignment of the key is changed in place, others of
- * it are taken away, and where there is none one is added at the end of the section (which is made
- * when missing). An empty one before it stays, for in a drop-in it takes back what the unit has. Every
- * other character of the file stays.
+ * Sets `key` to one value in `section`. The last assignment is changed in place and the others are
+ * removed. If there is none, one is appended to the section, which is created if needed. A
+ * preceding empty assignment is kept, because in a drop-in it resets the key. All other text is
+ * preserved.
  *
- * @throws UnitsError "invalid-edit" when section, key or value cannot be written as they are.
+ * @throws UnitsError "invalid-edit" if the section, key or value cannot be written literally.
+ *
  * @example
  * ```ts
  * const file = parseUnitFile("[Service]\nRestart=no # never\n");
@@ -33,10 +34,11 @@ export function setAssignment(
 }
 
 /**
- * Adds an assignment behind the last one of the same key in the section, else behind the section's
- * last assignment; a missing section is put at the end of the file.
+ * Adds an assignment after the key's last assignment in the section, or else after the section's
+ * last assignment. A missing section is appended to the file.
  *
- * @throws UnitsError "invalid-edit" when section, key or value cannot be written as they are.
+ * @throws UnitsError "invalid-edit" if the section, key or value cannot be written literally.
+ *
  * @example
  * ```ts
  * const file = parseUnitFile("[Unit]\nAfter=a.target\nWants=a.target\n");
@@ -63,8 +65,8 @@ export function addAssignment(
 }
 
 /**
- * Takes away the assignments of a key in a section, with their continuation lines; only those with
- * exactly `value` when one is given. Nothing to take away is no error.
+ * Removes a key's assignments from a section, with their continuation lines. If `value` is given,
+ * removes only exact matches. It is not an error if nothing matches.
  *
  * @example
  * ```ts

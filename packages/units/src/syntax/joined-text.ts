@@ -1,14 +1,14 @@
 import { lastUpTo } from "./line-index.js";
 import type { AssignmentPlace } from "./tree.js";
 
-/** What is joined from several lines of a file, and so does not stand in it as it is. */
+/** Text joined from continuation lines, with a mapping to file offsets. */
 export class JoinedText {
   text = "";
   /** Where each of its pieces begins here, and where in the file. */
   #indexes: number[] = [];
   #offsets: number[] = [];
 
-  /** Adds a piece of the file; where it goes on, a space stands for the backslash at its end. */
+  /** Appends part of the file. A trailing continuation backslash becomes a space. */
   add(file: string, from: number, to: number, goesOn: boolean): void {
     this.#indexes.push(this.text.length);
     this.#offsets.push(from);
@@ -23,18 +23,18 @@ export class JoinedText {
     return part;
   }
 
-  /** Where in the file the character at an index stands. */
+  /** Returns the file offset of the character at an index. */
   offsetOf(index: number): number {
     const piece = lastUpTo(this.#indexes, index);
     return this.#offsets[piece]! + (index - this.#indexes[piece]!);
   }
 
-  /** Where in the file the text before an index ends. */
+  /** Returns the file offset at which the text before an index ends. */
   endOf(index: number): number {
     return index === 0 ? this.offsetOf(0) : this.offsetOf(index - 1) + 1;
   }
 
-  /** Where in the file an assignment stands that was found in this text. */
+  /** Converts the offsets of an assignment in this text to file offsets. */
   placeInFile(found: AssignmentPlace): AssignmentPlace {
     const { keyStart, keyEnd, valueStart, valueEnd } = found;
     return {

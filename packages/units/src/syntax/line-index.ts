@@ -2,8 +2,8 @@ import type { Position, Span } from "../types.js";
 import { CR, LF, NUL } from "./characters.js";
 
 /**
- * Turns offsets into lines and columns. Line starts are found on the first question only: most
- * files have nothing to complain about and never pay for it.
+ * Converts offsets to lines and columns. Line starts are computed on first use, so files without
+ * diagnostics never pay for it.
  */
 export class LineIndex {
   readonly text: string;

@@ -40,7 +40,7 @@ import {
   type UnitFile,
 } from "./tree.js";
 
-/** systemd refuses a file with a longer line, or with a longer joined line. Bytes. */
+/** systemd's maximum length of a physical or joined line, in bytes. */
 export const LINE_BYTES_MAX: number = 1024 * 1024;
 
 /** Sections of one's own are left alone, whatever stands in them; but for these. */
@@ -49,8 +49,8 @@ const OUR_SECTIONS: ReadonlySet<string> = new Set(["X-Fleet", "X-Flotilla", "X-H
 const BYTE_ORDER_MARK = 0xfeff;
 
 /**
- * Takes a unit file apart as systemd 252 does (`config_parse`, systemd.syntax(7)), keeping every
- * character. Never throws: whatever is wrong is in `diagnostics`.
+ * Parses a unit file losslessly, as systemd 252 does (`config_parse`, systemd.syntax(7)). Never
+ * throws: problems are in `diagnostics`.
  *
  * @example
  * ```ts
@@ -63,7 +63,7 @@ export function parseUnitFile(text: string, options: { file?: string } = {}): Un
 }
 
 /**
- * The exact text again.
+ * Returns the file's exact text.
  *
  * @example
  * ```ts

@@ -3,13 +3,13 @@ import type { JoinedText } from "./joined-text.js";
 import type { LineIndex } from "./line-index.js";
 
 /**
- * A stretch of whole physical lines. The nodes of a file abut: joined in order they are its text.
+ * A run of whole physical lines. Concatenating a file's nodes gives its text.
  *
- * - `blank`: nothing but white space
+ * - `blank`: only whitespace
  * - `comment`: begins with `#` or `;`
  * - `section`: `[Name]`
  * - `assignment`: `Key=value` in a section, with its continuation lines and the comments among them
- * - `invalid`: what systemd refuses or ignores; a diagnostic tells why
+ * - `invalid`: a line that systemd rejects or ignores; a diagnostic gives the reason
  */
 export type SyntaxNode = BlankNode | SectionNode | AssignmentNode;
 
@@ -20,7 +20,7 @@ export interface BlankNode {
   readonly end: number;
 }
 
-/** A section header. `end` is behind its line end; its span has the brackets alone. */
+/** A section header. `end` is after the line ending; the span covers only `[Name]`. */
 export class SectionNode {
   readonly kind = "section" as const;
   readonly name: string;
@@ -51,7 +51,7 @@ export class SectionNode {
   }
 }
 
-/** One header and the assignments up to the next. A name can come several times: systemd merges them. */
+/** A header and its assignments. A name can occur several times; systemd merges such sections. */
 export interface Section {
   readonly name: string;
   readonly span: Span;
@@ -73,7 +73,7 @@ export class AssignmentNode implements Assignment, AssignmentPlace {
   readonly kind = "assignment" as const;
   readonly section: string;
   readonly key: string;
-  /** The key's number among the names that are known, 0 for others: quicker to look up than the name. */
+  /** The key's index among the known names, or 0. Faster to look up than the name. */
   readonly keyNumber: number;
   readonly start: number;
   readonly end: number;
@@ -106,7 +106,7 @@ export class AssignmentNode implements Assignment, AssignmentPlace {
     this.#joined = joined;
   }
 
-  /** The text behind the `=`, continued lines joined. Most are never asked for, and so cut out late. */
+  /** The text after the `=`, with continuation lines joined. Computed on first use. */
   get value(): string {
     return this.#joined?.text ?? this.#lines.text.slice(this.valueStart, this.valueEnd);
   }
@@ -115,7 +115,7 @@ export class AssignmentNode implements Assignment, AssignmentPlace {
     return this.isJoined ? this.value === "" : this.valueStart === this.valueEnd;
   }
 
-  /** Whether the value was joined from several lines, so that the text does not hold it as it is. */
+  /** True if the value was joined from several lines. */
   get isJoined(): boolean {
     return this.#joined !== undefined;
   }
@@ -128,7 +128,7 @@ export class AssignmentNode implements Assignment, AssignmentPlace {
     return this.#lines.span(this.valueStart, this.valueEnd);
   }
 
-  /** Where in the text the character at `index` of the joined value stands, continuations considered. */
+  /** Returns the file position of the character at `index` in the joined value. */
   positionInValue(index: number): Position {
     return this.#lines.position(this.#offsetInValue(index));
   }
@@ -145,7 +145,7 @@ export class AssignmentNode implements Assignment, AssignmentPlace {
   }
 }
 
-/** A unit file, taken apart without loss. Made by `parseUnitFile`; edits make a new one. */
+/** A losslessly parsed unit file, from `parseUnitFile`. Edits return a new one. */
 export interface UnitFile {
   /** The name that diagnostics carry; "" when none was given. */
   readonly file: string;
@@ -153,14 +153,14 @@ export interface UnitFile {
   readonly text: string;
   /** Every line of the text, in order. */
   readonly nodes: readonly SyntaxNode[];
-  /** The headers with what stands below them, in order. */
+  /** The sections, in order. */
   readonly sections: readonly Section[];
-  /** All assignments that stand in a section, in order. */
+  /** All assignments that are inside a section, in order. */
   readonly assignments: readonly AssignmentNode[];
-  /** What is wrong with the syntax; what is wrong with the meaning comes from `loadUnit`. */
+  /** Syntax problems. `loadUnit` reports semantic ones. */
   readonly diagnostics: readonly Diagnostic[];
   /** Offset (UTF-16 units) to line and column. */
   position(offset: number): Position;
-  /** The raw values of a key in order, empty ones included; spelling counts. */
+  /** Returns a key's raw values in order, including empty ones. Names are case-sensitive. */
   values(section: string, key: string): readonly string[];
 }

@@ -1,9 +1,9 @@
 const PREFIX_MIN = 4;
 
 /**
- * The candidate a person probably meant: the same letters in another case, else the shortest that goes on
- * after at least four of them, else the nearest within a third of the length (insertions, deletions, changes,
- * swaps of neighbours).
+ * Returns the candidate that the user probably meant. It prefers a match in another case, then the
+ * shortest candidate that extends a text of at least four characters, then the nearest within an
+ * edit distance of a third of the length (counting transpositions).
  *
  * @example
  * ```ts

@@ -1,16 +1,17 @@
 import { isEnvironmentName } from "./environment.js";
 
-/** What a file of `EnvironmentFile=` holds; later assignments win. */
+/** The contents of an `EnvironmentFile=`. Later assignments win. */
 export interface EnvironmentFile {
   readonly variables: Readonly<Record<string, string>>;
-  /** Lines (1-based) that systemd ignores, with why. */
+  /** Lines (1-based) that systemd ignores, with reasons. */
   readonly problems: readonly { readonly line: number; readonly message: string }[];
 }
 
 /**
  * Reads the text of an `EnvironmentFile=` as systemd does (systemd.exec(5)): `NAME=value` lines;
- * comments begin with `#` or `;`; `'…'` is raw and `"…"` knows `\"`, `\\`, `` \` ``, `\$`; outside of
- * quotes `\c` is `c`; a backslash before a line end joins the lines. Nothing is expanded. Never throws.
+ * comments begin with `#` or `;`; `'…'` is raw and `"…"` supports `\"`, `\\`, `` \`
+ * ``, `\$`; outside of quotes `\c` is `c`; a backslash before a line ending joins the lines.
+ * Nothing is expanded. Never throws.
  *
  * @example
  * ```ts

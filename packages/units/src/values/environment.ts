@@ -2,7 +2,7 @@ import type { ExecCommand } from "../types.js";
 import { nextWord, splitWords } from "./words.js";
 
 /**
- * True for what may stand before the `=` of an environment assignment.
+ * Checks whether a text is a valid environment variable name.
  *
  * @example
  * ```ts
@@ -14,7 +14,8 @@ export function isEnvironmentName(name: string): boolean {
 }
 
 /**
- * True for `NAME=value` as systemd takes it; tabs and line feeds are the only control characters.
+ * Checks whether systemd accepts a `NAME=value`. The only allowed control characters are tab and
+ * newline.
  *
  * @example
  * ```ts
@@ -29,8 +30,8 @@ export function isEnvironmentAssignment(text: string): boolean {
 }
 
 /**
- * The words of `Environment=`: `A=1 "B=2 3"`. Words that are not assignments are in `invalid`; a
- * broken quote or escape ends the list, as in systemd.
+ * Parses an `Environment=` value such as `A=1 "B=2 3"`. Words that are not assignments are returned
+ * in `invalid`. An invalid quote or escape ends the list, as in systemd.
  *
  * @example
  * ```ts
@@ -76,10 +77,10 @@ export function findUnreplaced(assignments: readonly string[]): string | undefin
 }
 
 /**
- * The argument vector (argv[0] included) with the environment put in, as systemd does when it
- * starts a command (systemd.service(5), "Command lines"): a word that is `$FOO` is split at white
- * space and vanishes when unset, `${FOO}` anywhere becomes its value as one word, `$$` is `$`, and
- * `$FOO` inside a word is left alone. With the `:` prefix nothing is replaced.
+ * Returns the arguments, including argv[0], with variables expanded, as systemd does when it starts
+ * a command (systemd.service(5), "Command lines"): a word that is `$FOO` is split at white space
+ * and is dropped if unset, `${FOO}` anywhere becomes its value as one word, `$$` is `$`, and `$FOO`
+ * inside a word is left alone. With the `:` prefix nothing is replaced.
  *
  * @example
  * ```ts

@@ -2,33 +2,36 @@ import { UnitsError } from "../errors.js";
 import type { ExecCommand } from "../types.js";
 import { nextWord } from "./words.js";
 
-/** Something wrong in an Exec line; `index` counts in the raw value. */
+/** A problem in an Exec line. `index` refers to the raw value. */
 export interface ExecProblem {
   readonly index: number;
   readonly length: number;
   readonly message: string;
   readonly hint?: string;
-  /** Systemd refuses the unit, or (`-` prefix, unknown escapes) goes on with a warning. */
+  /**
+   * True if systemd refuses the unit. It only warns of unknown escapes and of commands prefixed
+   * with `-`.
+   */
   readonly fatal: boolean;
   readonly code: "invalid-exec" | "relative-path" | "unknown-escape";
 }
 
-/** The commands of an Exec line, and what is wrong with it. */
+/** The commands and problems of an Exec line. */
 export interface ExecLine {
   readonly commands: readonly ExecCommand[];
   readonly problems: readonly ExecProblem[];
 }
 
 /**
- * Replaces specifiers in a piece of the value that begins at `index`; undefined when it has reported
- * some that do not exist, by which the command (`fatal`: the unit) is lost.
+ * Expands specifiers in the part of the value that starts at `index`. Returns undefined after
+ * reporting unknown ones, which invalidates the command (with `fatal`, the unit).
  */
 export type Expand = (text: string, index: number, fatal: boolean) => string | undefined;
 
 /**
- * Reads the value of ExecStart= and its kin (systemd.service(5), "Command lines"): prefixes
- * `- @ : + ! !!`, words and quotes, commands parted by a lone `;`. `argv` holds argv[0], which is
- * the path unless `@` sets another. Never throws.
+ * Parses the value of ExecStart= and related keys (systemd.service(5), "Command lines"): prefixes
+ * `- @ : + ! !!`, words and quotes, commands separated by a lone `;`. `argv` includes argv[0],
+ * which is the path unless `@` sets another. Never throws.
  *
  * @example
  * ```ts
@@ -40,9 +43,10 @@ export function parseExecLine(value: string, expand: Expand = (text) => text): E
 }
 
 /**
- * Reads one command, for callers without a unit.
+ * Parses one command outside a unit.
  *
  * @throws UnitsError "invalid-value" for anything that systemd would refuse.
+ *
  * @example
  * ```ts
  * parseCommand("-/bin/echo 'a b'").argv; // ["/bin/echo", "a b"]

@@ -26,7 +26,7 @@ const CODES: ReadonlyMap<string, number> = new Map(
 export const EXIT_STATUS_NAMES: readonly string[] = [...CODES.keys()];
 
 /**
- * The exit status of a name such as `TEMPFAIL`, or of a number from 0 to 255.
+ * Parses an exit status: a name such as `TEMPFAIL`, or a number from 0 to 255.
  *
  * @example
  * ```ts
@@ -38,7 +38,7 @@ export function parseExitStatus(text: string): number | undefined {
 }
 
 /**
- * The name of an exit status, where it has one.
+ * Returns the name of an exit status, if it has one.
  *
  * @example
  * ```ts

@@ -27,7 +27,7 @@ export function pathMatch(pattern: string, name: string): boolean {
 }
 
 /**
- * `pathMatch` with the pattern read once, for many names.
+ * Compiles a `pathMatch` pattern once, for matching many names.
  *
  * @example
  * ```ts

@@ -17,8 +17,8 @@ const RTMIN = 34;
 const RTMAX = 64;
 
 /**
- * A signal in its full name (`SIGTERM`, `SIGRTMIN+3`) from `TERM`, `SIGTERM` or `15`. Undefined for
- * what is none.
+ * Converts `TERM`, `SIGTERM` or `15` to a full signal name such as `SIGTERM` or `SIGRTMIN+3`.
+ * Returns undefined for an unknown signal.
  *
  * @example
  * ```ts

@@ -11,14 +11,14 @@ const KNOWN = `aAbBCdEfgGhHiIjJlLmMnNopPqsStTuUvVwWyY${OLD_SPECIFIERS}`;
 /** Those that are safe in unit names, and so in dependencies. */
 export const NAME_SPECIFIERS = "abABgGHijlmMnNopquUvwW";
 
-/** What came of an expansion; whatever could not be replaced is kept in the text. */
+/** The result of an expansion. Specifiers that could not be expanded stay in the text. */
 export interface Expansion {
   readonly text: string;
   /** Specifiers that do not exist or are not allowed here, as `%x`: systemd refuses the value. */
   readonly unknown: readonly string[];
-  /** Specifiers that exist but whose value nobody gave; kept as text. */
+  /** Valid specifiers for which no value was given. */
   readonly unresolved: readonly string[];
-  /** Specifiers whose value cannot be made, as `%I` of a name that does not unescape. */
+  /** Specifiers whose value cannot be computed, such as `%I` of a name that cannot be unescaped. */
   readonly failed: readonly string[];
 }
 
@@ -26,7 +26,8 @@ export interface Expansion {
  * Replaces the specifiers in a text: those of the name (`%n %N %p %P %i %I %j %J %f`) from `name`,
  * the machine's from `machine` (by letter: `{ H: "host1" }`), `%%` by `%`.
  *
- * @param allowed - the letters that may stand here; all by default.
+ * @param allowed - the allowed specifier letters; all by default.
+ *
  * @example
  * ```ts
  * expandSpecifiers("808%i", parseUnitName("web@1.service")).text; // "8081"

@@ -47,10 +47,11 @@ export function parseTimeSpan(text: string): number {
 }
 
 /**
- * The same exactly, in microseconds; `infinity` is {@link MICROSECONDS_INFINITY}.
+ * Like `parseTimeSpan`, in exact microseconds. `infinity` is {@link MICROSECONDS_INFINITY}.
  *
  * @throws UnitsError "invalid-value", or "out-of-range" for a negative span and one that does not
  * fit 64 bits.
+ *
  * @example
  * ```ts
  * parseMicroseconds("1min 30s") === 90_000_000n; // true
@@ -186,7 +187,7 @@ const FORMAT_UNITS: readonly (readonly [string, bigint])[] = [
 ];
 
 /**
- * Prints milliseconds as systemd does: `1min 30s`, `1.500000s`, `infinity`.
+ * Formats milliseconds as systemd does: `1min 30s`, `1.500000s`, `infinity`.
  *
  * @example
  * ```ts
@@ -199,7 +200,7 @@ export function formatTimeSpan(milliseconds: number): string {
 }
 
 /**
- * As `formatTimeSpan`, from microseconds.
+ * Like `formatTimeSpan`, for microseconds.
  *
  * @example
  * ```ts

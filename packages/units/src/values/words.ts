@@ -1,27 +1,27 @@
 import { UnitsError } from "../errors.js";
 
-/** How words are read; systemd's settings differ in these. */
+/** Options for splitting words. systemd's settings use different combinations. */
 export interface WordOptions {
-  /** Undo quotes (default true). */
+  /** Remove quotes. Default true. */
   readonly unquote?: boolean;
-  /** Undo C escapes such as `\n` and `\x41` (default true); else `\c` is `c`. */
+  /** Interpret C escapes such as `\n` and `\x41`. Default true. If false, `\c` becomes `c`. */
   readonly unescape?: boolean;
   /** Keep backslashes as they are, as dependency lists do. */
   readonly retainEscape?: boolean;
   /** Keep unknown escapes as they are rather than failing. */
   readonly relaxEscapes?: boolean;
-  /** Take the end of the text for a missing closing quote. */
+  /** Accept a missing closing quote at the end of the text. */
   readonly relaxQuotes?: boolean;
 }
 
-/** A word and where it stood in the text: `start` to `end`, quotes included. */
+/** A word and its offsets in the text, including quotes. */
 export interface Word {
   readonly text: string;
   readonly start: number;
   readonly end: number;
 }
 
-/** What `nextWord` found wrong; `index` is the place of the quote or backslash. */
+/** A problem found by `nextWord`. `index` is the position of the quote or backslash. */
 export interface WordProblem {
   readonly problem: "quote" | "escape";
   readonly index: number;
@@ -108,9 +108,10 @@ function literalEnd(text: string, from: number, quoted: boolean): number {
 }
 
 /**
- * Splits a value into words, quotes and escapes undone.
+ * Splits a value into words, removing quotes and interpreting escapes.
  *
  * @throws UnitsError "invalid-quoting"
+ *
  * @example
  * ```ts
  * splitWords(`a "b c" d\\x41`); // ["a", "b c", "dA"]
@@ -131,8 +132,8 @@ export function splitWords(text: string, options: WordOptions = {}): string[] {
 }
 
 /**
- * A whole text with its C escapes undone, white space kept; undefined where there is no such escape.
- * `nul` allows for `\\0`, which only data can hold.
+ * Interprets the C escapes in a text and preserves whitespace. Returns undefined for an unknown
+ * escape. `nul` allows `\0`, which is valid only in data.
  *
  * @example
  * ```ts
