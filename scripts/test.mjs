@@ -76,6 +76,11 @@ for (const workspace of workspaces) {
   failures.push(...failuresOf(workspace, report));
 }
 for (const line of describeSkipped(root, reports)) console.log(line);
+for (const { assertionResults } of reports.flatMap(({ testResults }) => testResults)) {
+  for (const { fullName, meta } of assertionResults) {
+    if (meta?.retries) console.log(`Retried (${meta.retries}): ${fullName}`);
+  }
+}
 // Last, so that they are found at the end of a long log.
 for (const failure of failures) console.log(`\nFAILED ${failure}`);
 if (!built || !checked || !tidy) console.log("build, typecheck or lint failed: see above");
