@@ -1,28 +1,28 @@
 /** The codes of {@link ContainerError}. */
 export type ContainerErrorCode =
-  /** An option or a specification that cannot be carried out as written. */
+  /** An invalid option or specification. */
   | "invalid-argument"
   /** The helper process cannot be started: no perl, or the machine's kernel lacks something. */
   | "helper-unavailable"
   /** A newer release left a helper that this one cannot use. Its units are left running. */
   | "helper-too-new"
-  /** The helper process ended while it was needed. Every process it had started is killed. */
+  /** The helper process exited unexpectedly. Every process that it started is killed. */
   | "helper-lost"
   /** Another runtime holds the same directory or cgroup parent. */
   | "in-use"
-  /** A sandbox of this name exists already. */
+  /** A sandbox with this name already exists. */
   | "exists"
   /** The sandbox was deleted. */
   | "not-found"
   /** The process is not one of the sandbox's, or is gone. */
   | "no-process"
-  /** Processes survive SIGKILL (they wait in the kernel), so the sandbox cannot be removed yet. */
+  /** Processes survive SIGKILL (uninterruptible sleep), so the sandbox cannot be removed yet. */
   | "busy"
   /** fork, pipe, mkdir, or a write to a cgroup failed. */
   | "resources"
-  /** A specification asks for a container, and there is no OCI runtime here. */
+  /** A specification needs a container, and no OCI runtime is available. */
   | "no-oci-runtime"
-  /** The root directory is missing or is no directory. */
+  /** The root directory is missing or is not a directory. */
   | "bad-root"
   /** The runtime was disposed of. */
   | "closed";

@@ -7,24 +7,24 @@ export interface ListenerSpec {
     | "datagram"
     | "seqpacket"
     | "fifo"
-    /** A file that is there: a character device, or one of /proc or /sys. */
+    /** An existing character device, or a file in /proc or /sys. */
     | "special"
     /** A message queue (mq_overview(7)) whose name is the path. */
     | "queue"
     /**
-     * Something waits from when what is at the path, or in the directory there, comes, goes or is closed after
-     * writing. It need not be there.
+     * Triggers when the path, or an entry in that directory, is created, removed or closed after
+     * writing. The path need not exist.
      */
     | "changes"
-    /** The same, and at each write. */
+    /** Like `changes`, and also triggers on every write. */
     | "writes";
-  readonly address: /** `@` in front: an abstract name. */
+  readonly address: /** A leading `@` marks an abstract name. */
     | { readonly family: "unix"; readonly path: string }
-    /** The host may have an interface behind it: `fe80::1%eth0`. */
+    /** The host may have an interface suffix: `fe80::1%eth0`. */
     | { readonly family: "inet" | "inet6"; readonly host: string; readonly port: number }
-    /** Of virtual machines and their host (vsock(7)). */
+    /** A socket between virtual machines and their host (vsock(7)). */
     | { readonly family: "vsock"; readonly cid: number; readonly port: number }
-    /** What the kernel tells (netlink(7)): a protocol and its groups. */
+    /** A netlink(7) protocol and its multicast groups. */
     | { readonly family: "netlink"; readonly protocol: number; readonly groups: number };
   /** The mode of a socket file or FIFO. Default 0o666. */
   readonly mode?: number;

@@ -86,8 +86,8 @@ export interface ProcessSpec {
     | { readonly data: Uint8Array }
     | HeldDescriptor
     /**
-     * A terminal that becomes the process's own. Where another one has it, it waits for that one's end, takes it
-     * away, or fails.
+     * A controlling terminal. If another session has it, `taken` selects waiting, taking it over or
+     * failing.
      */
     | { readonly terminal: string; readonly taken: "wait" | "force" | "fail" };
   /** `stdin` uses the same file as standard input. */

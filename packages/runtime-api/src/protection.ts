@@ -3,13 +3,13 @@
  * path must follow those for its parents.
  */
 export type MountRule =
-  /** With all that is below; what is below and stays as it is has a `keep`. */
+  /** Applies recursively. A `keep` rule exempts a path below it. */
   | {
       readonly kind: "read-only" | "keep" | "inaccessible";
       readonly path: string;
       readonly optional?: boolean;
     }
-  /** Whether programs below can be run; these come after all others. */
+  /** Allows or forbids executing programs below a path. These rules come after all others. */
   | {
       readonly kind: "executable" | "not-executable";
       readonly path: string;
@@ -24,9 +24,9 @@ export type MountRule =
     }
   /** An empty tmpfs with these mount options. */
   | { readonly kind: "temporary"; readonly path: string; readonly options: string }
-  /** A /proc of its own with these options, such as `hidepid=invisible`. */
+  /** A private /proc with these options, such as `hidepid=invisible`. */
   | { readonly kind: "processes"; readonly options: string }
-  /** A /dev/mqueue that shows the queues of its own IPC. */
+  /** A /dev/mqueue for the process's IPC namespace. */
   | { readonly kind: "queues" }
   /** A /dev with nothing but null, zero, full, random, urandom and terminals. */
   | { readonly kind: "devices" };

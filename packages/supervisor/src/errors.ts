@@ -4,23 +4,25 @@ export type SupervisorErrorCode =
   | "not-found"
   /** The unit's file has errors; the message carries the first, `UnitStatus.diagnostics` all. */
   | "bad-setting"
-  /** The name is no unit name. */
+  /** The name is not a valid unit name. */
   | "invalid-name"
-  /** What this supervisor cannot run (scopes, templates, …), or what a package or program is missing for. */
+  /**
+   * The unit cannot be run (a scope, a template, …), or a required package or program is missing.
+   */
   | "unsupported"
-  /** The ordering dependencies of the jobs form a cycle in which no job can be left out. */
+  /** The jobs form an ordering cycle in which no job can be dropped. */
   | "cycle"
   /**
-   * The jobs contradict each other: a unit would have to start and stop at once. Or a mount or swap that is
-   * to be unloaded is in use, and stays. Or (`connectSystemd` alone) systemd has somebody else's unit of that name.
+   * A unit would have to both start and stop, or a mount or swap to unload is in use. With
+   * `connectSystemd`, also: systemd already has another unit of that name.
    */
   | "conflict"
   /**
-   * RefuseManualStart= or RefuseManualStop= of the unit: it comes and goes with others only. Or a request that
-   * is not for this unit, such as a reload of one that has nothing to reload.
+   * The unit has RefuseManualStart= or RefuseManualStop=, or does not support the request, such as
+   * a reload.
    */
   | "refused"
-  /** More requests wait for systemd than are kept (`connectSystemd` alone): ask again later. */
+  /** Too many requests are queued for systemd (`connectSystemd` only). Retry later. */
   | "overloaded"
   /** `shutdown()` has begun. */
   | "stopped";

@@ -59,9 +59,11 @@ export type UnitSubState =
   | "waiting"
   | "elapsed"
   | "listening"
-  /** Of a device that is there. */
+  /** The device is present. */
   | "plugged"
-  /** Of a socket, while its commands run; `start-pre`, `start-post` and `stop-post` are others. */
+  /**
+   * A socket's ExecStopPre= is running. Sockets also use `start-pre`, `start-post` and `stop-post`.
+   */
   | "stop-pre";
 /** systemd's Result= of a service. */
 export type ServiceResult =
@@ -74,12 +76,12 @@ export type ServiceResult =
   | "core-dump"
   | "watchdog"
   | "start-limit-hit"
-  /** Of a path: the start limit of the unit that it starts. */
+  /** For a path: the triggered unit hit its start limit. */
   | "unit-start-limit-hit"
-  /** Of a socket. */
+  /** For a socket: its service hit its start limit. */
   | "service-start-limit-hit"
   | "trigger-limit-hit"
-  /** Of an automount: the start limit of its mount; and that somebody else has taken it away. */
+  /** For an automount: its mount hit its start limit. `unmounted` means an external unmount. */
   | "mount-start-limit-hit"
   | "unmounted"
   | "oom-kill"
@@ -91,13 +93,13 @@ export type JobResult =
   | "timeout"
   | "failed"
   | "dependency"
-  /** A unit that it requires is not loaded: nothing was begun. */
+  /** A required unit is not loaded, so nothing was started. */
   | "missing"
   | "skipped"
   | "invalid"
-  /** An Assert…= of the unit does not hold. */
+  /** An Assert…= of the unit failed. */
   | "assert"
-  /** Whoever owns the supervisor did not let it start: see `mayStart` of `SupervisorOptions`. */
+  /** The start was denied by `SupervisorOptions.mayStart`. */
   | "refused";
 
 /**

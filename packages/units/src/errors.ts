@@ -4,17 +4,17 @@ export type UnitsErrorCode =
   | "invalid-name"
   /** An edit that cannot be written as a unit file (a key with `=`, a section that is not there). */
   | "invalid-edit"
-  /** Text that systemd-escape could not have made. */
+  /** Text that is not valid systemd-escape output. */
   | "invalid-escape"
-  /** Quotes that do not close or an escape that does not exist. */
+  /** An unclosed quote or an unknown escape sequence. */
   | "invalid-quoting"
-  /** A time span, size, boolean or the like that cannot be read. */
+  /** An invalid time span, size, boolean or similar value. */
   | "invalid-value"
-  /** A number that is well written and too large. */
+  /** A well-formed number that is too large. */
   | "out-of-range"
   /** More values than one field of a calendar expression may list. */
   | "too-many-values"
-  /** A calendar expression whose next time cannot be computed within a bound. */
+  /** The search for a calendar expression's next elapse hit its iteration limit. */
   | "endless"
   /** A glob that Go's path.Match refuses (ErrBadPattern). */
   | "invalid-pattern";

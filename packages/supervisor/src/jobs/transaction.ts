@@ -39,7 +39,7 @@ export interface TransactionInput {
 
 /** The planned jobs, or the reason for refusal. */
 export type Transaction =
-  /** One job a unit; `notes` tell what was left out, and why. */
+  /** One job per unit. `notes` lists the dropped jobs, with reasons. */
   | { readonly ok: true; readonly jobs: readonly PlannedJob[]; readonly notes: readonly string[] }
   | {
       readonly ok: false;

@@ -87,7 +87,16 @@ function linkOf(value: string): ContainerLink {
   return { service, alias };
 }
 
-/** Returns the host ports of a mapping, or undefined if the machine chooses a free one. */
+/**
+ * Returns the host ports of a mapping, or undefined if the machine chooses a free one.
+ *
+ * @example
+ * ```ts
+ * const container = { first: 80, last: 80 };
+ * fixedHostPorts({ container, protocol: "tcp" }); // undefined
+ * fixedHostPorts({ host: container, container, protocol: "tcp" }); // { first: 80, last: 80 }
+ * ```
+ */
 export function fixedHostPorts({ host, container }: PortMapping): PortRange | undefined {
   return host && host.last - host.first === container.last - container.first ? host : undefined;
 }
@@ -97,7 +106,14 @@ export function namesPort({ section, key }: { section: string; key: string }): b
   return /^(?:X-Health\.\w*(?:HTTP|TCP)|X-Flotilla\.(?:Port|Ingress))$/.test(`${section}.${key}`);
 }
 
-/** Returns a container's host name: HostName=, or else `web-1` for `web@1.service`. */
+/**
+ * Returns a container's host name: HostName=, or else `web-1` for `web@1.service`.
+ *
+ * @example
+ * ```ts
+ * containerHostName(parseUnitName("web@1.service"), {}); // "web-1"
+ * ```
+ */
 export function containerHostName(
   unit: UnitName,
   {

@@ -9,7 +9,15 @@ export const VOLUME_OPTIONS: readonly string[] = "ro rw z Z copy nocopy subpath"
 /** The options of Mount=type=volume, besides the destination and `ro`. */
 export const VOLUME_MOUNT_OPTIONS: readonly string[] = ["volume-nocopy", "subpath"];
 
-/** Tells whether a text can name a volume: up to 128 letters, digits, `_`, `.` and `-`. */
+/**
+ * Checks whether a text is a valid volume name: up to 128 letters, digits, `_`, `.` and `-`.
+ *
+ * @example
+ * ```ts
+ * isVolumeName("shop_data"); // true
+ * isVolumeName("/srv/data"); // false
+ * ```
+ */
 export function isVolumeName(text: string): boolean {
   return /^[A-Za-z0-9][\w.-]{0,127}$/.test(text);
 }
