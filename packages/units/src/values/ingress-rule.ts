@@ -37,8 +37,10 @@ const PATH_MAX = 256;
  * Interprets the words of an `Ingress=` line.
  *
  * @example
+ * ```ts
  * readIngressRule(["shop.example.com/api", "8080", "strip=yes"]);
  * // { host: "shop.example.com", path: "/api", port: 8080, tls: "auto", strip: true, shared: false }
+ * ```
  */
 export function readIngressRule(words: readonly string[]): IngressRule | IngressProblem {
   const [address = "", portText, ...rest] = words;
