@@ -5,14 +5,14 @@ import { FLEET_STORE, type OnIgnored, readFleetEnvironment } from "./fleet-conf.
 import { type Config, OPTIONS, type OptionName } from "./options.js";
 
 export interface ConfigSources {
-  /** From the command line: option name → text. */
+  /** Command line values by option name. */
   readonly flags: Readonly<Record<string, string>>;
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** A JSON object of option name → text, number or boolean; or a fleet.conf. */
+  /** The path of a JSON file of options, or of a fleet.conf. */
   readonly file?: string;
-  /** Instead of the options' own defaults. */
+  /** Values that replace the built-in defaults. */
   readonly defaults?: Readonly<Record<string, string>>;
-  /** Hears of each setting of fleet's that is given and has no effect here. */
+  /** Called for each fleet setting that is present but has no effect. */
   readonly onIgnored?: OnIgnored;
 }
 
@@ -47,7 +47,7 @@ const OF_MEMBERS: readonly OptionName[] = ["initial-cluster", "discovery", "join
  */
 const EXTERNAL_STORE_DEFAULTS = { "machine-ttl": "10" };
 
-/** Flags > environment > file > defaults. Throws NodeError `bad-option` naming place and mend. */
+/** Merges flags, environment, file and defaults, in that priority. Throws NodeError `bad-option`. */
 export function loadConfig(sources: ConfigSources): Config {
   const file: Partial<Record<OptionName, string>> = {
     ...(sources.file === undefined ? {} : readConfigFile(sources.file, sources.onIgnored)),

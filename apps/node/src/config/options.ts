@@ -129,8 +129,8 @@ const flag = v.pipe(
 );
 
 /**
- * Every setting: its name is the flag (`--data-dir`), in capitals after `FLOTILLA_` the variable
- * (`FLOTILLA_DATA_DIR`), and as it stands the key of the JSON configuration file.
+ * All settings. Each name is a flag (`--data-dir`), an environment variable (`FLOTILLA_DATA_DIR`)
+ * and a key of the JSON configuration file (`data-dir`).
  */
 export const OPTIONS = {
   name: { schema: memberName, default: "default", help: "this machine's name" },

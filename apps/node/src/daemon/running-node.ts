@@ -23,16 +23,16 @@ export interface FlotillaNode {
   readonly apiUrl: string;
   readonly socket: string;
   readonly dns: string | undefined;
-  /** Rejects when the node cannot go on; the process should exit. */
+  /** Rejects when the node cannot continue; the process should exit. */
   readonly failed: Promise<never>;
   /**
-   * Takes over what can change while the node runs, the level of its log too; tells there what cannot.
-   * Listeners stay.
+   * Applies the settings that can change at run time, including the log level, and logs the others.
+   * Listeners stay open.
    */
   reload(config: Config): Promise<void>;
-  /** Writes to the log what the node has and does, whatever the log's level. */
+  /** Logs the node's current state, regardless of the log level. */
   report(): void;
-  /** Stops the units, leaves the cluster, and closes everything in the reverse of its order. */
+  /** Stops the units, leaves the cluster, and closes all components in reverse order. */
   drain(): Promise<void>;
   /**
    * Closes everything and leaves the units running, for a flotillad that is started within a minute
