@@ -73,7 +73,7 @@ test.each([
   [["start", "--cert=p"], "--cert and --key must be set together"],
   [["start", "--resolver-ttl=soon"], "is not an integer"],
   [["start", "--grpc-keepalive-timeout=soon"], "is not a duration such as 5m"],
-  [["start", "--auto-tls", "--tls-min-version=TLS1.3"], "to choose give -cert-file"],
+  [["start", "--auto-tls", "--tls-min-version=TLS1.3"], "use -cert-file to restrict them"],
 ])("%j is refused", (argv, message) => {
   expect(() => parseProxy(argv)).toThrow(message);
 });

@@ -107,7 +107,7 @@ export const KV_ERRORS = {
   "auth-old-revision": ["InvalidArgument", "etcdserver: revision of auth store is old"],
   "bad-password-hash": [
     "InvalidArgument",
-    "etcdserver: the hashed password is no bcrypt hash of a cost from 4 to 16",
+    "etcdserver: the hashed password is not a bcrypt hash with a cost from 4 to 16",
   ],
   /** The same text as in Go's bcrypt. */
   "password-too-long": ["InvalidArgument", "bcrypt: password length exceeds 72 bytes"],

@@ -67,7 +67,9 @@ describe("a proposal on a follower", () => {
       `member ${idOf(leader)}: proposal dropped: leadership is being transferred`,
     );
     expect(await transferred).toBe("proposal-dropped");
-    expect(await follower.propose("y")).toBe(1);
+    // The call times out by the clock, but the core ends the transfer by ticks, which a stall delays.
+    const retried = () => follower.propose("y").catch((thrown: unknown) => thrown);
+    await expect.poll(retried, { timeout: 30_000 }).toBe(1);
     expect(machines.flatMap(({ words }) => words)).not.toContain("x");
   });
 
