@@ -12,6 +12,9 @@ it.each([
   ["ssh -A -m n1 uptime", "ssh -A -m n1 -- uptime"],
   ["ssh n1", "ssh n1"],
   ["run --rm -e A=b -u web alpine ls -e --rm", "run --rm -e A=b -u web alpine -- ls -e --rm"],
+  ["compose -f a exec --index 2 web ls -f", "compose -f a exec --index 2 web -- ls -f"],
+  ["compose -f logs logs -f web", "compose -f logs logs --follow web"],
+  ["compose logs -ft", "compose logs --follow -t"],
   ["stop exec ssh -o json", "stop exec ssh -o json"],
 ])("leaves a program its own options: %s", (line, separated) => {
   expect(separatePassedOn(createProgram({}), line.split(" "))).toEqual(separated.split(" "));

@@ -23,10 +23,20 @@ export function separatePassedOn(program: Command, argv: readonly string[]): str
       if (option?.required) at++;
     } else if (left === undefined) {
       command = command.commands.find((each) => each.name() === word) ?? program;
+      if (word === "logs" && command.parent?.name() === "compose") {
+        return [...argv.slice(0, at), ...argv.slice(at).flatMap(spellOutFollow)];
+      }
       left = ARGUMENTS_BEFORE[word];
       // `compose exec` is one level down.
       if (left === undefined && word !== "compose") break;
     } else if (left-- === 0) return [...argv.slice(0, at), "--", ...argv.slice(at)];
   }
   return [...argv];
+}
+
+/** Commander would give the `-f` of `compose logs` to `compose`, where it names a file. */
+function spellOutFollow(word: string): string[] {
+  if (!/^-t?f/.test(word)) return [word];
+  const rest = word.replace("f", "");
+  return rest === "-" ? ["--follow"] : ["--follow", rest];
 }

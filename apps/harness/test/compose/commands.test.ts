@@ -2,7 +2,7 @@ import { chmodSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { writeFiles } from "../images/support.js";
+import { flotillaAt, writeFiles } from "../images/support.js";
 import {
   BUSYBOX,
   canRunNetworkCluster,
@@ -175,6 +175,45 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
       expect(lines.match(/migrate-1 \| migrated/g)).toHaveLength(1);
       return lines.match(/web-1 +\| serving/g).length === 2;
     });
+  });
+
+  it("starts a service that needs its dependant, and updates one replica start-first", async () => {
+    const app = project("order");
+    const serve = (text: string) => [
+      "sh",
+      "-c",
+      `echo ${text} | tee /index.html; exec httpd -f -h /`,
+    ];
+    const write = (text: string) =>
+      app.write({
+        services: {
+          proxy: { ...IDLE, healthcheck: { test: "wget -qO- http://web/", timeout: "5s" } },
+          web: {
+            ...{ ...IDLE, command: serve(text), depends_on: ["proxy"] },
+            deploy: { update_config: { monitor: "0s", order: "start-first" } },
+          },
+          once: { image: BUSYBOX, command: "true" },
+        },
+      });
+    write("first");
+    expect(await app.ok("up")).toContain("once-1: exited");
+    write("second");
+    expect(await app.ok("up", "web")).toContain("web-2: removed");
+    expect(await app.ok("exec", "-T", "proxy", "wget", "-qO-", "http://web/")).toBe("second\n");
+
+    let output = "";
+    await flotillaAt(
+      `unix://${cluster.machines[0].data}/api.sock`,
+      ["compose", "-p", "order", "logs", "-f", "web"],
+      {
+        onSpawn: (child) =>
+          child.stdout.on("data", (chunk) => {
+            output += chunk;
+            if (output.includes("web-1 | second")) child.kill();
+          }),
+      },
+    );
+    expect(output).toContain("web-1 | second");
   });
 
   it("reports unsupported keys and missing objects before it changes anything", async () => {

@@ -10,7 +10,6 @@ export function addCompose(program: Command, context: ContextOf, environment: En
   const compose = program
     .command("compose")
     .description("run an application from Compose files")
-    // These options precede the verb, so that a verb can have its own -f or -p.
     .enablePositionalOptions()
     .option("-f, --file <file>", "Compose file, or - for standard input; repeat to merge", collect)
     .option("-p, --project-name <name>", "project name (default: name: or the directory's name)")

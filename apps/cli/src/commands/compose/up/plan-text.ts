@@ -67,6 +67,7 @@ function serviceRow(
     ...(add.length + remove.length > 0
       ? [`from ${count - add.length + remove.length} to ${replicas}`]
       : []),
+    ...(action === "restart" ? ["forced, or after a dependency"] : []),
     ...(start.length > 0 ? [`${start.length} not running`] : []),
     ...(mayChange && changed.length === 0 ? ["updated if its image changes"] : []),
   ];

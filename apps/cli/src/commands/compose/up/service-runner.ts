@@ -178,14 +178,16 @@ export class ServiceRunner {
       const unit = units.find((one) => one.name === name);
       if (!unit || !statesOf(unit, states).some((one) => statusOf(unit, one) === "exited"))
         continue;
-      const reports = await this.#api.status(name).catch(() => []);
       const before = this.#options.initial.units.find((one) => one.name === name)?.hash;
-      const hasExited = reports.some(
-        ({ active, exitCode }) => active === "inactive" && exitCode === 0,
-      );
-      if (hasExited && unit.hash !== before) return name;
+      if (unit.hash !== before && (await this.#hasExited(name))) return name;
     }
     return undefined;
+  }
+
+  /** A unit that is about to start has the same state. Only its machine knows an exit code. */
+  async #hasExited(unit: string): Promise<boolean> {
+    const reports = await this.#api.status(unit).catch(() => []);
+    return reports.some(({ active, exitCode }) => active === "inactive" && exitCode !== undefined);
   }
 
   async #untilReady(names: readonly string[], untouched?: Snapshot): Promise<void> {
@@ -216,7 +218,10 @@ export class ServiceRunner {
               hint: `flotilla compose logs ${service} shows more; fix it and run up again`,
             });
           }
-          const isDone = verdict.type === "ready" && (mode !== "job" || unit.finished);
+          const isDone =
+            verdict.type === "ready" &&
+            (mode !== "job" || unit.finished) &&
+            (verdict.status !== "exited" || (await this.#hasExited(name)));
           if (!isDone) waiting ??= name;
         }
         if (unit.global && own.length < (await this.#fittingMachines(name))) waiting ??= name;
@@ -259,6 +264,7 @@ export class ServiceRunner {
         const detail = status === "unplaced" ? unit.unplaced : state?.progress;
         const seen = `${status} ${state?.machine} ${state?.hash} ${detail}`;
         if (status === "pending" || this.#printed.get(key) === seen) continue;
+        if (status === "exited" && !silently && !(await this.#hasExited(unit.name))) continue;
         this.#printed.set(key, seen);
         if (silently) continue;
         const where = state ? ` on ${await this.#options.machineName(state.machine)}` : "";
