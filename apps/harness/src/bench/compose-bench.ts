@@ -16,7 +16,10 @@ function composeFile(): string {
   const services = Array.from({ length: SERVICES }, (_, i) => {
     const own = i === 0 ? { build: "." } : { depends_on: [`s${Math.floor((i - 1) / 4)}`] };
     const common = { image: "localhost/bench", secrets: ["token"], volumes: ["./web:/www:ro"] };
-    return [`s${i}`, { ...common, ...own, healthcheck: { interval: "1h" } }];
+    return [
+      `s${i}`,
+      { ...common, ...own, working_dir: "/srv/web", healthcheck: { interval: "30s" } },
+    ];
   });
   const secrets = { token: { file: "Dockerfile" } };
   return JSON.stringify({ name: "bench", services: Object.fromEntries(services), secrets });
