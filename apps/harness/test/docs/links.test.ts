@@ -1,0 +1,67 @@
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { marked } from "marked";
+import { expect, it } from "vitest";
+import { REPOSITORY } from "../../src/cluster/executables.js";
+
+const GENERATED = ["node_modules", "dist", "reports", "coverage"];
+
+/** Does not ask git, so that it also works in an exported copy. */
+function markdownFiles(directory: string): string[] {
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    const path = join(directory, entry.name);
+    if (!entry.isDirectory()) return entry.name.endsWith(".md") ? [path] : [];
+    const isSkipped = GENERATED.includes(entry.name) || /^\.(?!github$|changeset$)/.test(entry.name);
+    return isSkipped ? [] : markdownFiles(path);
+  });
+}
+
+/** The link targets of a page, and the anchors that GitHub gives its headings. */
+function parse(file: string): { links: string[]; anchors: Set<string> } {
+  const links: string[] = [];
+  const anchors = new Set<string>();
+  marked.walkTokens(marked.lexer(readFileSync(file, "utf8")), (token) => {
+    if (token.type === "link" || token.type === "image") links.push(token.href);
+    if (token.type === "html") {
+      for (const [, link] of token.raw.matchAll(/\b(?:href|src)="([^"]+)"/g)) links.push(link);
+    }
+    if (token.type !== "heading") return;
+    const slug = token.text
+      .replaceAll(/\]\([^)]*\)/g, "")
+      .toLowerCase()
+      .replaceAll(/[^\p{L}\p{N} _-]/gu, "")
+      .replaceAll(" ", "-");
+    let anchor = slug;
+    for (let n = 1; anchors.has(anchor); n++) anchor = `${slug}-${n}`;
+    anchors.add(anchor);
+  });
+  return { links, anchors };
+}
+
+const pages = new Map(markdownFiles(REPOSITORY).map((file) => [file, parse(file)]));
+
+function resolves(file: string, link: string): boolean {
+  const [path, anchor] = link.split("#").map(decodeURIComponent);
+  const target = path === "" ? file : join(dirname(file), path);
+  if (relative(REPOSITORY, target).startsWith("..") || !existsSync(target)) return false;
+  if (anchor === undefined) return true;
+  const page = statSync(target).isDirectory() ? join(target, "README.md") : target;
+  return !page.endsWith(".md") || (pages.get(page)?.anchors.has(anchor) ?? false);
+}
+
+it("every relative link and anchor in the repository's Markdown resolves", () => {
+  const links = [...pages].flatMap(([file, page]) =>
+    page.links.filter((link) => !/^[a-z][a-z\d+.-]*:/i.test(link)).map((link) => ({ file, link })),
+  );
+  expect(links.length).toBeGreaterThan(100);
+  const broken = links.filter(({ file, link }) => !resolves(file, link));
+  expect(broken.map(({ file, link }) => `${relative(REPOSITORY, file)}: ${link}`)).toEqual([]);
+});
+
+it("docs/README.md lists every page of the manual", () => {
+  const { links } = parse(join(REPOSITORY, "docs/README.md"));
+  const unlisted = readdirSync(join(REPOSITORY, "docs")).filter(
+    (name) => name.endsWith(".md") && name !== "README.md" && !links.includes(name),
+  );
+  expect(unlisted).toEqual([]);
+});
