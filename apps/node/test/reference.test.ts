@@ -16,7 +16,9 @@ function optionsOf(...argv: string[]): Option[] {
 }
 
 function table(options: readonly Option[]): string {
-  const rows = options.map(({ flags, description }) => `| \`${flags}\` | ${escaped(description)} |`);
+  const rows = options.map(
+    ({ flags, description }) => `| \`${flags}\` | ${escaped(description)} |`,
+  );
   return ["| Option | Description |", "| --- | --- |", ...rows].join("\n");
 }
 

@@ -11,7 +11,8 @@ function markdownFiles(directory: string): string[] {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
     if (!entry.isDirectory()) return entry.name.endsWith(".md") ? [path] : [];
-    const isSkipped = GENERATED.includes(entry.name) || /^\.(?!github$|changeset$)/.test(entry.name);
+    const isSkipped =
+      GENERATED.includes(entry.name) || /^\.(?!github$|changeset$)/.test(entry.name);
     return isSkipped ? [] : markdownFiles(path);
   });
 }
