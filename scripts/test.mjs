@@ -78,7 +78,7 @@ for (const workspace of workspaces) {
 for (const line of describeSkipped(root, reports)) console.log(line);
 for (const { assertionResults } of reports.flatMap(({ testResults }) => testResults)) {
   for (const { fullName, meta } of assertionResults) {
-    if (meta?.retries) console.log(`Retried (${meta.retries}): ${fullName}`);
+    if (meta?.retries) console.log(`Retries: ${meta.retries.length}, ${fullName}`);
   }
 }
 // Last, so that they are found at the end of a long log.
