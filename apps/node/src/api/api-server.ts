@@ -5,6 +5,8 @@ import {
   type ServerOptions,
   type Server as TlsServer,
 } from "node:https";
+import { Server as NetServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Logger } from "pino";
 import { type Address, formatAddress, listen } from "../address.js";
 import type { ApiTls } from "../config/api-access.js";
@@ -34,6 +36,9 @@ const SOCKET_PATH_LIMIT = 108;
 const CONNECTION_LIMIT = 1_024;
 /** Delay before open requests are authorized again, in milliseconds. */
 const RECHECK_MS = 50;
+/** The longest time that a handover waits for changes in progress, in milliseconds. */
+const FINISH_MS = 3_000;
+const FINISH_POLL_MS = 50;
 
 /**
  * Milliseconds. A body may go on for as long as a command runs; whoever reads a short one sees to its time. Without a
@@ -47,6 +52,8 @@ export class ApiServer implements AsyncDisposable {
   readonly #options: ApiServerOptions;
   /** Repeats the authorization of each request that is in progress over TCP. */
   readonly #checks = new Map<ServerResponse, () => void>();
+  /** The requests in progress that a client cannot safely repeat. */
+  readonly #changes = new Set<ServerResponse>();
   #recheck: NodeJS.Timeout | undefined;
   #tls: ApiTls | undefined;
   #address: Address;
@@ -65,6 +72,10 @@ export class ApiServer implements AsyncDisposable {
           "cannot send the response",
         );
       });
+      if (request.method !== "GET") {
+        this.#changes.add(response);
+        response.once("close", () => this.#changes.delete(response));
+      }
       try {
         await options.router.handle(request, response, allow);
       } catch (error) {
@@ -147,6 +158,16 @@ export class ApiServer implements AsyncDisposable {
         }
       }
     }, RECHECK_MS).unref();
+  }
+
+  /** Stops accepting connections, and waits a short time for changes that are in progress. */
+  async finishChanges(): Promise<void> {
+    // HTTP's own close would also cut connections whose request has not arrived yet.
+    for (const server of this.#servers) NetServer.prototype.close.call(server);
+    const deadline = performance.now() + FINISH_MS;
+    // The first pause lets requests arrive on connections that were just accepted.
+    do await sleep(FINISH_POLL_MS);
+    while (this.#changes.size > 0 && performance.now() < deadline);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

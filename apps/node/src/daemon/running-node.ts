@@ -142,7 +142,8 @@ export class RunningNode implements FlotillaNode {
   }
 
   async handOver(): Promise<void> {
-    const { log, units, engine, storeAnswers, joined, closers } = this.#parts;
+    const { log, api, units, engine, storeAnswers, joined, closers } = this.#parts;
+    await api.finishChanges();
     await engine?.resign().catch(() => undefined);
     await units.handOver();
     joined.length = 0;
