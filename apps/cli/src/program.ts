@@ -29,6 +29,7 @@ import { addTokens } from "./commands/token.js";
 import { addTop } from "./commands/top.js";
 import { addScale, addUnitVerbs } from "./commands/unit-verbs.js";
 import { unitsCommand } from "./commands/units/index.js";
+import { addUpdate } from "./commands/update/index.js";
 import { addVolumes } from "./commands/volumes/index.js";
 import type { ContextOf } from "./context.js";
 import { createContext, createOutput } from "./create-context.js";
@@ -77,6 +78,7 @@ export function createProgram(environment: Environment): Command {
   program.commandsGroup("Machines:");
   addMembership(program, context);
   addDoctor(program, context);
+  addUpdate(program, context);
   addMachines(program, context);
   addMember(program, context);
   addApart(program, sshCommand(context).helpGroup("Machines:"));

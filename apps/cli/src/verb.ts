@@ -38,6 +38,7 @@ const LATER_VERBS = [
   "network",
   "run",
   "secret",
+  "update",
   "volume",
   "service-config",
 ];

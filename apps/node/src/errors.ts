@@ -12,6 +12,7 @@ export type NodeErrorCode =
   | "unknown-unit"
   | "unit-differs"
   | "volume-conflict"
+  | "update-conflict"
   | "not-launched"
   | "forbidden-origin"
   | "unauthenticated"

@@ -38,6 +38,7 @@ import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
 import { SecretClient } from "./secrets.js";
+import { UpdateClient } from "./updates.js";
 import { VolumeClient } from "./volumes.js";
 
 export type { CallOptions };
@@ -70,6 +71,8 @@ export class Client {
   readonly secrets: SecretClient;
   /** Volumes, and moves of units that stay with their data. */
   readonly volumes: VolumeClient;
+  /** Updates of Flotilla itself. */
+  readonly updates: UpdateClient;
   readonly #connection: Connection;
 
   constructor(options: ConnectionOptions) {
@@ -78,6 +81,7 @@ export class Client {
     this.membership = new MembershipClient(this.#connection);
     this.ingress = new IngressClient(this.#connection);
     this.volumes = new VolumeClient(this.#connection);
+    this.updates = new UpdateClient(this.#connection);
     this.secrets = new SecretClient(this.#connection);
   }
 

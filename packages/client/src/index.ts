@@ -42,6 +42,7 @@ export type {
   UnitStateInfo,
   UnitStatusReport,
 } from "./api/units.js";
+export type * from "./api/updates.js";
 export type * from "./api/volumes.js";
 export { type CallOptions, Client, createClient } from "./client.js";
 export {
@@ -61,4 +62,5 @@ export { readLines } from "./lines.js";
 export * from "./membership.js";
 export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
 export * from "./secrets.js";
+export * from "./updates.js";
 export * from "./volumes.js";

@@ -13,6 +13,7 @@ const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "membership-conflict": 409,
   "machine-removed": 403,
   "volume-conflict": 409,
+  "update-conflict": 409,
   "not-launched": 409,
   "forbidden-origin": 403,
   unauthenticated: 401,

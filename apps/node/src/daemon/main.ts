@@ -35,6 +35,7 @@ export async function main(argv: readonly string[], environment: Environment): P
     const { setUp } = await import("./setup/set-up.js");
     const daemon = await setUp(invocation.setup, invocation, environment);
     if (daemon === undefined) return 0;
+    if (daemon.run !== undefined) return await daemon.run();
     // The other flags were saved.
     const flags = { "data-dir": daemon.dataDirectory };
     return await start({ ...invocation, flags, file: undefined }, environment, daemon.onUp);

@@ -40,6 +40,7 @@ import { openNetwork } from "./network.js";
 import { openOperations } from "./operations.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
 import { openSecrets } from "./secrets.js";
+import { openUpdates } from "./updates.js";
 import { openVolumes } from "./volumes.js";
 
 /** What to start, where to tell of it, and what gives the start up. */
@@ -122,6 +123,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     openNetwork,
     openContainerNames,
     openIngress,
+    openUpdates,
   ]) {
     const feature = await open({ ...known, directory, member: store, peers });
     closers.push({ what: open.name, close: async () => feature.close?.() });

@@ -7,6 +7,7 @@ import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { NETWORK_KINDS } from "./kinds/network.js";
 import { SECRET_KINDS } from "./kinds/secrets.js";
+import { UPDATE_KINDS } from "./kinds/updates.js";
 import { VOLUME_KINDS } from "./kinds/volumes.js";
 import { withFacts, withoutFacts } from "./machine-facts.js";
 
@@ -19,6 +20,7 @@ type Kinds = typeof CORE_KINDS &
   typeof MEMBERSHIP_KINDS &
   typeof NETWORK_KINDS &
   typeof SECRET_KINDS &
+  typeof UPDATE_KINDS &
   typeof VOLUME_KINDS;
 
 /** Every kind of record in the cluster state. */
@@ -30,6 +32,7 @@ export const RECORD_KINDS: Kinds = {
   ...MEMBERSHIP_KINDS,
   ...NETWORK_KINDS,
   ...SECRET_KINDS,
+  ...UPDATE_KINDS,
   ...VOLUME_KINDS,
 } satisfies Record<string, RecordKind>;
 
@@ -48,6 +51,7 @@ export type StateRecord = Records["state"];
 /**
  * The record format that this version reads and writes. A record without a `format` field has format
  * 1. Adding an optional field needs no new format; a change that older readers would misread does.
+ * Write a newer format only once `storedFormat` in updates/context.ts allows it.
  */
 export const RECORD_FORMAT = 1;
 

@@ -29,6 +29,7 @@ import type {
   UnitStateInfo,
   UnitStatusReport,
 } from "./units.js";
+import type { UpdateRoutes } from "./updates.js";
 import type { VolumeRoutes } from "./volumes.js";
 
 /** Selects journal lines. */
@@ -67,6 +68,7 @@ export interface Routes
     MembershipRoutes,
     NetworkRoutes,
     SecretRoutes,
+    UpdateRoutes,
     VolumeRoutes {
   /**
    * Returns the node's health: 200 if it is healthy, or 503 with the same body. Needs no

@@ -4,6 +4,7 @@ import { machineActions } from "../actions/machines.js";
 import { Badge, MachineLink, PageHead } from "../components/basics.js";
 import { Table } from "../components/table.js";
 import { machinesOf } from "../components/unit-table.js";
+import { UpdateProgress } from "../components/update-progress.js";
 import { bytes, count } from "../format.js";
 import { hasRole, units } from "../state/cluster.js";
 import { type Machine, useMachines } from "../state/machines.js";
@@ -52,6 +53,7 @@ export function MachinesPage(): VNode {
           }),
         }}
       />
+      <UpdateProgress />
     </>
   );
 }

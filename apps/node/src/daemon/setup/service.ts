@@ -79,14 +79,14 @@ export class Service {
   }
 
   /** Installs, enables and starts the service. A running one is not restarted. */
-  async start(): Promise<void> {
+  async start(launcher?: readonly string[]): Promise<void> {
     const old = readIfPresent(this.#file);
     if (old !== undefined && !old.startsWith(MARKER)) {
       throw new NodeError("failed", `${this.#file} exists and was not written by flotillad`, {
         hint: `remove it and repeat this command, or make it run: flotillad --data-dir ${this.#dataDirectory}`,
       });
     }
-    const program = [process.execPath, realpathSync(process.argv[1] ?? "")];
+    const program = launcher ?? [process.execPath, realpathSync(process.argv[1] ?? "")];
     try {
       mkdirSync(dirname(this.#file), { recursive: true });
       writeDurably(

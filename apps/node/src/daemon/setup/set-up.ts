@@ -8,6 +8,7 @@ import { messageOf, NodeError } from "../../errors.js";
 import { Enrollment } from "../../pki/enrollment.js";
 import { readIfPresent } from "../../pki/files.js";
 import { type JoinToken, parseJoinToken } from "../../pki/join-token.js";
+import { isArchive, setUpSlots } from "../../updates/launcher.js";
 import type { Environment, Invocation, SetupCommand } from "../arguments.js";
 import { enrolledConfig } from "../enrolled/enrolled-config.js";
 import { createCluster } from "./create-cluster.js";
@@ -15,19 +16,25 @@ import { type Issuer, offlineIssuer, onlineIssuer } from "./issuer.js";
 import { checkSameCluster, joinCluster, rejoinCluster } from "./join-cluster.js";
 import { LocalContext } from "./local-context.js";
 import { changedOptions, type GivenOptions, givenOptions } from "./options.js";
-import { checkPrerequisites } from "./prerequisites.js";
+import { checkPrerequisites, findProgram } from "./prerequisites.js";
 import { say, shellWord, warn } from "./report.js";
+import { runLauncher } from "./run-launcher.js";
 import { readSavedSetup, type SavedSetup, writeSavedSetup } from "./saved-setup.js";
 import { Service } from "./service.js";
 
 const HEALTHY_MS = 120_000;
 const POLL_MS = 250;
 
+const WITHOUT_SLOTS =
+  "For flotilla update, install the archive that includes Node and repeat this command.";
+
 /** The daemon that `--foreground` runs after the set-up. */
 export interface ForegroundDaemon {
   readonly dataDirectory: string;
   /** Prints the result. Call it when the node is up. */
   readonly onUp: () => void;
+  /** Present if the machine has slots. Runs the daemon through the launcher, and returns its exit code. */
+  readonly run?: () => Promise<number>;
 }
 
 /** One run of `flotillad init` or `join`. */
@@ -63,6 +70,9 @@ export async function setUp(
     const config = await updateRunning(run);
     await waitUntilHealthy(client, "check the daemon's log");
     say(await finish(run, config, onlineIssuer(client)));
+    if (!existsSync(join(dataDirectory, "update")) && isArchive()) {
+      warn("to enable flotilla update, stop flotillad and repeat this command");
+    }
     return undefined;
   }
   let summary: string;
@@ -73,7 +83,18 @@ export async function setUp(
   } finally {
     directory[Symbol.dispose]();
   }
-  if (command.foreground) return { dataDirectory, onUp: () => say(summary) };
+  const launcher = await setUpSlots(dataDirectory);
+  const viaLauncher = launcher && [resolve(findProgram("perl", path) ?? ""), launcher];
+  if (launcher === undefined) summary = `${WITHOUT_SLOTS}\n${summary}`;
+  if (command.foreground) {
+    const onUp = (): void => say(summary);
+    if (!viaLauncher) return { dataDirectory, onUp };
+    const launch = (): Promise<number> => {
+      waitUntilHealthy(client, "").then(onUp, (error) => warn(messageOf(error)));
+      return runLauncher([...viaLauncher, "--data-dir", dataDirectory]);
+    };
+    return { dataDirectory, onUp, run: launch };
+  }
   const service = Service.find(command.systemRoot, {
     id: directory.machineId,
     dataDirectory,
@@ -82,11 +103,11 @@ export async function setUp(
   if (service === undefined) {
     say(`${summary}\n\nThis host does not run systemd, so flotillad is not running yet.`);
     say(
-      `Start it now, and from your init system at every boot:\n\nflotillad --data-dir ${shellWord(dataDirectory)}`,
+      `Start it now, and from your init system at every boot:\n\n${shellWord(launcher ?? "flotillad")} --data-dir ${shellWord(dataDirectory)}`,
     );
     return undefined;
   }
-  await service.start();
+  await service.start(viaLauncher || undefined);
   await waitUntilHealthy(client, `check journalctl -u ${service.name}`, service);
   say(`${service.name} is enabled and running.\n${summary}`);
   return undefined;

@@ -1,0 +1,58 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, expect, it } from "vitest";
+import { GLOBAL_UNIT, type Machine } from "../membership/machines.js";
+import { committed, UpdateSite } from "./support.js";
+
+const site = new UpdateSite();
+const key = join(site.root, "signer");
+const PATIENT = ["--rejoin-within=150s", "--healthy-for=0"];
+let n1: Machine;
+let n2: Machine;
+let pids: Record<string, number>;
+
+beforeAll(async () => {
+  [n1, n2] = [await site.machine("n1"), await site.machine("n2")];
+  await n2.join(await n1.init());
+  await n1.api.put("everywhere.service", { content: GLOBAL_UNIT, desired: "launched" });
+  pids = await n1.pidsOf("everywhere.service", 2);
+});
+afterAll(() => site[Symbol.asyncDispose]());
+
+it("updates every machine to a signed release without restarting a unit", async () => {
+  const file = join(site.root, "1.release");
+  await n1.ok("update", "keygen", key);
+  await n1.ok("update", "sign", site.archive("1.0.0"), `--signing-key=${key}.key`, `--out=${file}`);
+  const untrusted = await n1.flotilla("update", "publish", file);
+  expect(untrusted.stderr).toMatch(/is not trusted\n.*hint: .*flotilla update trust/);
+  await n1.ok("update", "trust", `${key}.pub`);
+  await n1.ok("update", "publish", file);
+
+  expect(await n1.ok("update", "start", "1.0.0", ...PATIENT)).toMatch(/Update to 1.0.0: done\n$/);
+  expect([n1, n2].map(committed)).toEqual(["1.0.0", "1.0.0"]);
+  expect(await n1.pidsOf("everywhere.service", 2)).toEqual(pids);
+});
+
+it("rolls a crashing release back on the canary, and refuses it from then on", async () => {
+  const log = join(site.root, "starts");
+  await n1.api.updates.trust(site.key.publicKey.pem);
+  await site.publish("2.0.0", site.archive("2.0.0", `echo "$2" >> ${log}; exit 3`));
+  const { code, stderr } = await n1.flotilla("update", "start", "2.0.0", ...PATIENT);
+  expect(stderr).toContain("n2: rolled back: it used up its start attempts");
+  expect(code).toBe(1);
+  expect(readFileSync(log, "utf8")).toBe(`${n2.data}\n`.repeat(3));
+  expect([n1, n2].map(committed)).toEqual(["1.0.0", "1.0.0"]);
+  expect(await n1.pidsOf("everywhere.service", 2)).toEqual(pids);
+
+  const { findings } = await n1.api.doctor();
+  expect(findings.map((finding) => finding.code)).toContain("update-failed");
+  await expect(n1.api.updates.resume()).rejects.toThrow("has failed on n2");
+  await expect(n1.api.updates.start({ version: "2.0.0" })).rejects.toThrow("has failed on n2");
+});
+
+it("refuses a downgrade and a release for another architecture", async () => {
+  await site.publish("0.9.0");
+  await expect(n1.api.updates.start({ version: "0.9.0" })).rejects.toThrow("is older than 1.0.0");
+  await site.publish("3.0.0", undefined, { architecture: "mips" });
+  await expect(n1.api.updates.start({ version: "3.0.0" })).rejects.toThrow(/no release 3.0.0 for/);
+});
