@@ -41,7 +41,7 @@ export async function writeUpload(
   const hidden = targets
     .map((target) => posix.relative(mount.target, target))
     .filter((inner) => inner !== "" && !/^\.\.(\/|$)/.test(inner));
-  const archive = await uploads.attempt(uploads.files.pack(source, hidden, ARCHIVE_BYTES_MAX), at);
+  const archive = await uploads.attempt(uploads.pack(source, hidden, ARCHIVE_BYTES_MAX), at);
   if (archive === undefined) {
     const hint = `copy it into the image, or set x-flotilla.binds: { ${shown}: pin }`;
     unit.refuse(path, `cannot upload ${shown}: it exceeds 8 MiB after compression`, hint);

@@ -14,6 +14,7 @@ export class Uploads {
   readonly #project: Project;
   readonly #fingerprint: ConvertOptions["fingerprint"];
   readonly #report: Report;
+  readonly #archives = new Map<string, Promise<Uint8Array | undefined>>();
 
   constructor(project: Project, { files, fingerprint }: ConvertOptions, report: Report) {
     this.files = files;
@@ -45,6 +46,14 @@ export class Uploads {
     const value = Buffer.from(content ?? "");
     if (value.length > VALUE_BYTES_MAX) this.#report.refuse(path, "it is larger than 500 KiB");
     return value;
+  }
+
+  /** Packs a path once for all services that mount it alike. */
+  pack(path: string, skip: readonly string[], bytesMax: number): Promise<Uint8Array | undefined> {
+    const key = [path, ...skip].join("\0");
+    const archive = this.#archives.get(key) ?? this.files.pack(path, skip, bytesMax);
+    this.#archives.set(key, archive);
+    return archive;
   }
 
   /** Runs a read, and reports its failure at `path`. */
