@@ -26,7 +26,7 @@ export type NodeErrorCode =
 
 const BRAND = Symbol.for("@flotilla/node.NodeError");
 
-/** The one error class of flotillad: `code` tells the case, `hint` how to mend it. */
+/** flotillad's only error class. `code` identifies the error, and `hint` suggests a fix. */
 export class NodeError extends Error {
   readonly code: NodeErrorCode;
   readonly hint?: string;

@@ -43,11 +43,11 @@ import { openSecrets } from "./secrets.js";
 import { openUpdates } from "./updates.js";
 import { openVolumes } from "./volumes.js";
 
-/** What to start, where to tell of it, and what gives the start up. */
+/** Configuration, logger and abort signal for {@link createNode}. */
 export interface NodeOptions {
   readonly config: Config;
   readonly log: Logger;
-  /** Aborting ends a start that still waits for the store. */
+  /** Cancels a start that is still waiting for the store. */
   readonly signal: AbortSignal;
 }
 
@@ -56,7 +56,7 @@ const FAREWELL_MS = 1_000;
 
 /**
  * Assembles a node: data directory, store, view of the cluster, runtime and supervisor, presence,
- * agent, engine, discovery, API. What was opened is closed again when a later part cannot start.
+ * agent, engine, discovery, API. If a component fails to start, the earlier ones are closed.
  */
 export async function createNode(options: NodeOptions): Promise<FlotillaNode> {
   const closers: Closer[] = [];
