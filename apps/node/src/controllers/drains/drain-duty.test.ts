@@ -87,3 +87,8 @@ it("is not held up by one that waits for a long piece of work beside it", async 
   expect(await underWay(waiting, after, beside("activating"))).toBe(0);
   expect(await underWay(waiting, after, beside("active"))).toBe(1);
 });
+
+it("is not held up by a unit whose start was refused", async () => {
+  const requires = "[Unit]\nRequires=docker.service\n";
+  expect(await underWay({ active: "inactive", notStarted: "missing" }, requires)).toBe(0);
+});

@@ -77,11 +77,11 @@ export class DrainDuty implements LeaderDuty {
 
 /** It has yet to come up. One that fails again and again holds up nobody, nor does a long piece of work. */
 function starts(
-  { launched, active, sub, ended, health }: StateRecord,
+  { launched, active, sub, ended, notStarted, health }: StateRecord,
   model: UnitModel | undefined,
 ): boolean {
   if (!launched) return true;
-  if (active === "inactive") return ended === undefined;
+  if (active === "inactive") return ended === undefined && notStarted === undefined;
   if (active === "activating") {
     return sub !== "auto-restart" && !(model !== undefined && isBatch(model));
   }
