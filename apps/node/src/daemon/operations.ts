@@ -1,8 +1,8 @@
 import type { Finding } from "@flotilla/client";
-import { KvError } from "@flotilla/kv";
 import {
   alarmFindings,
   compactionFindings,
+  ifStoreAnswers,
   refusalFindings,
   sharedDomainFindings,
 } from "../api/doctor/store-findings.js";
@@ -22,9 +22,11 @@ export function openOperations(
   async function cluster(signal: AbortSignal): Promise<Finding[]> {
     const checks = [alarmFindings(member, signal)];
     if (client !== undefined) {
-      checks.push(compactionFindings(client, keys.cluster, { signal }).catch(ignoreStoreError));
       const discovery = { store, view, domain: config.domain };
-      checks.push(sharedDomainFindings(discovery, signal).catch(ignoreStoreError));
+      checks.push(
+        ifStoreAnswers(signal, (signal) => compactionFindings(client, keys.cluster, { signal })),
+        ifStoreAnswers(signal, (signal) => sharedDomainFindings(discovery, signal)),
+      );
     }
     return (await Promise.all(checks)).flat();
   }
@@ -40,12 +42,6 @@ export function openOperations(
       if (client && keep > 0) engine?.addDuty("compaction", compactionDuty(client, view, keep));
     },
   };
-}
-
-/** A store that is unreachable or refuses access has findings of its own. */
-function ignoreStoreError(error: unknown): Finding[] {
-  if (KvError.is(error)) return [];
-  throw error;
 }
 
 function engineFindings(engine: Engine | undefined): Finding[] {

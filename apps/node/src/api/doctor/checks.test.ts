@@ -1,8 +1,13 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { startStore } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import { expect, it, onTestFinished } from "vitest";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { launchOf } from "../../state/launch.js";
 import { runChecks } from "./checks.js";
-import { compactionFindings } from "./store-findings.js";
+import { retriedUnitFindings } from "./state-findings.js";
+import { compactionFindings, ifStoreAnswers } from "./store-findings.js";
 
 it("reports a check that throws or hangs, and keeps the findings of the others", async () => {
   const cancel = new AbortController();
@@ -31,4 +36,37 @@ it("reports a long history only if it was never compacted", async () => {
   expect(await check()).toMatchObject([{ code: "store-not-compacted" }]);
   await client.compact(3);
   expect(await check()).toEqual([]);
+});
+
+it("gives up on a store that accepts connections but never answers", async () => {
+  const server = createServer((socket) => socket.on("error", () => undefined).resume());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  await using client = connect({ endpoints: [`http://127.0.0.1:${port}`], timeoutMs: 600_000 });
+  const check = (signal: AbortSignal) => compactionFindings(client, "key", { signal });
+  const { signal } = new AbortController();
+  expect(await ifStoreAnswers(signal, check, 20)).toEqual([]);
+  await expect(ifStoreAnswers(signal, () => Promise.reject(new Error("bug")))).rejects.toThrow();
+});
+
+it("reports a unit that has failed and is starting again, until it is healthy", () => {
+  const name = "web.service";
+  const record = <T>(value: T) => ({ value, createRevision: 1, modRevision: 1 });
+  const findings = (health: string, launch?: string) => {
+    const view = {
+      units: new Map([[name, record({ hash: "h" })]]),
+      desired: new Map([[name, record({ state: "launched" })]]),
+      states: new Map([[name, new Map([["m1", record({ active: "active", health })]])]]),
+    } as unknown as ClusterView;
+    const failures = new Map([
+      [name, record({ launch: launch ?? launchOf(view, name), count: 2 })],
+    ]);
+    return retriedUnitFindings({ ...view, failures } as unknown as ClusterView);
+  };
+  expect(findings("starting")).toMatchObject([
+    { code: "unit-restarting", where: name, what: expect.stringContaining("2 times") },
+  ]);
+  expect(findings("healthy")).toEqual([]);
+  expect(findings("starting", "an earlier launch")).toEqual([]);
 });

@@ -1,12 +1,15 @@
 import type { ClusterInfo, Finding } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { launchOf } from "../../state/launch.js";
 import { downMachines } from "../../state/roster.js";
 import { describeUnreadable } from "../../state/unreadable.js";
 
 /** At most this many unreadable records are named. */
 const UNREADABLE_MAX = 10;
+/** At most this many units that are being retried are named. */
+const RETRIED_MAX = 10;
 
-/** Finds machines that are down and records that this version cannot read. */
+/** Finds machines that are down, units that are being retried, and records that this version cannot read. */
 export function stateFindings(view: ClusterView, { store }: ClusterInfo): Finding[] {
   const down = downMachines(view).map(({ id, name, since }): Finding => {
     const time = since === undefined ? "" : ` since ${utc(since)}`;
@@ -29,7 +32,25 @@ export function stateFindings(view: ClusterView, { store }: ClusterInfo): Findin
       hint: "upgrade this machine; if a unit's record is damaged, flotilla destroy removes the unit",
     }),
   );
-  return [...down, ...unreadable];
+  return [...down, ...unreadable, ...retriedUnitFindings(view)];
+}
+
+/** Finds units that are retried after a failure. Until `Start=` has passed, their states show nothing. */
+export function retriedUnitFindings(view: ClusterView): Finding[] {
+  const retried = [...view.failures].filter(
+    ([name, { value }]) =>
+      value.launch === launchOf(view, name) &&
+      [...(view.states.get(name)?.values() ?? [])].some(
+        ({ value: state }) => state.active === "active" && state.health === "starting",
+      ),
+  );
+  return retried.slice(0, RETRIED_MAX).map(([where, { value }]) => ({
+    severity: "warning",
+    code: "unit-restarting",
+    where,
+    what: `failed ${value.count === 1 ? "once" : `${value.count} times`}, was started again and is not healthy yet`,
+    hint: `flotilla journal ${where}`,
+  }));
 }
 
 function utc(ms: number): string {

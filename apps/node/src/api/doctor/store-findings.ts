@@ -119,3 +119,21 @@ export async function sharedDomainFindings(
   const hint = "give one of the clusters a different --domain on all of its machines";
   return [{ severity: "error", code: "discovery-shared", where: "cluster", what, hint }];
 }
+
+/**
+ * Runs a check that reads the store. A store that hangs or refuses access has findings of its own,
+ * which would be lost if this check used up all of doctor's time.
+ */
+export async function ifStoreAnswers(
+  cancel: AbortSignal,
+  check: (signal: AbortSignal) => Promise<Finding[]>,
+  timeoutMs: number = STATUS_MS,
+): Promise<Finding[]> {
+  const signal = limited(cancel, timeoutMs);
+  try {
+    return await check(signal);
+  } catch (error) {
+    if (signal.aborted || KvError.is(error)) return [];
+    throw error;
+  }
+}
