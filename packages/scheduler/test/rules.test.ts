@@ -416,3 +416,14 @@ it("takes options that are undefined for unsaid ones", () => {
   const units = state.units.map((unit) => ({ ...unit, ...unsaid }) as unknown as typeof unit);
   expect(plan({ ...state, units })).toEqual(plan(state));
 });
+
+describe("machine names in reasons", () => {
+  const machines = { a: { metadata: { "flotilla.name": "n1" } } };
+  it.each([
+    [{ metadata: { "flotilla.name": ["n9"] } }, "needs Machine=n9, which does not match"],
+    [{ machineId: "n1" }, "use Machine=n1 in [X-Flotilla]"],
+  ])("%j", (unit, reason) => {
+    const state = stateOf(machines, { "web.service": { ...unit, on: "a" } });
+    expect(plan(state).actions[0]?.reason).toContain(reason);
+  });
+});

@@ -1,5 +1,6 @@
 import type { Tie } from "../types.js";
 import type { Filter } from "./filter.js";
+import { NAME_KEY } from "./machine-metadata.js";
 
 /** fleet's short form of a machine ID. */
 const SHORT_ID_LENGTH = 8;
@@ -20,8 +21,11 @@ export function onlyMachine(wanted: string | undefined, tie: Tie | undefined): s
 export const machineId: Filter = {
   option: "MachineID",
   passes: ({ machineId: wanted }, { id }) => names(wanted, id),
-  explain: ({ job: { fleet, tie } }, { id }) =>
-    tie !== undefined && tie.machine !== id
-      ? tie.reason
-      : `needs MachineID=${fleet.machineId ?? ""}, which does not match`,
+  explain: ({ job: { fleet, tie } }, { id, machine }) => {
+    if (tie !== undefined && tie.machine !== id) return tie.reason;
+    const wanted = fleet.machineId ?? "";
+    return machine.metadata[NAME_KEY] === wanted
+      ? `MachineID= takes an ID, not a name: use Machine=${wanted} in [X-Flotilla]`
+      : `needs MachineID=${wanted}, which does not match`;
+  },
 };

@@ -1,6 +1,9 @@
 import type { Machine } from "../types.js";
 import type { Filter } from "./filter.js";
 
+/** The metadata key with a machine's name. `Machine=` is a requirement on it. */
+export const NAME_KEY = "flotilla.name";
+
 /** MachineMetadata=: for every key, the machine has one of the values. */
 export const machineMetadata: Filter = {
   option: "MachineMetadata",
@@ -9,7 +12,11 @@ export const machineMetadata: Filter = {
   explain: ({ shape }, { machine }) =>
     shape.metadata
       .filter(([key, values]) => !has(machine, key, values))
-      .map(([key, values]) => `needs ${key}=${values.join(" or ")}, found ${found(machine, key)}`)
+      .map(([key, values]) =>
+        key === NAME_KEY
+          ? `needs Machine=${values.join(" or ")}, which does not match`
+          : `needs ${key}=${values.join(" or ")}, found ${found(machine, key)}`,
+      )
       .join(", "),
 };
 
