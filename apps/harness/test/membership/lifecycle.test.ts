@@ -13,7 +13,7 @@ let token: string;
 
 beforeAll(async () => {
   [n1, n2, n3] = [await site.local("n1"), await site.local("n2"), await site.local("n3")];
-  token = await n1.init();
+  token = await n1.init("--enable-v2");
   await n1.api.put("all.service", { content: GLOBAL_UNIT, desired: "launched" });
 });
 afterAll(() => site[Symbol.asyncDispose]());
@@ -31,6 +31,13 @@ it("keeps the second manager a learner, and adds workers with a worker token", a
   await n1.sees("voter up", "learner up", "worker up");
   expect(await n3.ok("machine", "ls")).toMatch(/^n2\s+manager\s+learner\s+up\s+127\.0\.0\.1/m);
   expect([n1, n2, n3].map(hasCaKey)).toEqual([true, true, false]);
+});
+
+it("passes --enable-v2 on to the machines that join", () => {
+  for (const { data } of [n2, n3]) {
+    const { options } = JSON.parse(readFileSync(join(data, "setup.json"), "utf8"));
+    expect(options["enable-v2"]).toBe("true");
+  }
 });
 
 it("stores neither a token's secret nor the plain CA key in the cluster", async () => {

@@ -8,7 +8,17 @@ import { v2Client } from "./client.js";
 describe("the v2 API", () => {
   test("is off by default", async () => {
     await using store = await startStore();
-    expect((await v2Client(store.clientUrls[0])("PUT", "/a", "value=1")).status).toBe(405);
+    const send = v2Client(store.clientUrls[0]);
+    const body = { cause: expect.stringContaining("--enable-v2") };
+    expect(await send("PUT", "/a", "value=1")).toMatchObject({ status: 405, body });
+    expect(await send("GET", "/a")).toMatchObject({ status: 404, body });
+  });
+
+  test("names the leader, which etcdctl member list asks for", async () => {
+    await using store = await startStore({ enableV2: true });
+    const get = async (path: string) => (await fetch(`${store.clientUrls[0]}${path}`)).json();
+    const { id } = (await get("/v2/members/leader")) as { id: string };
+    expect(await get("/v2/members")).toMatchObject({ members: [{ id }] });
   });
 
   test("sees and changes only its own key space", async () => {

@@ -117,6 +117,8 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
       domain: config.domain,
       strategy: config.strategy,
       "certificate-lifetime": `${config["certificate-lifetime"] / 1_000}s`,
+      // A v2 client picks any member of the store, so all managers must serve the API.
+      ...(config["enable-v2"] && { "enable-v2": "true" }),
     },
   };
 }

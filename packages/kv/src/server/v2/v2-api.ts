@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
 import * as codec from "../../codec/index.js";
-import { MemberListResponseSchema } from "../../gen/etcdserverpb/rpc_pb.js";
+import { MemberListResponseSchema, StatusResponseSchema } from "../../gen/etcdserverpb/rpc_pb.js";
 import { type Backend, toKvError } from "../backend.js";
 import { requestUrl } from "../client-port/request-url.js";
 import { HttpCall, readBody } from "../gateway/gateway.js";
@@ -17,6 +17,7 @@ export { NodeExpiry } from "./expiry.js";
 
 const KEYS = "/v2/keys";
 const MEMBERS = "/v2/members";
+const LEADER = "/v2/members/leader";
 const KEY_METHODS = ["HEAD", "GET", "PUT", "POST", "DELETE"];
 /** Percent-encoding makes a form up to three times as long as its values. */
 const FORM_FACTOR = 3;
@@ -41,14 +42,15 @@ export class V2Api {
     return (request, response) => {
       const url = requestUrl(request);
       const isKeys = `${url.pathname}/`.startsWith(`${KEYS}/`);
-      if (!isKeys && url.pathname !== MEMBERS) return next(request, response);
+      if (!isKeys && url.pathname !== MEMBERS && url.pathname !== LEADER)
+        return next(request, response);
       const allowed = isKeys ? KEY_METHODS : ["GET"];
       if (!allowed.includes(request.method ?? "")) {
         response.writeHead(405, { allow: allowed.join() }).end("Method Not Allowed\n");
         return;
       }
       const call = new HttpCall(request, response);
-      (isKeys ? this.#keys(call, url) : this.#members(call)).catch((error: unknown) => {
+      (isKeys ? this.#keys(call, url) : this.#members(call, url)).catch((error: unknown) => {
         const failure = error instanceof V2Error ? error : V2Error.of(toKvError(error));
         // A watch that the store ended. The client's next request gets the reason.
         if (response.headersSent) response.end();
@@ -109,12 +111,22 @@ export class V2Api {
     call.response.end();
   }
 
-  async #members(call: HttpCall): Promise<void> {
+  async #members(call: HttpCall, url: URL): Promise<void> {
     const bytes = await this.#invoke(call, "Cluster/MemberList", new Uint8Array(0));
     const members = readMessage(MemberListResponseSchema, bytes).members.map(
       ({ ID, name, peerURLs, clientURLs }) => ({ id: ID.toString(16), name, peerURLs, clientURLs }),
     );
-    this.#respond(call.response, 200, this.#backend.store.revision, { members });
+    const { revision } = this.#backend.store;
+    if (url.pathname === MEMBERS) return this.#respond(call.response, 200, revision, { members });
+    const status = await this.#invoke(call, "Maintenance/Status", new Uint8Array(0));
+    const { leader } = readMessage(StatusResponseSchema, status);
+    const member = members.find(({ id }) => id === leader.toString(16));
+    this.#respond(
+      call.response,
+      member ? 200 : 503,
+      revision,
+      member ?? { message: "During election" },
+    );
   }
 
   #storeFor(call: HttpCall): TreeStore {
