@@ -90,5 +90,7 @@ it("is not held up by one that waits for a long piece of work beside it", async 
 
 it("is not held up by a unit whose start was refused", async () => {
   const requires = "[Unit]\nRequires=docker.service\n";
-  expect(await underWay({ active: "inactive", notStarted: "missing" }, requires)).toBe(0);
+  const missing = { launched: false, active: "inactive", notStarted: "missing" };
+  expect(await underWay(missing, requires)).toBe(0);
+  expect(await underWay({ active: "inactive", notStarted: "dependency" }, requires)).toBe(0);
 });

@@ -80,8 +80,9 @@ function starts(
   { launched, active, sub, ended, notStarted, health }: StateRecord,
   model: UnitModel | undefined,
 ): boolean {
+  if (active === "inactive" && notStarted !== undefined) return false;
   if (!launched) return true;
-  if (active === "inactive") return ended === undefined && notStarted === undefined;
+  if (active === "inactive") return ended === undefined;
   if (active === "activating") {
     return sub !== "auto-restart" && !(model !== undefined && isBatch(model));
   }
