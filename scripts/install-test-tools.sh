@@ -54,6 +54,9 @@ if [ ! -x "$compose/bin/docker-compose" ] && command -v micromamba >/dev/null 2>
     echo "could not install docker-compose: the tests that need it are skipped"
 fi
 
+sh "$(dirname "$0")/unpack-cloud-init.sh" ||
+  echo "could not unpack cloud-init: the test that needs it is skipped"
+
 [ -n "$missing" ] || exit 0
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null 2>&1; then
   echo "not installed, so some tests are skipped:$missing"

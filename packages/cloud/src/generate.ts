@@ -1,0 +1,69 @@
+import { stringify } from "yaml";
+import { isJoinToken, isLabelList } from "./config/cluster.js";
+import { isSshKey } from "./config/users.js";
+import { CloudError } from "./errors.js";
+
+const TOKEN_FILE = "/run/flotilla-join-token";
+const PACKAGES = ["curl", "perl", "crun", "iproute2", "nftables", "conntrack", "wireguard-tools"];
+
+/** Values arrive as arguments, so none of them is read as shell syntax. */
+const INSTALL_AND_JOIN = `url=$1 sha256=$2 prefix=$3 token=$4
+shift 4
+archive=$(mktemp)
+trap 'rm -f "$archive" "$token"' EXIT
+curl --fail --silent --show-error --location --retry 5 --output "$archive" "$url"
+echo "$sha256  $archive" | sha256sum --check --quiet
+tar -xzf "$archive" -C "$prefix" --strip-components=1 --no-same-owner
+"$prefix/bin/flotillad" join - "$@" <"$token"
+`;
+
+/** The options of {@link generateUserData}. */
+export interface GenerateOptions {
+  readonly joinToken: string;
+  /** Machine labels: `KEY=VALUE,…`. */
+  readonly metadata?: string | undefined;
+  readonly sshKeys?: readonly string[];
+  readonly image: /** An image that has Flotilla and runs `flotilla cloud-config apply` at boot. */
+    | { readonly type: "flotilla" }
+    /** A Debian or Ubuntu image with cloud-init, which downloads Flotilla's archive with Node. */
+    | { readonly type: "cloud-init"; readonly archiveUrl: string; readonly archiveSha256: string };
+}
+
+/** Checks all options but the token, so that a caller need not create one in vain. Throws `invalid`. */
+export function checkGenerateOptions(options: Omit<GenerateOptions, "joinToken">): void {
+  const { metadata = "", sshKeys = [], image } = options;
+  check(isLabelList(metadata), "the metadata must be KEY=VALUE,KEY=VALUE");
+  check(sshKeys.every(isSshKey), "an SSH key is not a public key; give the .pub file");
+  if (image.type !== "cloud-init") return;
+  check(/^https?:\/\/\S+$/.test(image.archiveUrl), "the archive's URL must be HTTP or HTTPS");
+  check(/^[\da-f]{64}$/i.test(image.archiveSha256), "the archive's SHA-256 must be 64 hex digits");
+}
+
+/** Returns user data that makes a new machine join a cluster. Throws `invalid`. */
+export function generateUserData(options: GenerateOptions): string {
+  const { joinToken, metadata, sshKeys = [], image } = options;
+  checkGenerateOptions(options);
+  check(isJoinToken(joinToken), "the join token is incomplete or mistyped");
+  const keys = sshKeys.length > 0 && { ssh_authorized_keys: sshKeys };
+  const body =
+    image.type === "flotilla"
+      ? { flotilla: { join_token: joinToken, ...(metadata && { options: { metadata } }) } }
+      : {
+          package_update: true,
+          packages: PACKAGES,
+          write_files: [{ path: TOKEN_FILE, permissions: "0600", content: joinToken }],
+          runcmd: [
+            [
+              ...["sh", "-ec", INSTALL_AND_JOIN, "flotilla-install"],
+              ...[image.archiveUrl, image.archiveSha256, "/usr/local", TOKEN_FILE],
+              ...(metadata ? [`--metadata=${metadata}`] : []),
+            ],
+          ],
+        };
+  // cloud-init reads YAML 1.1, in which more words need quotes.
+  return `#cloud-config\n${stringify({ ...keys, ...body }, { schema: "yaml-1.1", lineWidth: 0 })}`;
+}
+
+function check(condition: boolean, message: string): void {
+  if (!condition) throw new CloudError("invalid", `cannot generate user data: ${message}`);
+}
