@@ -1,5 +1,6 @@
 import { createRequire } from "node:module";
 import { Command, Help } from "commander";
+import { addCloudConfig } from "./commands/cloud-config/index.js";
 import { addCompletion } from "./commands/completion.js";
 import { addCompose } from "./commands/compose/index.js";
 import { addContexts } from "./commands/context.js";
@@ -77,6 +78,7 @@ export function createProgram(environment: Environment): Command {
   addIngress(program, context);
   program.commandsGroup("Machines:");
   addMembership(program, context);
+  addCloudConfig(program, context, environment);
   addDoctor(program, context);
   addUpdate(program, context);
   addMachines(program, context);

@@ -142,6 +142,7 @@ it.each([
   ["  - {path: /b, owner: 'root:none'}", "the group none does not exist"],
   ["  - {path: /etc}", "/etc is a directory"],
   ["  - {path: /etc/passwd/a}", "ENOTDIR"],
+  [`  - {path: /home/core/.ssh/authorized_keys}\nssh_authorized_keys: [${KEY}]`, "would replace"],
   ["  - {path: /first/b}", "below another file"],
   [`users: [{name: root, ssh_authorized_keys: [${KEY}]}]`, "/root/.ssh is not a directory"],
   [`flotilla: {join_token: ${TOKEN}, options: {wrong: 1}}`, "refused"],

@@ -51,6 +51,9 @@ it("turns fleet's and Flotilla's settings into daemon options, and prefers the t
     units: [],
     cluster: { type: "discovery", options: { ...options, "listen-peer": "10.0.0.5:2380" } },
   });
+  expect(
+    planOf(coreos.replace("beta", "beta, reboot-strategy: off")).cluster?.options,
+  ).toMatchObject({ metadata: "update-channel=off,a=b" });
   const { cluster } = planOf(
     `${coreos}\nflotilla: {join-token: ${TOKEN}, options: {log_level: warn}}`,
   );

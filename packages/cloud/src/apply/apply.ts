@@ -67,7 +67,12 @@ async function check(target: Target, plan: Plan, files: readonly PlannedFile[]):
     }
     if (owner !== undefined) checkOwner(root, owner, plan.users);
   }
-  for (const user of plan.users) if (user.sshKeys.length > 0) sshDirectoryOf(root, user);
+  for (const user of plan.users.filter(({ sshKeys }) => sshKeys.length > 0)) {
+    const path = `${sshDirectoryOf(root, user)}/authorized_keys`;
+    if (paths.has(root.resolve(path))) {
+      throw new Error(`write_files would replace the SSH keys in ${path}`);
+    }
+  }
   if (plan.cluster !== undefined) await checkOptions(target, plan.cluster);
 }
 

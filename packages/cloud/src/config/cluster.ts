@@ -28,7 +28,7 @@ export function isLabelList(text: string): boolean {
 export function readCluster(
   sections: Readonly<Record<"flotilla" | "fleet" | "etcd" | "etcd2", Field>>,
   privateIp: string | undefined,
-  updateGroup: string | undefined,
+  updateChannel: string | undefined,
 ): PlannedCluster | undefined {
   const flotilla = sections.flotilla.keys(["join_token", "options"]);
   const fleet = sections.fleet.keys(["metadata", "public_ip"], NO_EFFECT);
@@ -43,9 +43,9 @@ export function readCluster(
     ...(ip && { "public-ip": ip }),
     ...readOptions(flotilla.options),
   };
-  if (updateGroup !== undefined) {
+  if (updateChannel !== undefined) {
     // It comes first, so that a label that is written out overrides it.
-    options["metadata"] = [`update-channel=${updateGroup}`, options["metadata"] ?? []]
+    options["metadata"] = [`update-channel=${updateChannel}`, options["metadata"] ?? []]
       .flat()
       .join();
   }

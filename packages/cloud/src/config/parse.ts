@@ -58,6 +58,7 @@ export function parseCloudConfig(
   const lines = new LineCounter();
   const document = parseDocument(text, {
     schema: "failsafe",
+    resolveKnownTags: false,
     lineCounter: lines,
     prettyErrors: false,
   });
@@ -92,6 +93,7 @@ function readPlan(document: Field, metadata: Metadata): Plan {
   );
   const hostname = top.hostname.matching(HOSTNAME, "a host name of at most 64 characters");
   const update = readUpdate(coreos.update);
+  const channel = update.rebootStrategy === "off" ? "off" : update.group;
   const sections = { ...coreos, flotilla: top.flotilla };
   return {
     hostname: hostname ?? metadata.hostname,
@@ -100,7 +102,7 @@ function readPlan(document: Field, metadata: Metadata): Plan {
     files: readFiles(top.write_files),
     units: readUnits(coreos.units),
     update,
-    cluster: readCluster(sections, metadata.addresses?.private_ipv4, update.group),
+    cluster: readCluster(sections, metadata.addresses?.private_ipv4, channel),
   };
 }
 
@@ -108,6 +110,9 @@ function readUpdate(section: Field): UpdateSettings {
   const update = section.keys(["reboot_strategy", "group", "server"]);
   const strategy = update.reboot_strategy.oneOf(["etcd-lock", "reboot", "off", "best-effort"]);
   if (strategy === "best-effort") update.reboot_strategy.warn("best-effort is read as etcd-lock");
+  if (update.server.isSet) {
+    update.server.warn("Flotilla's update server is set per cluster", "run flotilla update follow");
+  }
   return {
     rebootStrategy: strategy === "best-effort" ? "etcd-lock" : strategy,
     group: update.group.matching(/^[\w.-]+$/, "a channel name or group ID"),
