@@ -67,6 +67,7 @@ it("turns fleet's and Flotilla's settings into daemon options, and prefers the t
 it.each([
   ["hostname: a b", "2:11 error hostname: must be a host name"],
   ["hostname: a\nhostname: b", "3:1 error invalid YAML"],
+  ["hostname:\u00a0a\nusers: []", "contains a no-break space"],
   ["hostname: *a", "2:11 error hostname: unknown alias"],
   ["runcmd: []", "2:1 warning runcmd: unknown key"],
   ["&a {<<: *a}", "more than 500 aliases"],

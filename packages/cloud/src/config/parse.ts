@@ -66,7 +66,9 @@ export function parseCloudConfig(
   const diagnostics = document.errors.slice(0, 1).map(({ pos, code, message }): Diagnostic => {
     const { line, col: column } = lines.linePos(pos[0]);
     const reason = code === "MULTIPLE_DOCS" ? "there is more than one document" : message;
-    return { severity: "error", line, column, message: `invalid YAML: ${reason}` };
+    const hasOddSpace = text.split("\n")[line - 1]?.includes("\u00a0");
+    const cause = hasOddSpace ? "; the line contains a no-break space" : "";
+    return { severity: "error", line, column, message: `invalid YAML: ${reason}${cause}` };
   });
   if (diagnostics.length > 0) return { plan: undefined, diagnostics };
   const addresses = metadata.addresses ?? {};
