@@ -12,11 +12,12 @@ if (!has(NOTIFY)) console.warn("skipped: needs Debian's package systemd");
 
 const one = OneMember.forThisFile();
 
-it("names the health check that restarted a unit, in its status and journal", async () => {
-  const check = "[X-Health]\nExec=/bin/false\nInterval=200ms\nTimeout=1min\nFailures=1\nStart=1s\n";
+it("names the health check that restarted a unit, with its output, in its status and journal", async () => {
+  const check =
+    "[X-Health]\nExec=/bin/sh -c 'echo no; echo database >&2; exit 1'\nInterval=200ms\nTimeout=1min\nFailures=1\nStart=1s\n";
   await one.launch("ill.service", `[Service]\nExecStart=/bin/sleep 600\n${check}`);
   await one.until("ill.service", "restarted", (report) => report.healthFailure !== undefined);
-  const reason = "liveness check Exec=/bin/false failed: /bin/false exited with 1";
+  const reason = "liveness check Exec=/bin/sh failed: /bin/sh exited with 1: no database";
   const [status, journal] = await Promise.all([
     one.flotilla("status", "ill.service"),
     one.flotilla("journal", "--lines=1000", "ill.service"),

@@ -91,6 +91,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
   const health = new HealthMonitor({
     supervisor,
     host: config["public-ip"],
+    pipes: directory.commands,
     settingsOf: (name, status) => healthSettings(parsed(name)?.health, status.healthCheck),
     wasWell: (name) => view.states.get(name)?.get(machineId)?.value.health === "healthy",
     onChange(name) {

@@ -1,14 +1,14 @@
 import { get } from "node:http";
 import { connect } from "node:net";
-import type { ProcessExit } from "@flotilla/supervisor";
 import type { ExecCommand, HealthCheck } from "@flotilla/units";
 import { messageOf } from "../../errors.js";
+import type { CheckExit } from "./check-output.js";
 
 /** Runs a command beside a service; undefined where that does not run. */
 export type RunBeside = (
   command: ExecCommand,
   signal: AbortSignal,
-) => Promise<ProcessExit | undefined>;
+) => Promise<CheckExit | undefined>;
 
 /** Asks a service; gives what is wrong, or undefined. */
 export async function ask(
@@ -43,7 +43,8 @@ async function askByCommand(
     if (exit === undefined) return "the unit is not running";
     if (exit.type === "signaled") return `${command.path} was killed by ${exit.signal}`;
     const well = exit.code === 0 || command.ignoreFailure;
-    return well ? undefined : `${command.path} exited with ${exit.code}`;
+    const output = exit.output ? `: ${exit.output}` : "";
+    return well ? undefined : `${command.path} exited with ${exit.code}${output}`;
   } catch (error) {
     return `${command.path}: ${messageOf(error)}`;
   }

@@ -5,6 +5,7 @@ import { messageOf } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { sleep } from "../../sleep.js";
 import { ask, describeCheck, type RunBeside } from "./ask.js";
+import { withOutput } from "./check-output.js";
 import type { MonitoredHealth } from "./settings.js";
 
 /** `starting` until every kind of check has succeeded once; `unready` where it is well but not to be used now. */
@@ -17,6 +18,8 @@ export interface HealthMonitorOptions {
   >;
   /** The address at which units are probed, except containers that have their own. */
   readonly host: string;
+  /** A private directory for the pipes that capture a failing check's output. */
+  readonly pipes?: string;
   readonly settingsOf: (unit: string, status: UnitStatus) => MonitoredHealth | undefined;
   /** Whether a unit that is up from the beginning was well for the flotillad before this one: it goes on as such. */
   readonly wasWell: (unit: string) => boolean;
@@ -138,7 +141,7 @@ export class HealthMonitor implements Disposable {
     const { startup, startMs, intervalMs } = watched.settings;
     let endsAt = performance.now() + startMs;
     while (startup.length > 0 && !watched.signal.aborted) {
-      const reason = await this.#ask(startup, watched);
+      const reason = await this.#ask(startup, watched, performance.now() + SOON_MS >= endsAt);
       if (reason === undefined || watched.signal.aborted) return;
       if (performance.now() >= endsAt) {
         endsAt = performance.now() + startMs;
@@ -155,7 +158,8 @@ export class HealthMonitor implements Disposable {
     let failures = 0;
     let wellFrom: number | undefined;
     while (!watched.signal.aborted) {
-      const reason = await this.#ask(liveness, watched);
+      const isLast = performance.now() >= countsFrom && failures + 1 >= settings.failures;
+      const reason = await this.#ask(liveness, watched, isLast);
       if (watched.signal.aborted) return;
       if (reason === undefined) {
         failures = 0;
@@ -184,7 +188,7 @@ export class HealthMonitor implements Disposable {
     const { readiness, intervalMs, ...settings } = watched.settings;
     let failures = 0;
     while (!watched.signal.aborted) {
-      const reason = await this.#ask(readiness, watched);
+      const reason = await this.#ask(readiness, watched, failures + 1 === settings.failures);
       if (watched.signal.aborted) return;
       failures = reason === undefined ? 0 : failures + 1;
       const isReady = reason === undefined || (watched.isReady && failures < settings.failures);
@@ -203,12 +207,22 @@ export class HealthMonitor implements Disposable {
     }
   }
 
-  /** Asks all at once; gives what is wrong with one of them, or undefined. */
-  async #ask(checks: readonly HealthCheck[], watched: Watched): Promise<string | undefined> {
+  /**
+   * Asks all at once; gives what is wrong with one of them, or undefined. Capturing output costs a
+   * process, so only a probe whose failure would be reported has `capture`.
+   */
+  async #ask(
+    checks: readonly HealthCheck[],
+    watched: Watched,
+    capture: boolean,
+  ): Promise<string | undefined> {
     if (checks.length === 0) return undefined;
-    const { supervisor } = this.#options;
+    const { supervisor, pipes } = this.#options;
     const { unit, host, signal, settings } = watched;
-    const run: RunBeside = (command, limit) => supervisor.exec(unit, command, { signal: limit });
+    const run: RunBeside = (command, limit) =>
+      capture && pipes !== undefined
+        ? withOutput(pipes, (to) => supervisor.exec(unit, command, { ...to, signal: limit }))
+        : supervisor.exec(unit, command, { signal: limit });
     const limit = limited(signal, settings.timeoutMs);
     const answers = await Promise.all(checks.map((check) => ask(check, { host, run }, limit)));
     const failed = answers.findIndex((answer) => answer !== undefined);

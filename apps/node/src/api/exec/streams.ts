@@ -2,7 +2,7 @@ import type { Readable, Writable } from "node:stream";
 import type { PostExec, TerminalSize } from "@flotilla/client";
 import { openPseudoTerminal } from "@flotilla/container";
 import type { ExecOptions } from "@flotilla/supervisor";
-import { InputPipe, OutputPipe } from "./pipes.js";
+import { InputPipe, OutputPipe } from "../../pipes.js";
 
 /** What a command reads and writes, seen from here. */
 export interface CommandStreams extends Disposable {

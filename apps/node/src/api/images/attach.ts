@@ -5,7 +5,7 @@ import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import { shellExitCode } from "@flotilla/supervisor";
 import type { Containers } from "../../images/containers.js";
 import type { MachineHandlers } from "../../images/machine-jobs.js";
-import { OutputPipe } from "../exec/pipes.js";
+import { OutputPipe } from "../../pipes.js";
 
 /** The parts that a one-off container's machine needs. */
 export interface AttachOptions {

@@ -1,0 +1,30 @@
+import { once } from "node:events";
+import type { ProcessExit } from "@flotilla/supervisor";
+import { OutputPipe } from "../../pipes.js";
+
+const OUTPUT_MAX = 200;
+/** A process that the check left behind may keep the pipe open. */
+const DRAIN_MS = 250;
+
+/** How a check's command ended, and the end of its output on one line if that was captured. */
+export type CheckExit = ProcessExit & { readonly output?: string };
+
+/** Runs a command with both output streams on a pipe in `directory`, and keeps their end. */
+export async function withOutput(
+  directory: string,
+  run: (streams: { stdout?: string; stderr?: string }) => Promise<ProcessExit | undefined>,
+): Promise<CheckExit | undefined> {
+  // A full disk must not make the check fail.
+  using pipe = await OutputPipe.create(directory).catch(() => undefined);
+  if (pipe === undefined) return run({});
+  let tail = "";
+  pipe.stream.setEncoding("utf8").on("data", (text: string) => {
+    tail = `${tail}${text.slice(-4 * OUTPUT_MAX)}`.replaceAll(/[\s\p{Cc}]+/gu, " ");
+    tail = tail.slice(-OUTPUT_MAX);
+  });
+  const exit = await run({ stdout: pipe.path, stderr: pipe.path });
+  if (exit?.type !== "exited" || exit.code === 0) return exit;
+  pipe.release();
+  await once(pipe.stream, "close", { signal: AbortSignal.timeout(DRAIN_MS) }).catch(() => {});
+  return { ...exit, output: tail.trim() };
+}
