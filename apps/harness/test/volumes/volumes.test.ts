@@ -220,7 +220,7 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
 
   it("are backed up, and never start empty after their directory was lost", async () => {
     const file = join(cluster.root, "pg.tar");
-    await expect(cluster.api.volumes.backup("pg")).rejects.toThrow(/uses it/);
+    await expect(cluster.api.volumes.backup("pg")).rejects.toThrow(/uses? it/);
     await cluster.api.destroy("side.service");
     await cluster.api.put("db.service", { desired: "inactive" });
     await waitFor("the units to stop", async () => (await cluster.api.states()).length === 0);
@@ -266,6 +266,33 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
     );
     await doctorNames(cluster.api, "volume-orphaned", "pg");
     expect(copiesOn(lost)).toHaveLength(1);
+  });
+
+  it("switch between copies without copying, and keep a newer orphan unless forced", async () => {
+    const orphan = async () =>
+      (await cluster.api.volumes.list()).find(
+        ({ name, state }) => name === "pg" && state === "orphaned",
+      );
+    const { machineName } = await orphan();
+    await cluster.api.put("db.service", { desired: "inactive" });
+    await waitFor("the unit to stop", async () => (await cluster.api.states()).length === 0);
+    const switchTo = (machine: string) =>
+      cluster.api.volumes.move("pg", { machine, copy: false, force: true });
+    await switchTo(machineName);
+    await expect(cluster.api.volumes.remove("pg", { orphaned: true })).rejects.toThrow(
+      /on n1: it is newer than the one in effect/,
+    );
+    // This is the state after restoring a backup of the cluster from before a move.
+    rmSync(await pathOf("pg"), { recursive: true });
+    const missing = async () =>
+      (await cluster.flotilla("doctor")).stdout.match(/pg: its data is missing.*\n.*/)?.[0];
+    expect(await waitFor("doctor to miss the data", missing)).toContain("move --no-copy pg n1");
+    await switchTo("n1");
+    await waitFor("doctor to ignore the orphan's data", async () => !(await missing()));
+    await cluster.api.volumes.remove("pg", { orphaned: true });
+    await waitFor("the older copy to be deleted", async () => (await orphan()) === undefined);
+    await cluster.api.put("db.service", { desired: "launched" });
+    await waitFor("db to run", async () => (await cluster.api.states())[0]?.active === "active");
   });
 
   it("outlive their units, and are deleted only by volume rm", async () => {

@@ -68,6 +68,25 @@ export function findVolume(known: Known, name: string, machine?: string): Volume
   });
 }
 
+/**
+ * Returns the orphaned copy that was made after the one in effect, if there is one. Restoring a
+ * backup of the cluster from before a move leaves the only data in such a copy.
+ */
+export function newerOrphan(volumes: readonly VolumeInfo[], name: string): VolumeInfo | undefined {
+  const copies = volumes.filter((one) => one.name === name && one.state !== "deleting");
+  const newest = copies.at(-1);
+  const hasCurrent = copies.some(({ state }) => state !== "orphaned");
+  return hasCurrent && newest?.state === "orphaned" ? newest : undefined;
+}
+
+/** The advice for a volume whose directory is gone. */
+export function missingHint(known: Known, name: string): string {
+  const other = newerOrphan(listVolumes(known), name)?.machineName;
+  return other === undefined
+    ? `mount its disk, or run flotilla volume restore --replace ${name}; flotilla volume rm --force ${name} starts it empty`
+    : `${other} has a newer copy; flotilla volume move --no-copy ${name} ${other} switches to it`;
+}
+
 /** Returns the error for a name that no volume has. */
 export function unknownVolume(name: string): NodeError {
   return new NodeError("not-found", `there is no volume ${name}`, {

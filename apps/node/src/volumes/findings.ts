@@ -4,9 +4,9 @@ import { dataLossWarning, STICKY_HINT } from "../state/local-data.js";
 import { nameOfMachine } from "../state/roster.js";
 import { activeMove, modelOf, staysPut, tieOf, volumesOf } from "../state/ties.js";
 import { keptCopies } from "../state/volume-copies.js";
-import { allModels, listVolumes } from "./catalog.js";
+import { allModels, listVolumes, missingHint, newerOrphan } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
-import { type LocalVolumes, missingHint } from "./local-volumes.js";
+import type { LocalVolumes } from "./local-volumes.js";
 
 /** Finds units that may lose their data or wait for it, failed moves and orphaned copies. */
 export function clusterFindings(context: VolumeContext): Finding[] {
@@ -40,14 +40,20 @@ export function clusterFindings(context: VolumeContext): Finding[] {
       hint: "the data is where it was; fix the cause and repeat the command",
     });
   }
-  for (const { name, state, machineName, machineUp } of listVolumes(context)) {
+  const volumes = listVolumes(context);
+  for (const volume of volumes) {
+    const { name, state, machineName, machineUp } = volume;
     if (state !== "orphaned" || !machineUp) continue;
+    const isNewer = newerOrphan(volumes, name) === volume;
+    const use = `flotilla volume move --no-copy ${name} ${machineName}`;
     findings.push({
       severity: "warning",
       code: "volume-orphaned",
       where: name,
-      what: `${machineName} has a copy that no unit uses`,
-      hint: `flotilla volume rm --orphaned ${name} deletes it; flotilla volume move --no-copy ${name} ${machineName} uses it instead`,
+      what: `${machineName} has a ${isNewer ? "newer " : ""}copy that no unit uses`,
+      hint: isNewer
+        ? `${use} switches to it; if you do not need its data, flotilla volume rm --orphaned --force ${name} deletes it`
+        : `flotilla volume rm --orphaned ${name} deletes it; ${use} uses it instead`,
     });
   }
   return findings;
@@ -76,18 +82,22 @@ function followsFixedUnit({ fleet }: UnitModel, { view, models }: VolumeContext)
 
 /** Finds volumes that this machine has reported and no longer has. */
 export async function machineFindings(
-  { view, machineId }: VolumeContext,
+  context: VolumeContext,
   { disk }: LocalVolumes,
 ): Promise<Finding[]> {
+  const { view, machineId } = context;
   const findings: Finding[] = [];
   for (const copy of keptCopies(view)) {
     if (copy.machine !== machineId || (await disk.has(copy))) continue;
+    // The advice for a missing volume would destroy the copy that is in effect.
+    const home = view.records.volume.get(copy.name)?.value;
+    if (home !== undefined && home.id !== copy.id) continue;
     findings.push({
       severity: "error",
       code: "volume-missing",
       where: copy.name,
       what: `its data is missing from ${disk.pathOf(copy)} on ${nameOfMachine(view, machineId)}`,
-      hint: missingHint(copy.name),
+      hint: missingHint(context, copy.name),
     });
   }
   return findings;

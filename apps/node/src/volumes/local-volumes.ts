@@ -5,6 +5,7 @@ import { encodeRecord, type Records } from "../state/records.js";
 import { putOp, unchanged } from "../state/registry.js";
 import { allCopies, type CopyName, copyKey } from "../state/volume-copies.js";
 import { digestOf, pack, unpack } from "./archive.js";
+import { missingHint } from "./catalog.js";
 import { conflict, type VolumeContext } from "./context.js";
 import type { VolumeDisk } from "./volume-disk.js";
 
@@ -82,7 +83,7 @@ export class LocalVolumes implements AsyncDisposable {
     const path = this.disk.pathOf(copy);
     if (await this.disk.has(copy)) return path;
     throw new NodeError("not-found", `the data of volume ${copy.name} is missing from ${path}`, {
-      hint: missingHint(copy.name),
+      hint: missingHint(this.#context, copy.name),
     });
   }
 
@@ -96,9 +97,9 @@ export class LocalVolumes implements AsyncDisposable {
     if (isLive) return send(pack(path, signal, true));
     const users = this.usersOf(copy);
     if (users.length > 0) {
-      const hint =
-        "stop it first, or use --live and accept that files may change while they are read";
-      throw conflict(`cannot back up volume ${copy.name}: ${users.join(", ")} uses it`, hint);
+      const hint = `run flotilla stop ${users.join(" ")} first, or use --live and accept that files may change while they are read`;
+      const verb = users.length === 1 ? "uses" : "use";
+      throw conflict(`cannot back up volume ${copy.name}: ${users.join(", ")} ${verb} it`, hint);
     }
     this.#frozen.push(copy.name);
     try {
@@ -169,9 +170,4 @@ async function* whileRoomLasts(
     }
     yield chunk;
   }
-}
-
-/** The advice for a volume whose directory is gone. */
-export function missingHint(name: string): string {
-  return `mount its disk, or run flotilla volume restore --replace ${name}; flotilla volume rm --force ${name} starts it empty`;
 }

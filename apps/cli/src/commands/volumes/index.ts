@@ -92,9 +92,12 @@ function moveText(
   copy: boolean,
 ): string {
   if (units.length + volumes.length === 0) return `${name} is already on ${machineName}\n`;
-  const note = copy ? "" : ", without its data";
+  const lineOf = (volume: string): string =>
+    copy
+      ? `Moved volume ${volume} to ${machineName}\n`
+      : `Switched volume ${volume} to ${machineName} without copying: it has the data that ${machineName} already had, if any\n`;
   return [
-    ...volumes.map((volume) => `Moved volume ${volume} to ${machineName}${note}\n`),
+    ...volumes.map(lineOf),
     ...units.map((unit) => `Unit ${unit} now belongs on ${machineName}\n`),
   ].join("");
 }

@@ -18,7 +18,13 @@ import {
 } from "../../state/ties.js";
 import { refuseUnreadable } from "../../state/unreadable.js";
 import { allCopies, copyKey, recordOf } from "../../state/volume-copies.js";
-import { findMachine, findVolume, listVolumes, unknownVolume } from "../../volumes/catalog.js";
+import {
+  findMachine,
+  findVolume,
+  listVolumes,
+  newerOrphan,
+  unknownVolume,
+} from "../../volumes/catalog.js";
 import { conflict, type VolumeContext, waitUntil } from "../../volumes/context.js";
 
 /** The parts that requests about volumes depend on. */
@@ -124,10 +130,18 @@ export async function removeVolume(
   const { view, keys } = context;
   const machine = given === undefined ? undefined : findMachine(view, given);
   await change(context, () => {
-    const chosen = listVolumes(context)
+    const all = listVolumes(context);
+    const chosen = all
       .filter((one) => one.name === name && (machine ?? one.machine) === one.machine)
       .filter(({ state }) => !orphaned || state === "orphaned");
     if (chosen.length === 0) throw unknownVolume(orphaned ? `${name} with an orphaned copy` : name);
+    const newer = orphaned && !force ? newerOrphan(all, name) : undefined;
+    if (newer !== undefined && chosen.includes(newer)) {
+      throw conflict(
+        `cannot remove the copy of volume ${name} on ${newer.machineName}: it is newer than the one in effect`,
+        `flotilla volume move --no-copy ${name} ${newer.machineName} switches to it; --force deletes it`,
+      );
+    }
     const writes = clearMoves(context, { units: [], volumes: [name] });
     const guards: Compare[] = [];
     for (const volume of chosen) {
