@@ -17,6 +17,7 @@ import type { Config } from "../config/options.js";
 import { messageOf } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { certificateDates } from "./certificate-dates.js";
+import { clockSkew } from "./clock-skew.js";
 import { type Checks, runChecks } from "./doctor/checks.js";
 import { sendJson } from "./http-errors.js";
 import type { Peers } from "./peers.js";
@@ -77,8 +78,7 @@ export async function collectReports(
     try {
       const text = await readText(await peers.open(machine, { route, signal }));
       const { began, ended, ...rest } = JSON.parse(text) as OwnReport;
-      // As in NTP, the time that the machine took to answer does not count as clock skew.
-      const clockAheadMs = Math.round((began - asked + ended - Date.now()) / 2);
+      const clockAheadMs = clockSkew({ asked, began, ended, answered: Date.now() });
       reports.push({ ...rest, clockAheadMs });
     } catch (error) {
       silent.push({ machine, name, reason: messageOf(error) });

@@ -1,8 +1,11 @@
 import { parseUnitFile, type UnitModel } from "@flotilla/units";
 import { staysPut } from "./ties.js";
 
-/** Paths below these hold no lasting data, and /etc is mounted for its configuration. */
-const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTEV])(?:\/|$)/;
+/**
+ * Paths below these hold no lasting data, and /etc is mounted for its configuration. Compose
+ * unpacks its uploads into the cache directory, %C, before each start.
+ */
+const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTCEV])(?:\/|$)/;
 
 /** The advice for a unit that would leave its data behind. */
 export const STICKY_HINT =
