@@ -68,9 +68,11 @@ export function addGlobalOptions(program: Command, environment: Environment): vo
 /** How fleetctl came by the cluster without fleet's API. */
 const OF_ETCD = ["--driver <name>", "--etcd-key-prefix <key>", "--experimental-api [boolean]"];
 
+const FOR_FLEETCTL = "accepted for fleetctl compatibility";
+
 /** An option of fleetctl's that is taken although nothing depends on it here; {@link tellIgnored} says so. */
 export function ignored(flags: string): Option {
-  return new Option(flags, "accepted for fleetctl compatibility").hideHelp();
+  return new Option(flags, FOR_FLEETCTL).hideHelp();
 }
 
 /** Warns of what was given and is ignored. */
@@ -78,7 +80,7 @@ export function tellIgnored(program: Command, command: Command): void {
   for (const each of new Set([program, command])) {
     for (const option of each.options) {
       const isGiven = each.getOptionValueSource(option.attributeName()) === "cli";
-      if (!option.hidden || !isGiven) continue;
+      if (option.description !== FOR_FLEETCTL || !isGiven) continue;
       process.stderr.write(`WARNING: ${option.long} is a fleetctl option and has no effect\n`);
     }
   }

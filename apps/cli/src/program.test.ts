@@ -32,6 +32,15 @@ it.each([
   expect(errors).toMatch(/^WARNING: --[a-z-]+ is a fleetctl option and has no effect$/m);
 });
 
+it.each(["exec -T web true", "exec -it web true", "ps -a", "down --remove-orphans"])(
+  "accepts Docker's compose %s without a warning",
+  async (words) => {
+    const { errors } = await run(`compose -p shop ${words}`);
+    expect(errors).toContain("127.0.0.1:1");
+    expect(errors).not.toContain("WARNING");
+  },
+);
+
 it("knows fleetctl's old names of the certificates", async () => {
   const { errors } = await run("--etcd-cafile=/nowhere/ca --etcd-keyfile /nowhere/key list-units");
   expect(errors).toContain("--cert-file and --key-file must be given together");

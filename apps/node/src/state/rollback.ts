@@ -14,7 +14,7 @@ export function newRollback(name: string, record: RolloutRecord, view: ClusterVi
   const units = [...new Set([...record.units, ...instancesOf(name, view)])];
   if (phase === "reverted" && !units.some((unit) => view.units.get(unit)?.value.hash === hash)) {
     throw new NodeError("unit-differs", "the rollout is already reverted", {
-      hint: "all units have their previous file; use flotilla deploy to roll out another",
+      hint: `all units have their previous file; to go further back, choose a revision from flotilla history ${name} with --to`,
     });
   }
   const turned = {

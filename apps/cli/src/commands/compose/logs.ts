@@ -47,7 +47,7 @@ export async function logs(
     );
     return followUnits(context, new Selection([...new Set(roots)]), query, show);
   }
-  const placed = instances.filter(({ target, global }) => global || target !== undefined);
-  const readers = placed.map(({ name }) => linesOf(context, name, query));
+  // A container without a machine, such as a finished job, may have lines on an earlier one.
+  const readers = instances.map(({ name }) => linesOf(context, name, query));
   for await (const line of inOrder(readers)) await show(line);
 }

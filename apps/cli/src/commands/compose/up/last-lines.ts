@@ -5,6 +5,9 @@ const LINES = 15;
 /** A restored version may have written this much since the failure. */
 const LINES_BACK = 500;
 const END = /^(Main process exited|Failed|Stopping|Stopped|Unhealthy)/;
+const START = /^Starting /;
+const RESTART = /^(Scheduled|Queued) restart/;
+const FAILURE = /^(Failed|Unhealthy)/;
 
 /** Returns the last lines of a unit's journal. If it was `replaced`, they end where its run ended. */
 export async function lastLines(
@@ -19,11 +22,28 @@ export async function lastLines(
     // It has no machine, or that does not answer. The failure itself is still reported.
     return [];
   }
-  const isOwn = ({ source }: JournalLine): boolean => source === "supervisor";
-  const end = replaced ? lines.findLastIndex((line) => isOwn(line) && END.test(line.message)) : -1;
-  return lines
-    .slice(0, end === -1 ? undefined : end + 1)
-    .filter((line) => !isOwn(line) || !/^(Start|Stopp|Scheduled restart)/.test(line.message))
+  return failedRun(lines, { replaced })
+    .filter((line) => !isOwn(line) || !/^(Start|Stopp|Scheduled restart|Queued)/.test(line.message))
     .slice(-LINES)
     .map(({ message }) => printable(printableOutput(message).trimEnd().replaceAll("\t", " ")));
+}
+
+/** Selects the run that failed. Earlier runs may be of another version, and would mislead. */
+export function failedRun<Line extends Pick<JournalLine, "source" | "message">>(
+  lines: readonly Line[],
+  { replaced }: { readonly replaced: boolean },
+): readonly Line[] {
+  const last = (pattern: RegExp, before = lines.length): number =>
+    lines.findLastIndex((line, at) => at < before && isOwn(line) && pattern.test(line.message));
+  const end = replaced ? last(END) + 1 || lines.length : lines.length;
+  const start = last(START, end);
+  if (start === -1) return lines.slice(0, end);
+  // A restart may have begun since the failure. Then the run before it has the cause.
+  const isRestart = last(RESTART, start) > last(START, start);
+  const hasFailed = last(FAILURE, end) > start;
+  return lines.slice(isRestart && !hasFailed ? Math.max(0, last(START, start)) : start, end);
+}
+
+function isOwn({ source }: Pick<JournalLine, "source">): boolean {
+  return source === "supervisor";
 }

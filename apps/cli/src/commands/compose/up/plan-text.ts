@@ -43,12 +43,12 @@ function bindRow(bind: ProjectPlan["binds"][number], isChanged: boolean): string
   const { action, shown, reason, volume, source, isNew, hasContent } = bind;
   if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
   if (action === "upload") {
-    const text = `configuration (${reason}); writes are not kept`;
+    const text = `${reason}; writes are not kept`;
     return isChanged ? ["upload", shown, text] : ["keep", shown, "uploaded, unchanged"];
   }
   if (!isNew) return ["keep", shown, `pinned in volume ${volume}; the local path is not read`];
   const start = hasContent ? ", which starts as a copy" : "";
-  return ["pin", shown, `data (${reason}); kept on one machine in volume ${volume}${start}`];
+  return ["pin", shown, `${reason}; kept on one machine in volume ${volume}${start}`];
 }
 
 function serviceRow(

@@ -262,7 +262,11 @@ export class ServiceRunner {
         const status = statusOf(unit, state);
         const key = `${unit.name} ${unit.global ? state?.machine : ""}`;
         const detail = status === "unplaced" ? unit.unplaced : state?.progress;
-        const seen = `${status} ${state?.machine} ${state?.hash} ${detail}`;
+        // A pull gets one line for each quarter, not for each percent.
+        const step = detail?.replace(/\d+(?=%$)/, (percent) =>
+          String(Math.min(3, Math.floor(Number(percent) / 25))),
+        );
+        const seen = `${status} ${state?.machine} ${state?.hash} ${step}`;
         if (status === "pending" || this.#printed.get(key) === seen) continue;
         if (status === "exited" && !silently && !(await this.#hasExited(unit.name))) continue;
         this.#printed.set(key, seen);
