@@ -29,7 +29,8 @@ export function ApplicationTable(props: {
           <a href={href(kind === "project" ? "applications" : "units", name)}>{shortName(name)}</a>
         ),
         Status: ({ condition }) => <Badge {...condition} />,
-        Type: ({ kind }) => KINDS[kind],
+        Type: ({ kind, units }) =>
+          kind !== "project" && units[0]?.compose ? "Compose service" : KINDS[kind],
         Units: ({ units }) => units.length,
         Machines: ({ units }) => (
           <Few

@@ -4,11 +4,14 @@ import { call } from "../api/http.js";
 import { Ago, Badge, Few, Loaded, MachineLink, PageHead, UnitLink } from "../components/basics.js";
 import { Table } from "../components/table.js";
 import { bytes, shortDigest } from "../format.js";
-import type { Condition } from "../state/model.js";
+import { type Condition, templateOf } from "../state/model.js";
 import { useQuery } from "../state/use-query.js";
 
 function Users({ units }: { readonly units: readonly string[] }): VNode {
-  return <Few items={units.map((name) => <UnitLink key={name} name={name} />)} />;
+  // A template stands for its instances.
+  const all = new Set(units);
+  const shown = units.filter((name) => !all.has(templateOf(name) ?? ""));
+  return <Few items={shown.map((name) => <UnitLink key={name} name={name} />)} />;
 }
 
 export function ImagesPage(): VNode {

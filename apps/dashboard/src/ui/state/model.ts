@@ -95,7 +95,7 @@ export function joinUnits(units: readonly UnitInfo[], states: readonly UnitState
     .sort(byCondition);
 }
 
-/** Sums up units as "2/3 running". Stopped and completed units do not count. */
+/** Sums up units as "2/3 running". Completed units do not count, and stopped ones are added. */
 export function summarize(units: readonly Unit[]): Condition {
   const tones = units.map(({ condition }) => condition.tone).filter((tone) => tone !== "idle");
   if (tones.length === 0) {
@@ -104,7 +104,9 @@ export function summarize(units: readonly Unit[]): Condition {
   }
   const running = tones.filter((tone) => tone === "good").length;
   const tone = tones.includes("bad") ? "bad" : running < tones.length ? "busy" : "good";
-  return { tone, label: `${running}/${tones.length} running` };
+  const stopped = units.filter(({ condition }) => condition.label === "stopped").length;
+  const rest = stopped > 0 ? `, ${stopped} stopped` : "";
+  return { tone, label: `${running}/${tones.length} running${rest}` };
 }
 
 /** Groups units by project, or else by template. With `byProject` false, projects are ignored. */

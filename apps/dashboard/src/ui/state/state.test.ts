@@ -46,6 +46,7 @@ describe("conditions", () => {
       [
         unit("shop-db@1.service", { compose }),
         unit("shop-migrate@1.service", { compose, finished: true }),
+        unit("shop-web@1.service", { compose, desired: "loaded" }),
         unit("web@.service", { desired: "inactive" }),
         unit("web@1.service"),
         unit("web@2.service"),
@@ -58,7 +59,7 @@ describe("conditions", () => {
     );
     expect(groupApplications(units).map((one) => [one.name, one.kind, one.condition])).toEqual([
       ["web@.service", "template", { tone: "bad", label: "1/2 running" }],
-      ["shop", "project", { tone: "good", label: "1/1 running" }],
+      ["shop", "project", { tone: "good", label: "1/1 running, 1 stopped" }],
     ]);
   });
 });
