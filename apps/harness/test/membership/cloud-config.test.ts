@@ -35,4 +35,6 @@ it("joins a machine with generated user data, applied to a scratch root", async 
   expect(await n1.api.machines()).toContainEqual(
     expect.objectContaining({ name: "cloud1", metadata: expect.objectContaining({ zone: "a" }) }),
   );
+  // A worker that stops after its manager waits for the store.
+  await n2.stop();
 });
