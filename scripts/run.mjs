@@ -1,13 +1,13 @@
 // Runs one of the workspace's own tools and ends this process when it fails.
 import { spawn } from "node:child_process";
-import { join } from "node:path";
+import { join, resolve as resolvePath } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
 export async function run(what, [tool, ...args], { optional = false } = {}) {
   console.log(`… ${what}`);
-  const child = spawn(join(root, "node_modules/.bin", tool), args, {
+  const child = spawn(resolvePath(root, "node_modules/.bin", tool), args, {
     cwd: root,
     stdio: "inherit",
     env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },
@@ -21,4 +21,9 @@ export async function run(what, [tool, ...args], { optional = false } = {}) {
   });
   if (status !== 0 && !optional) process.exit(status ?? 1);
   return status === 0;
+}
+
+/** Runs another script of this folder. Resolves to whether it succeeded. */
+export function runScript(what, name) {
+  return run(what, [process.execPath, join(root, "scripts", name)], { optional: true });
 }

@@ -2,7 +2,7 @@
 import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { run } from "./run.mjs";
+import { run, runScript } from "./run.mjs";
 import { describeSkipped } from "./skipped-tests.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -37,6 +37,7 @@ const checked = await run(
   { optional: true },
 );
 const tidy = await run("unused files, exports and dependencies", ["knip"], { optional: true });
+const declared = await runScript("API reports", "api-reports.mjs");
 const clusters = isWhole ? test("tests of clusters", `--filter=${CLUSTERS}`, "--only") : true;
 const others = await test("tests", ...(isWhole ? [`--filter=!${CLUSTERS}`] : filter));
 const tested = (await clusters) && others;
@@ -83,7 +84,8 @@ for (const { assertionResults } of reports.flatMap(({ testResults }) => testResu
 }
 // Last, so that they are found at the end of a long log.
 for (const failure of failures) console.log(`\nFAILED ${failure}`);
-if (!built || !checked || !tidy) console.log("build, typecheck or lint failed: see above");
+if (!built || !checked || !tidy || !declared)
+  console.log("build, typecheck or lint failed: see above");
 if (!tested && failed === 0) console.log("a test run broke off: see above");
 console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
-process.exit(built && checked && tidy && tested && failed === 0 && passed > 0 ? 0 : 1);
+process.exit(built && checked && tidy && declared && tested && failed === 0 && passed > 0 ? 0 : 1);
