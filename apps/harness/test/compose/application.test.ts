@@ -16,6 +16,9 @@ import {
   startNetworkCluster,
 } from "../network/cluster.js";
 
+/** Long enough for a busy machine. MACHINE_TTL=3 measures failover with the default. */
+const MACHINE_TTL = process.env["MACHINE_TTL"] ?? "10";
+
 const FILE = join(import.meta.dirname, "shop/compose.yaml");
 const PASSWORD = "it's $ecret %i";
 const hasServers = hasDebianApplication("postgres") && hasDebianApplication("redis");
@@ -83,7 +86,7 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
   "a shop on three machines",
   () => {
     beforeAll(async () => {
-      cluster = await startNetworkCluster({ flags: ["--machine-ttl=10"] });
+      cluster = await startNetworkCluster({ flags: [`--machine-ttl=${MACHINE_TTL}`] });
       const [n1] = cluster.machines;
       n1.env["DB_PASSWORD"] = PASSWORD;
       pebble = await startPebble({ root: cluster.root, host: cluster.client, resolveTo: n1.ip });
@@ -154,7 +157,6 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
       console.log(
         `${failures.length} requests failed; sent at [${seconds}] s after the machine died`,
       );
-      if (process.env["KEEP"]) console.log(failures);
     });
 
     it("starts in order after all machines lose power, with every committed row", async () => {
