@@ -169,7 +169,7 @@ describe("flotilla exec with input", () => {
     for await (const each of api.exec("web.service", { argv: ["sleep", "1000"] }, { input })) {
       said.push(each);
     }
-    const reason = expect.stringMatching(/^the command's input: .*base64/i);
+    const reason = expect.stringMatching(/^cannot read the command's input: .*base64/i);
     expect(said).toEqual([{ type: "end", reason }]);
   });
 

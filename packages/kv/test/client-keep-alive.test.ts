@@ -63,5 +63,5 @@ test("one that pings too often is cut off, as it is told to", async () => {
 });
 
 test.each([{ intervalMs: 0 }, { timeoutMs: 2 ** 31 }])("%j is refused", async (keepAlive) => {
-  await expect(start(keepAlive)).rejects.toThrow(/clientKeepAlive\..* is 1 to/);
+  await expect(start(keepAlive)).rejects.toThrow(/clientKeepAlive\..* must be from 1 to/);
 });
