@@ -15,8 +15,9 @@ export function describeSkipped(root, reports) {
         ({ status }) => !["passed", "failed"].includes(status),
       );
       if (skipped.length === 0) return [];
-      const conditions = [...readFileSync(name, "utf8").matchAll(CONDITION)].map(
-        ([, kind, text]) => `${VERBS[kind]} ${text.replaceAll(/\s+/g, " ")}`,
+      const source = readFileSync(name, "utf8");
+      const conditions = [...source.matchAll(CONDITION)].map(
+        ([, kind, text]) => `${VERBS[kind]} ${expand(text, source).replaceAll(/\s+/g, " ")}`,
       );
       return [
         `  ${relative(root, name)}: ${skipped.length}, such as "${skipped[0].fullName.slice(0, 100)}"`,
@@ -24,6 +25,12 @@ export function describeSkipped(root, reports) {
       ];
     });
   return lines.length === 0 ? [] : ["Skipped tests:", ...lines, ...describeMachine(root)];
+}
+
+/** Replaces a condition that is only a constant's name with its one-line definition. */
+function expand(condition, source) {
+  if (!/^\w+$/.test(condition)) return condition;
+  return new RegExp(`^const ${condition} = (.+);$`, "m").exec(source)?.[1] ?? condition;
 }
 
 /** The usual causes that apply to this machine. */
