@@ -1,4 +1,9 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
 
-export default defineConfig(esm({ index: "src/index.ts" }));
+export default defineConfig(
+  esm({
+    index: "src/index.ts",
+    "providers/index": "src/providers/index.ts",
+  }),
+);
