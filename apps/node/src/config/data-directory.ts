@@ -27,6 +27,8 @@ export interface DataDirectory extends Disposable {
    * with the same value was written by a process that has released the lock.
    */
   readonly locationId: string;
+  /** Whether no daemon has taken part in a cluster from this directory before. */
+  readonly isNew: boolean;
   /** Paths of what lies in it. */
   readonly store: string;
   readonly units: string;
@@ -83,6 +85,7 @@ function open(path: string, clusterId: string): DataDirectory {
       machineId: readOrCreate(join(path, "machine-id"), hex),
       directoryId: readOrCreate(join(path, "directory-id"), hex),
       locationId: locationOf(path),
+      isNew: known === undefined,
       store: join(path, "store"),
       units: join(path, "units"),
       runtime: join(path, "runtime"),

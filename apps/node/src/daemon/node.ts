@@ -49,6 +49,8 @@ export interface NodeOptions {
   readonly log: Logger;
   /** Cancels a start that is still waiting for the store. */
   readonly signal: AbortSignal;
+  /** Set if the cluster is known to be running, as in a change of role. It turns `restart-grace` off. */
+  readonly clusterIsRunning?: boolean;
 }
 
 /** How long a node that ends waits for a sign of the store, milliseconds. */
@@ -100,9 +102,10 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
   policy.view = view;
+  // After --force-new-cluster, the other machines will not return.
+  const skipsGrace = directory.isNew || options.clusterIsRunning || config["force-new-cluster"];
   const grace = new RestartGrace(view, {
-    // The other machines of a cluster that is forced anew will not return.
-    graceMs: config["force-new-cluster"] ? 0 : config["restart-grace"] * 1_000,
+    graceMs: skipsGrace ? 0 : config["restart-grace"] * 1_000,
     ttlMs: config["machine-ttl"] * 1_000,
     now: () => performance.now(),
   });

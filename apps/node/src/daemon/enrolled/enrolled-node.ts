@@ -113,7 +113,8 @@ export class EnrolledNode implements FlotillaNode {
     const monitoring = monitor.run(signal).finally(() => over.abort());
     monitoring.catch(() => undefined);
     try {
-      const node = (await createNode({ config, log, signal })) as RunningNode;
+      const clusterIsRunning = this.#first !== undefined || Boolean(enrollment.state.joiningStore);
+      const node = (await createNode({ config, log, signal, clusterIsRunning })) as RunningNode;
       this.#node = node;
       this.#first ??= { machineId, apiUrl: node.apiUrl, socket: node.socket, dns: node.dns };
       monitor.node = node;
