@@ -5,9 +5,11 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
-export async function run(what, [tool, ...args], { optional = false } = {}) {
+export async function run(what, [tool, ...args], { optional = false, idle = false } = {}) {
   console.log(`… ${what}`);
-  const child = spawn(resolvePath(root, "node_modules/.bin", tool), args, {
+  const program = resolvePath(root, "node_modules/.bin", tool);
+  const [command, ...rest] = [...(idle ? ["nice", "-n", "19"] : []), program, ...args];
+  const child = spawn(command, rest, {
     cwd: root,
     stdio: "inherit",
     env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },

@@ -1,5 +1,4 @@
 // `npm test`: checks and tests all packages, then one closing line with what ran. What takes long is left out.
-import { spawnSync } from "node:child_process";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { run, runScript } from "./run.mjs";
@@ -11,7 +10,6 @@ const workspaces = ["packages", "apps"].flatMap((folder) =>
 );
 const reportOf = (workspace) => `${root}/${workspace}/reports/vitest.json`;
 
-spawnSync("sh", [`${root}/scripts/install-test-tools.sh`], { stdio: "inherit" });
 for (const workspace of workspaces) rmSync(reportOf(workspace), { force: true });
 
 /** Its tests start real clusters, which mostly wait: those of all other packages run beside them. */
@@ -19,28 +17,40 @@ const CLUSTERS = "@flotilla/harness";
 const filter = process.argv.slice(2);
 const isWhole = filter.length === 0;
 
+// --only, because restoring a cached build would rewrite files that running tests are loading.
+const turbo = (...args) => ["turbo", "run", ...args, "--only"];
+
 // One package after the other: real processes, disks and elections share few cores.
 const test = (what, ...flags) =>
-  run(
-    what,
-    ["turbo", "run", "test", "--concurrency=1", "--continue", "--output-logs=new-only", ...flags],
-    { optional: true },
-  );
+  run(what, turbo("test", "--concurrency=1", "--continue", "--output-logs=new-only", ...flags), {
+    optional: true,
+  });
 
-const built = await run("build", ["turbo", "run", "build", "--output-logs=errors-only"], {
-  optional: true,
-});
-// Before the tests, not beside them: it takes all cores, and what real clusters do must not wait for minutes.
-const checked = await run(
-  "types and lint",
-  ["turbo", "run", "typecheck", "lint", ...filter, "--output-logs=errors-only"],
-  { optional: true },
-);
-const tidy = await run("unused files, exports and dependencies", ["knip"], { optional: true });
-const declared = await runScript("API reports", "api-reports.mjs");
-const clusters = isWhole ? test("tests of clusters", `--filter=${CLUSTERS}`, "--only") : true;
-const others = await test("tests", ...(isWhole ? [`--filter=!${CLUSTERS}`] : filter));
-const tested = (await clusters) && others;
+const [built] = await Promise.all([
+  run("build", ["turbo", "run", "build", "--output-logs=errors-only"], { optional: true }),
+  run("test programs", ["/bin/sh", "scripts/install-test-tools.sh"], { optional: true }),
+]);
+// These two read the whole tree, so they finish before tests write temporary files into it.
+const [tidy, declared] = await Promise.all([
+  run("unused files, exports and dependencies", ["knip"], { optional: true }),
+  runScript("API reports", "api-reports.mjs"),
+]);
+// At the lowest priority and one at a time, the checks use the time in which tests wait.
+const check = (what, tasks) =>
+  run(what, [...tasks, ...filter, "--concurrency=1", "--output-logs=errors-only"], {
+    optional: true,
+    idle: true,
+  });
+const checkAll = async () =>
+  [await check("lint", turbo("lint")), await check("types", ["turbo", "run", "typecheck"])].every(
+    Boolean,
+  );
+const [checked, clusters, others] = await Promise.all([
+  checkAll(),
+  isWhole ? test("tests of clusters", `--filter=${CLUSTERS}`) : true,
+  test("tests", ...(isWhole ? [`--filter=!${CLUSTERS}`] : filter)),
+]);
+const tested = clusters && others;
 
 /** Each failed test, or file that could not be run, as "file > test" and the first lines of why. */
 function failuresOf(workspace, report) {

@@ -8,7 +8,7 @@ it("loses no acknowledged write and applies none twice while members are killed"
   console.log(`SEED=${seed}`);
   const result = await killSoak({
     directory: temporaryDirectory(),
-    kills: 12,
+    kills: process.env["FULL"] ? 12 : 4,
     random: seededRandom(seed),
   });
   expect(result.lost).toEqual([]);

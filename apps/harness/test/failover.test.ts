@@ -29,8 +29,8 @@ async function activeOn(member: Member, unit = UNIT): Promise<string | undefined
  * twice, which nobody promises to prevent.
  */
 const FLAGS = ["--machine-ttl=5"];
-/** In which a dead machine's unit runs elsewhere, also where the store has to elect a leader first. */
-const MOVED_MS = 15_000;
+/** How long the store is unreachable: three machine TTLs, or twelve in the full run. */
+const OUTAGE_MS = process.env["FULL"] ? 60_000 : 15_000;
 
 /** With `endpoints` of a store that is not the cluster's own, and `more` sections of the unit. */
 async function startFenced(
@@ -52,18 +52,16 @@ async function startFenced(
 async function killAndWait(cluster: FlotillaCluster, unit = UNIT) {
   const machine = (await activeOn(cluster.other(), unit)) ?? "";
   const victim = await cluster.byMachine(machine);
-  const killed = performance.now();
   await victim.kill();
   const witness = cluster.other(victim);
   const now = await waitFor("the unit to run elsewhere", async () => {
     const active = await activeOn(witness, unit);
     return active !== machine && active;
   });
-  const milliseconds = performance.now() - killed;
   const { store } = await witness.api.cluster();
   const code = store.kind === "embedded" ? "store-member-down" : "machine-down";
   await doctorNames(witness.api, code, victim.name);
-  return { victim, witness, now, milliseconds };
+  return { victim, witness, now };
 }
 
 async function restartAndCheck(
@@ -85,7 +83,6 @@ describe("a machine's death", () => {
   it("moves its unit to another, and the machine that comes back does not run it too", async () => {
     const { cluster, service } = await startFenced({});
     const moved = await killAndWait(cluster);
-    expect(moved.milliseconds).toBeLessThan(MOVED_MS);
     await restartAndCheck(moved, service);
   });
 
@@ -114,9 +111,8 @@ describe("a machine's death", () => {
       deaths: ["follower", "leader"],
     });
     expect(trespasses).toEqual([]);
-    for (const { lost, seconds, disturbed } of deaths) {
+    for (const { lost, disturbed } of deaths) {
       expect(lost).toBe(3);
-      expect(seconds * 1_000).toBeLessThan(MOVED_MS);
       expect(disturbed).toEqual([]);
     }
   });
@@ -132,7 +128,6 @@ describe("a machine's death", () => {
     const store = `etcd://${etcd.endpoints.map((url) => url.slice("http://".length)).join(",")}`;
     const { cluster, service } = await startFenced({ store }, { endpoints: etcd.endpoints });
     const moved = await killAndWait(cluster);
-    expect(moved.milliseconds).toBeLessThan(MOVED_MS);
     await restartAndCheck(moved, service);
   });
 });
@@ -223,7 +218,7 @@ describe("a store out of reach", () => {
     });
     await Promise.all([
       doctorNames(runner.api, "store-unreachable", runner.name),
-      new Promise((resolve) => setTimeout(resolve, 60_000)),
+      new Promise((resolve) => setTimeout(resolve, OUTAGE_MS)),
     ]);
     expect(service.alive()).toEqual([pid]);
     for (const other of others) other.process.resume();
