@@ -7,6 +7,7 @@ export default defineConfig(
     worker: "src/worker/main.ts",
     "registry/index": "src/registry/index.ts",
     "registry/names": "src/registry/names.ts",
+    "signature/index": "src/signature/index.ts",
     "build/index": "src/build/index.ts",
     "build/context/index": "src/build/context/index.ts",
   }),

@@ -28,6 +28,7 @@ import { sshCommand } from "./commands/ssh.js";
 import { superviseCommand } from "./commands/supervise/index.js";
 import { addTokens } from "./commands/token.js";
 import { addTop } from "./commands/top.js";
+import { addTrust } from "./commands/trust/index.js";
 import { addScale, addUnitVerbs } from "./commands/unit-verbs.js";
 import { unitsCommand } from "./commands/units/index.js";
 import { addUpdate } from "./commands/update/index.js";
@@ -69,6 +70,7 @@ export function createProgram(environment: Environment): Command {
   addCompose(program, context, environment);
   program.commandsGroup("Images:");
   addImages(program, context, environment);
+  addTrust(program, context, environment);
   program.commandsGroup("Data:");
   addVolumes(program, context);
   program.commandsGroup("Secrets:");

@@ -39,6 +39,7 @@ const LATER_VERBS = [
   "network",
   "run",
   "secret",
+  "trust",
   "update",
   "volume",
   "service-config",

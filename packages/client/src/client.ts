@@ -38,6 +38,7 @@ import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
 import { SecretClient } from "./secrets.js";
+import { TrustClient } from "./trust.js";
 import { UpdateClient } from "./updates.js";
 import { VolumeClient } from "./volumes.js";
 
@@ -67,6 +68,8 @@ export class Client {
   readonly membership: MembershipClient;
   /** Host names, certificates and ACME settings. */
   readonly ingress: IngressClient;
+  /** Trusted keys and image signatures. */
+  readonly trust: TrustClient;
   /** Secrets and config files. */
   readonly secrets: SecretClient;
   /** Volumes, and moves of units that stay with their data. */
@@ -79,6 +82,7 @@ export class Client {
     this.#connection = new Connection(options);
     this.images = new ImageClient(this.#connection);
     this.membership = new MembershipClient(this.#connection);
+    this.trust = new TrustClient(this.#connection);
     this.ingress = new IngressClient(this.#connection);
     this.volumes = new VolumeClient(this.#connection);
     this.updates = new UpdateClient(this.#connection);

@@ -30,6 +30,7 @@ export {
 } from "./api/routes.js";
 export * from "./api/secrets.js";
 export type { NewToken, PostToken, Role, TokenInfo } from "./api/tokens.js";
+export type * from "./api/trust.js";
 export type {
   DesiredState,
   Explanation,
@@ -62,5 +63,6 @@ export { readLines } from "./lines.js";
 export * from "./membership.js";
 export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
 export * from "./secrets.js";
+export * from "./trust.js";
 export * from "./updates.js";
 export * from "./volumes.js";

@@ -11,6 +11,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["network", "network"],
   ["secret", "secrets"],
   ["config", "secrets"],
+  ["signature", "trust"],
   ["volumes", "volumes"],
   ["wait-for", "wait-for"],
 ]);

@@ -5,6 +5,7 @@ import { containerRoutes } from "../api/images/container-routes.js";
 import { imageReadRoutes, imageWriteRoutes } from "../api/images/image-routes.js";
 import { askLeaderToPull, imagePeerRoutes, machineRunner } from "../api/images/peer-routes.js";
 import { runRoute } from "../api/images/run-route.js";
+import { trustRoutes } from "../api/images/trust-routes.js";
 import { Catalog } from "../images/catalog.js";
 import { CatalogWriter } from "../images/catalog-writer.js";
 import { ClusterImages } from "../images/cluster-images.js";
@@ -17,8 +18,10 @@ import { machineHandlers } from "../images/machine-jobs.js";
 import { Replicator } from "../images/replicator.js";
 import { ImageResolver } from "../images/resolver.js";
 import { startUpkeep } from "../images/upkeep.js";
+import { trustFindings } from "../trust/findings.js";
 import type { Feature, FeatureContext } from "./feature.js";
 import { sealerOf } from "./secrets.js";
+import { createTrust } from "./trust.js";
 
 /** Adds container images to the daemon. */
 export async function openImages(context: FeatureContext): Promise<Feature> {
@@ -35,6 +38,8 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   const base = { ...context, log, service, catalog };
   const writer = new CatalogWriter(base);
   const logins = new Logins({ ...base, sealer: member.isWorker ? undefined : sealerOf(context) });
+  const trust = createTrust({ ...base, writer, logins });
+  const { verifier } = trust;
   const local = new LocalImages({
     ...base,
     logins,
@@ -46,10 +51,11 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
     markStarted = resolve;
   });
   const directory = settings.containers;
-  const containers = new Containers({ ...base, local, directory, missing, started });
+  const containers = new Containers({ ...base, local, verifier, directory, missing, started });
   const resolver = new ImageResolver({
     view,
     writer,
+    verifier,
     async askRegistry(reference, signal) {
       const credentials = await logins.for(reference);
       return service.run("resolve", { reference, credentials }, { signal });
@@ -59,13 +65,14 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   const { signal } = closing;
 
   return {
-    capabilities: available ? ["images", "containers"] : ["images"],
+    capabilities: available ? ["images", "containers", "trust"] : ["images"],
     hooks: [containers.hook],
     resolver: (request) => resolver.resolve(request),
+    checks: { cluster: () => trustFindings(view, verifier) },
     start({ router, units: { supervisor } }) {
       const sweep = () => containers.sweep(() => supervisor.list().map(({ name }) => name));
       const attach = attacher({ supervisor, containers, machineId, directory: commands });
-      const parts = { ...base, writer, logins, local, containers, sweep, attach, signal };
+      const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
       const peer = { ...parts, handlers: machineHandlers(parts) };
       const runOn = machineRunner(peer);
       const cluster = new ClusterImages({ ...parts, runOn });
@@ -73,6 +80,7 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
       imageReadRoutes(router, { ...parts, cluster });
       imageWriteRoutes(router, { ...parts, cluster });
       containerRoutes(router, { ...parts, cluster });
+      trustRoutes(router, parts);
       runRoute(router, { ...parts, cluster, runOn, resolver });
       startUpkeep({ ...parts, replicator: new Replicator(parts) });
       markStarted();

@@ -8,6 +8,9 @@ import type {
 } from "@flotilla/client";
 import { messageOf, NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
+import type { SignatureStore } from "../trust/signature-store.js";
+import type { Signing } from "../trust/signing.js";
+import type { Verifier } from "../trust/verifier.js";
 import type { Catalog } from "./catalog.js";
 import type { CatalogWriter, Removed } from "./catalog-writer.js";
 import type { ImageService } from "./image-service.js";
@@ -29,6 +32,9 @@ export interface ClusterImagesOptions {
   readonly local: LocalImages;
   readonly logins: Logins;
   readonly runOn: RunOnMachine;
+  readonly signatures: Pick<SignatureStore, "sweep">;
+  readonly signing: Pick<Signing, "afterPush">;
+  readonly verifier: Pick<Verifier, "afterPull">;
 }
 
 /** How many machines are asked for a second copy before the operation settles for one. */
@@ -54,7 +60,17 @@ export class ClusterImages {
     const location = { ...catalog.locate(image.digest), origin: reference };
     await local.download(location, { ...options, credentials });
     const tags = parseReference(reference).digest === undefined ? [reference] : [];
-    return [await this.#publish(machineId, { ...image, tags, cached }, options, { credentials })];
+    const info = await this.#publish(machineId, { ...image, tags, cached }, options, {
+      credentials,
+    });
+    const pulled = { reference, digest: image.digest };
+    const text = await this.#options.verifier.afterPull(pulled, {
+      signal: options.signal,
+      credentials,
+    });
+    // A caller that runs the image at once reports the same as an error.
+    if (text !== undefined && !cached) await options.onProgress?.({ type: "warning", text });
+    return [info];
   }
 
   async push(body: PostPush, options: JobOptions): Promise<ImageInfo[]> {
@@ -71,6 +87,10 @@ export class ClusterImages {
     const credentials = await logins.for(reference, body.credentials);
     await options.onProgress?.({ type: "status", text: `Pushing ${reference}` });
     const pushed = await service.run("push", { digest, reference, credentials }, options);
+    await this.#options.signing.afterPush(reference, pushed, {
+      signal: options.signal,
+      credentials,
+    });
     return [{ ...catalog.info(digest), digest: pushed, tags: [reference] }];
   }
 
@@ -181,7 +201,8 @@ export class ClusterImages {
     body: MachineJobs["collect"]["takes"],
     { signal, onProgress }: JobOptions,
   ): Promise<ImageRemoval> {
-    const { catalog, runOn } = this.#options;
+    const { catalog, runOn, signatures } = this.#options;
+    await signatures.sweep();
     const freed = await Promise.all(
       machines.map((machine) =>
         runOn(machine, "collect", body, { signal }).catch(async (error: unknown) => {

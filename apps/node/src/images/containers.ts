@@ -10,6 +10,7 @@ import type {
 } from "@flotilla/supervisor";
 import { sleep } from "../sleep.js";
 import type { ClusterView } from "../state/cluster-view.js";
+import type { Verifier } from "../trust/verifier.js";
 import { JobError, toJobError } from "./errors.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageSummary, JobOptions } from "./jobs.js";
@@ -23,6 +24,7 @@ export interface ContainersOptions {
   readonly machineId: string;
   readonly service: ImageService;
   readonly local: LocalImages;
+  readonly verifier: Pick<Verifier, "check">;
   /** Holds the writable layers. */
   readonly directory: string;
   /** What this machine lacks to run containers. */
@@ -127,6 +129,7 @@ export class Containers {
       const message = `the cluster has no image ${displayName(reference)}: pull it, or submit the unit again`;
       throw new JobError("not-found", message);
     }
+    await this.#options.verifier.check({ reference, digest });
     await started;
     await this.#fetch(digest, reference, request);
     // The container does not have to wait for the store. The next start repeats this.

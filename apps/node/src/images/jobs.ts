@@ -7,6 +7,7 @@ import type {
   RegistryCredentials,
   RunProgress,
 } from "@flotilla/client";
+import type { FoundSignatures, Signature } from "@flotilla/image/signature";
 import type { PreparedImage } from "@flotilla/supervisor";
 
 /** The settings of the image service, which it receives as its only argument. */
@@ -77,6 +78,18 @@ export interface Jobs {
   describe: { takes: WithCredentials & { image: ImageLocation }; gives: ImageDescription };
   /** Returns the digest that the registry received. */
   push: { takes: WithCredentials & { digest: string; reference: string }; gives: string };
+  findSignatures: {
+    takes: WithCredentials & { reference: string; digest: string };
+    gives: FoundSignatures;
+  };
+  uploadSignatures: {
+    takes: WithCredentials & {
+      reference: string;
+      digest: string;
+      signatures: readonly (Signature & { fingerprint: string })[];
+    };
+    gives: null;
+  };
   login: { takes: { registry: string; credentials: RegistryCredentials }; gives: null };
   /** Reads the archive from the upload. */
   load: { takes: object; gives: NamedImage[] };

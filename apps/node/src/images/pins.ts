@@ -8,6 +8,9 @@ export const imagePin = (reference: string): string => `image:${reference}`;
 /** The key of the pin that lists the architectures of a reference's image, for the scheduler. */
 export const architecturesPin = (reference: string): string => `architectures:${reference}`;
 
+/** The key of the pin that keeps a unit away from machines that cannot verify signatures. */
+export const SIGNATURE_PIN = "signature:image";
+
 /** Returns the digests that a unit file pins, by canonical reference. */
 export function pinnedImages(content: string): Map<string, string> {
   const prefix = imagePin("");

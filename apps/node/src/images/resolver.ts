@@ -7,10 +7,11 @@ import type { ClusterView } from "../state/cluster-view.js";
 import { instancesOf } from "../state/instances.js";
 import { parseUnit } from "../state/unit-models.js";
 import type { ResolveRequest } from "../state/unit-resolver.js";
+import type { Verifier } from "../trust/verifier.js";
 import type { CatalogWriter } from "./catalog-writer.js";
 import { JobError, toJobError } from "./errors.js";
 import type { ImageSummary } from "./jobs.js";
-import { architecturesPin, imagePin } from "./pins.js";
+import { architecturesPin, imagePin, SIGNATURE_PIN } from "./pins.js";
 import { displayName, isDigest, mayBeInRegistry } from "./references.js";
 import { architecturesOf } from "./replicas.js";
 
@@ -20,6 +21,8 @@ export interface ResolverOptions {
   readonly writer: Pick<CatalogWriter, "add" | "use" | "catchUp">;
   /** Asks the registry for a canonical reference. */
   readonly askRegistry: (reference: string, signal: AbortSignal) => Promise<ImageSummary>;
+  /** Refuses the images that lack a required signature. */
+  readonly verifier?: Pick<Verifier, "admit">;
   /** How long the registry may take, in milliseconds. */
   readonly timeoutMs?: number;
 }
@@ -70,18 +73,43 @@ export class ImageResolver {
     }
     const reference = formatReference(parsed);
     const keys = [imagePin(reference), architecturesPin(reference)] as const;
-    if (isDigest(pins[keys[0]] ?? "")) {
-      return Object.fromEntries(keys.flatMap((key) => (key in pins ? [[key, pins[key]!]] : [])));
+    const pinned = pins[keys[0]] ?? "";
+    if (isDigest(pinned)) {
+      const kept = [...keys, SIGNATURE_PIN].flatMap((key) =>
+        key in pins ? [[key, pins[key]!]] : [],
+      );
+      return { ...Object.fromEntries(kept), ...(await this.#admit(unit, reference, pinned, pull)) };
     }
     try {
       const { digest, platforms } = await this.#find(reference, parsed.digest, pull);
       checkPlatform(this.#options.view, reference, platforms);
-      return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(",") };
+      const signature = await this.#admit(unit, reference, digest, pull);
+      return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...signature };
     } catch (error) {
       if (!(error instanceof JobError)) throw error;
       const { hint = "build, load or pull the image first; flotilla image ls lists them" } = error;
       const message = `${unit}: cannot resolve Image=${image}: ${error.message}`;
       throw new NodeError("bad-unit", message, { hint, cause: error });
+    }
+  }
+
+  async #admit(
+    unit: string,
+    reference: string,
+    digest: string,
+    pull: ContainerSection["pull"] | undefined,
+  ): Promise<Pins> {
+    try {
+      const offline = pull === "never";
+      const isSigned = await this.#options.verifier?.admit({ reference, digest }, { offline });
+      return isSigned ? { [SIGNATURE_PIN]: "required" } : {};
+    } catch (error) {
+      if (!(error instanceof JobError)) throw error;
+      const { message, hint } = error;
+      throw new NodeError("bad-unit", `${unit}: ${message}`, {
+        ...(hint && { hint }),
+        cause: error,
+      });
     }
   }
 

@@ -6,6 +6,7 @@ import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
 import { tieOf } from "./ties.js";
+import { onVerifyingMachines } from "./trust-policy.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
 
 /** The scheduler sees Machine= as a requirement on this metadata key. */
@@ -70,10 +71,11 @@ export function jobFrom(
   const requests = requestsOf(model, placement);
   const ports = portClaimsOf(model);
   const tie = view && tieOf(model, view);
+  const fleet = onNamedMachines(besideTriggered(model), model.flotilla.machines);
   return {
     name,
     desired,
-    fleet: onNamedMachines(besideTriggered(model), model.flotilla.machines),
+    fleet: view ? onVerifyingMachines(fleet, model, view) : fleet,
     ...placement,
     requests,
     ...(ports.length > 0 && { ports }),

@@ -7,6 +7,7 @@ import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { NETWORK_KINDS } from "./kinds/network.js";
 import { SECRET_KINDS } from "./kinds/secrets.js";
+import { TRUST_KINDS } from "./kinds/trust.js";
 import { UPDATE_KINDS } from "./kinds/updates.js";
 import { VOLUME_KINDS } from "./kinds/volumes.js";
 import { withFacts, withoutFacts } from "./machine-facts.js";
@@ -20,6 +21,7 @@ type Kinds = typeof CORE_KINDS &
   typeof MEMBERSHIP_KINDS &
   typeof NETWORK_KINDS &
   typeof SECRET_KINDS &
+  typeof TRUST_KINDS &
   typeof UPDATE_KINDS &
   typeof VOLUME_KINDS;
 
@@ -32,6 +34,7 @@ export const RECORD_KINDS: Kinds = {
   ...MEMBERSHIP_KINDS,
   ...NETWORK_KINDS,
   ...SECRET_KINDS,
+  ...TRUST_KINDS,
   ...UPDATE_KINDS,
   ...VOLUME_KINDS,
 } satisfies Record<string, RecordKind>;

@@ -54,6 +54,8 @@ export class ViewChanges {
     else if (kind === "schedule") this.#schedule.add(name);
     else if (kind === "states") this.#states.add(name);
     else if (kind === "volumes" || kind === "volume-moves") this.#volumes = true;
+    // The trust policy decides which machines any container may use.
+    else if (kind === "trust-keys" || kind === "trust-settings") this.#everything = true;
   }
 
   /** Told by the view: it was listed anew. */

@@ -18,6 +18,7 @@ import type { Reports } from "./reports.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
 import type { SecretRoutes } from "./secrets.js";
 import type { NewToken, PostToken, TokenInfo } from "./tokens.js";
+import type { TrustRoutes } from "./trust.js";
 import type {
   Explanation,
   JournalLine,
@@ -65,6 +66,7 @@ export interface RestartQuery {
 export interface Routes
   extends ImageRoutes,
     IngressRoutes,
+    TrustRoutes,
     MembershipRoutes,
     NetworkRoutes,
     SecretRoutes,

@@ -39,6 +39,11 @@ export interface RepositoryOptions {
 export interface Repository extends ImageSource, ImageTarget {
   /** The digest in the name that opened the repository, or else its tag. */
   readonly reference: string;
+  /**
+   * Returns the pages of the index that lists a digest's referrers, at most eight. Rejects with
+   * `not-found` if the registry lacks the referrers API.
+   */
+  getReferrers(digest: string, options: AbortOptions): Promise<Uint8Array[]>;
 }
 
 /** A client of the OCI distribution API. It caches tokens, so use one client per set of credentials. */

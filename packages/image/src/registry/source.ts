@@ -1,9 +1,10 @@
-import type { BlobStream, ImageSource, RawManifest } from "../api/transfer.js";
+import type { AbortOptions, BlobStream, ImageSource, RawManifest } from "../api/transfer.js";
 import { ImageError } from "../errors.js";
 import { digestOf, isDigest, splitDigest } from "../oci/digest.js";
 import { MANIFEST_MEDIA_TYPES, MAX_MANIFEST_BYTES } from "../oci/media-types.js";
 import type { Endpoint } from "./endpoint.js";
 import { parseReference } from "./parse-reference.js";
+import { resolveLocation } from "./redirects.js";
 import { familiarReference } from "./reference.js";
 import { describeResponse, discard, readBody, refusal } from "./response.js";
 import { Backoff, type RetryOptions } from "./retry.js";
@@ -17,6 +18,14 @@ export interface Location {
   readonly retry: RetryOptions | undefined;
 }
 
+interface RegistrySource extends ImageSource {
+  getReferrers(digest: string, options: AbortOptions): Promise<Uint8Array[]>;
+}
+
+const REFERRER_PAGES_MAX = 8;
+/** The specification asks for 404, but registries that predate it also send these. */
+const NO_REFERRERS_API = [400, 404, 405, 406];
+
 /** Validates a tag or digest before it becomes part of a URL, and returns the image's short name. */
 export function imageName({ registry, repository }: Location, reference: string): string {
   const isTag = /^[^/:@]*$/.test(reference);
@@ -26,7 +35,7 @@ export function imageName({ registry, repository }: Location, reference: string)
 }
 
 /** Creates the pull side of the distribution API for one location. */
-export function createSource(location: Location): ImageSource {
+export function createSource(location: Location): RegistrySource {
   const { endpoint, registry, repository, retry } = location;
   const scopes = [`repository:${repository}:pull`];
   const query = endpoint.registry === registry ? "" : `?ns=${encodeURIComponent(registry)}`;
@@ -89,13 +98,39 @@ export function createSource(location: Location): ImageSource {
       };
       return new Backoff(operation, retry, signal).run(() => open(offset));
     },
+
+    async getReferrers(digest, { signal }) {
+      const operation = `list the referrers of ${imageName(location, digest)}`;
+      const readPage = async (path: string | URL): Promise<[Uint8Array, URL | undefined]> => {
+        const response = await endpoint.send({ method: "GET", path, scopes, operation, signal });
+        if (NO_REFERRERS_API.includes(response.status)) {
+          const detail = await describeResponse(response);
+          throw new ImageError("not-found", `cannot ${operation}: ${detail}`);
+        }
+        if (response.status !== 200) throw await refusal(response, operation);
+        const page = await readBody(response, MAX_MANIFEST_BYTES, "the list of referrers");
+        const next = /<([^<>]+)>\s*;\s*rel="?next/.exec(response.headers["link"] ?? "")?.[1];
+        return [page, next === undefined ? undefined : resolveLocation(next, response.url)];
+      };
+      const pages: Uint8Array[] = [];
+      const paths: (string | URL)[] = [`${repository}/referrers/${digest}${query}`];
+      for (const path of paths) {
+        const [page, next] = await new Backoff(operation, retry, signal).run(() => readPage(path));
+        pages.push(page);
+        if (next !== undefined && paths.length < REFERRER_PAGES_MAX) paths.push(next);
+      }
+      return pages;
+    },
   };
 }
 
 /** Tries each mirror in order, then the origin. An unreachable mirror is not tried again. */
-export function withMirrors(mirrors: readonly ImageSource[], origin: ImageSource): ImageSource {
+export function withMirrors(
+  mirrors: readonly RegistrySource[],
+  origin: RegistrySource,
+): RegistrySource {
   const reachable = new Set(mirrors);
-  async function first<T>(call: (source: ImageSource) => Promise<T>): Promise<T> {
+  async function first<T>(call: (source: RegistrySource) => Promise<T>): Promise<T> {
     const failures: string[] = [];
     for (const mirror of reachable) {
       try {
@@ -116,6 +151,7 @@ export function withMirrors(mirrors: readonly ImageSource[], origin: ImageSource
   }
   return {
     getManifest: (reference, options) => first((source) => source.getManifest(reference, options)),
+    getReferrers: (digest, options) => first((source) => source.getReferrers(digest, options)),
     openBlob: (blob, options) => first((source) => source.openBlob(blob, options)),
   };
 }

@@ -1,8 +1,8 @@
-import { Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { DOCKER_HUB, parseServer } from "@flotilla/image/reference";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
+import { prompt } from "./prompt.js";
 
 /** Options of `image login`. */
 export interface LoginOptions {
@@ -25,10 +25,10 @@ export async function login(
   if (options.passwordStdin && options.username === undefined) {
     throw usage("--password-stdin needs --username");
   }
-  const username = options.username ?? (await prompt("Username: ", { echo: true }));
+  const username = options.username ?? (await ask("Username: ", { echo: true }));
   const password = options.passwordStdin
     ? (await text(process.stdin)).replace(/^\ufeff|\r?\n$/g, "")
-    : (options.password ?? (await prompt("Password: ", { echo: false })));
+    : (options.password ?? (await ask("Password: ", { echo: false })));
   if (username === "" || password === "") throw usage("the username or password is empty");
   await api.images.login(registry, { username, password });
   await output.show({ registry, result: "stored" }, () => `Logged the cluster in to ${registry}\n`);
@@ -49,19 +49,7 @@ function usage(message: string): CliError {
   return new CliError(message, { hint, exitCode: 2 });
 }
 
-async function prompt(label: string, { echo }: { readonly echo: boolean }): Promise<string> {
+function ask(label: string, { echo }: { readonly echo: boolean }): Promise<string> {
   if (!process.stdin.isTTY) throw usage("cannot ask for the login without a terminal");
-  const { createInterface } = await import("node:readline");
-  const output = echo ? process.stderr : new Writable({ write: (_, __, done) => done() });
-  const lines = createInterface({ input: process.stdin, output, terminal: true });
-  if (!echo) process.stderr.write(label);
-  try {
-    return await new Promise((resolve, reject) => {
-      lines.once("close", () => reject(new CliError("login cancelled", { exitCode: 130 })));
-      lines.question(label, resolve);
-    });
-  } finally {
-    lines.close();
-    if (!echo) process.stderr.write("\n");
-  }
+  return prompt(label, { echo, cancelled: "login cancelled" });
 }

@@ -8,7 +8,7 @@ import type { CatalogWriter } from "../../images/catalog-writer.js";
 import type { ClusterImages } from "../../images/cluster-images.js";
 import type { JobOptions } from "../../images/jobs.js";
 import type { RunOnMachine } from "../../images/machine-jobs.js";
-import { mayBeInRegistry } from "../../images/references.js";
+import { mayBeInRegistry, parseReference } from "../../images/references.js";
 import type { ImageResolver } from "../../images/resolver.js";
 import { runUnitFile } from "../../images/run-unit.js";
 import { sleep } from "../../sleep.js";
@@ -16,6 +16,7 @@ import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Registry } from "../../state/registry.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
+import type { Verifier } from "../../trust/verifier.js";
 import { checked } from "../checked.js";
 import { type Router, readJson } from "../router.js";
 import { checkUnit, refuseRunningTemplate, unitName } from "../unit-routes.js";
@@ -32,6 +33,7 @@ export interface RunRouteOptions {
   readonly cluster: ClusterImages;
   readonly resolver: ImageResolver;
   readonly runOn: RunOnMachine;
+  readonly verifier: Pick<Verifier, "hasKeys">;
   readonly log: Logger;
 }
 
@@ -89,7 +91,7 @@ async function run(
 async function findOrPull(
   { image: reference, credentials = {} }: PostRun,
   job: JobOptions,
-  { catalog, writer, cluster }: RunRouteOptions,
+  { view, catalog, writer, cluster, verifier }: RunRouteOptions,
 ): Promise<string> {
   await writer.catchUp();
   try {
@@ -100,7 +102,13 @@ async function findOrPull(
     await cluster.pull({ reference, credentials }, job, true);
   }
   const { tag, digest } = catalog.find(reference);
-  return tag ?? `localhost/untagged@${digest}`;
+  if (tag !== undefined) return tag;
+  // The name selects the keys, so a digest must not hide a name that is under a trusted prefix.
+  const given = reference.includes("@") ? reference : undefined;
+  const names = [given, ...catalog.tagsOf(digest), view.records.image.get(digest)?.value.origin];
+  const trusted = names.find((name) => name !== undefined && verifier.hasKeys(name));
+  const { registry, repository } = parseReference(trusted ?? "localhost/untagged");
+  return `${registry}/${repository}@${digest}`;
 }
 
 async function untilLoaded(

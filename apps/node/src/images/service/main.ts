@@ -10,6 +10,7 @@ import { splitUpload, streamJob } from "../job-stream.js";
 import type { ExportEntry, Jobs, ServiceSettings } from "../jobs.js";
 import { Builds } from "./builds.js";
 import type { Handler, Handlers } from "./handler.js";
+import { signatureHandlers } from "./signatures.js";
 import { storeHandlers } from "./store-handlers.js";
 import { Transfers } from "./transfers.js";
 import { writableLayerHandlers } from "./writable-layers.js";
@@ -38,6 +39,7 @@ async function serve(settings: ServiceSettings): Promise<void> {
   const builds = new Builds(store, transfers, settings);
   const handlers: Handlers = {
     ...storeHandlers(store, transfers),
+    ...signatureHandlers(transfers),
     ...writableLayerHandlers(store, settings.containers),
     build: (body, context) => builds.run(body, context),
   };

@@ -48,11 +48,14 @@ export class Transfers {
   }
 
   /** Returns a client that uses the given logins first, then this machine's Docker configuration. */
-  registry(logins: CredentialsByRegistry): RegistryClient {
+  registry(
+    logins: CredentialsByRegistry,
+    mirrors: ServiceSettings["mirrors"] = this.#settings.mirrors,
+  ): RegistryClient {
     const own = dockerCredentials({ environment: process.env });
     return createRegistryClient({
       transport: this.transport,
-      mirrors: this.#settings.mirrors,
+      mirrors,
       insecure: this.#settings.insecureRegistries,
       credentials: (host) => (Object.hasOwn(logins, host) ? logins[host] : own(host)),
     });

@@ -1,0 +1,82 @@
+import type { TrustChange, TrustedKey } from "@flotilla/client";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { type Columns, rowsText } from "../../output/rows.js";
+import { printable } from "../images/printable.js";
+import { familiar } from "../images/shared.js";
+import { readKeyFile } from "./key-file.js";
+
+const UNITS_SHOWN = 20;
+
+const short = ({ fingerprint }: TrustedKey): string => fingerprint.slice(0, 16);
+
+/** `flotilla trust add`. */
+export async function addKey(context: Context, prefix: string, file: string): Promise<void> {
+  const key = await readKeyFile(file);
+  // The cluster would refuse it too, but it must not leave this machine.
+  if (/-----BEGIN [A-Z ]*PRIVATE KEY/.test(key)) {
+    throw new CliError(`cannot trust ${file}: it is a private key`, {
+      hint: "give the public key, such as cosign.pub",
+    });
+  }
+  const change = await context.api.trust.addKey({ prefix, key });
+  const lines = change.changed.map((each) => `Trusted key ${short(each)} for ${each.prefix}`);
+  await report(context, change, lines);
+}
+
+/** `flotilla trust rm`. */
+export async function removeKeys(
+  context: Context,
+  prefix: string | undefined,
+  fingerprint: string | undefined,
+): Promise<void> {
+  const change = await context.api.trust.removeKeys({
+    ...(prefix !== undefined && { prefix }),
+    ...(fingerprint !== undefined && { fingerprint }),
+  });
+  const lines = change.changed.map((each) => `Removed key ${short(each)} for ${each.prefix}`);
+  await report(context, change, lines);
+  for (const emptied of new Set(change.changed.map((each) => each.prefix))) {
+    const isCovered = change.keys.some((key) => `${emptied}/`.startsWith(`${key.prefix}/`));
+    if (isCovered || change.requireSignatures) continue;
+    context.warn(`warning: ${emptied} has no key left, so it no longer requires signatures`);
+  }
+}
+
+/** `flotilla trust require`. */
+export async function setScope(context: Context, scope: string): Promise<void> {
+  const change = await context.api.trust.configure({ requireSignatures: scope === "all" });
+  await report(context, change, [scopeText(change.requireSignatures)]);
+}
+
+/** `flotilla trust ls`. */
+export async function listKeys({ api, output, warn }: Context): Promise<void> {
+  const info = await api.trust.info();
+  const columns: Columns<TrustedKey> = {
+    prefix: ({ prefix }) => printable(prefix),
+    type: ({ type }) => printable(type),
+    fingerprint: (key, full) => printable(full ? key.fingerprint : short(key)),
+    added: ({ addedAt }) => new Date(addedAt).toISOString().slice(0, 10),
+  };
+  const keys = info.keys.toSorted(
+    (a, b) => a.prefix.localeCompare(b.prefix) || a.addedAt - b.addedAt,
+  );
+  await output.show(info, () => rowsText(keys, columns, Object.keys(columns), output));
+  if (info.requireSignatures && !output.isData) warn(scopeText(true));
+}
+
+function scopeText(all: boolean): string {
+  return all
+    ? "All images need a signature"
+    : "Only images under a trusted prefix need a signature";
+}
+
+async function report({ output, warn }: Context, change: TrustChange, lines: string[]) {
+  await output.show(change, () => lines.map((line) => `${line}\n`).join(""));
+  for (const { unit, image, reason } of change.unverified.slice(0, UNITS_SHOWN)) {
+    const why = `image ${familiar(image)} is not trusted: ${printable(reason)}`;
+    warn(`warning: the next start of ${unit} will fail: ${why}`);
+  }
+  const more = change.unverified.length - UNITS_SHOWN;
+  if (more > 0) warn(`warning: so will that of ${more} more units; flotilla doctor lists them`);
+}
