@@ -47,3 +47,17 @@ it("goes on after a pass that failed", async () => {
   woken.wake();
   await expect.poll(() => passes).toBe(2);
 });
+
+it("a paced loop pauses after a costly pass, and loses no wake", async () => {
+  const passes = [];
+  const pass = async () => {
+    const start = performance.now();
+    while (performance.now() < start + 20);
+    passes.push({ start, end: performance.now() });
+  };
+  await using paced = new PassLoop({ pass, intervalMs: 1_000_000, log, paced: true });
+  paced.wake();
+  paced.wake();
+  await expect.poll(() => passes.length).toBe(2);
+  expect(passes[1].start - passes[0].end).toBeGreaterThan(60);
+});

@@ -1,3 +1,4 @@
+import { setTimeout } from "node:timers/promises";
 import type { Logger } from "pino";
 import { messageOf } from "./errors.js";
 
@@ -7,7 +8,17 @@ export interface PassLoopOptions {
   /** Between two passes when nothing wakes it, milliseconds. */
   readonly intervalMs: number;
   readonly log: Logger;
+  /**
+   * Pauses after a costly pass, so that a burst of wakes takes at most a fifth of the thread. Set it if
+   * the cost of a pass grows with the number of units.
+   */
+  readonly paced?: boolean;
 }
+
+/** A paced loop pauses for this many times the busy time of its last pass. */
+const PAUSE_FACTOR = 4;
+const PAUSE_MS_MIN = 4;
+const PAUSE_MS_MAX = 200;
 
 /**
  * Runs a pass whenever it is woken, and every so often. One pass at a time: whatever wakes it
@@ -19,6 +30,7 @@ export class PassLoop implements AsyncDisposable {
   #running: Promise<void> | undefined;
   #again = false;
   #stopped = false;
+  #pausedUntil = 0;
 
   constructor(options: PassLoopOptions) {
     this.#options = options;
@@ -44,13 +56,23 @@ export class PassLoop implements AsyncDisposable {
 
   async #work(): Promise<void> {
     while (this.#again && !this.#stopped) {
+      const pauseMs = this.#pausedUntil - performance.now();
+      if (pauseMs >= PAUSE_MS_MIN) await setTimeout(pauseMs);
+      if (this.#stopped) return;
       this.#again = false;
       try {
-        await this.#options.pass();
+        await (this.#options.paced ? this.#pacedPass() : this.#options.pass());
       } catch (error) {
         this.#options.log.warn({ reason: messageOf(error) }, "reconciliation failed; retrying");
         return;
       }
     }
+  }
+
+  async #pacedPass(): Promise<void> {
+    const before = performance.eventLoopUtilization();
+    await this.#options.pass();
+    const busyMs = performance.eventLoopUtilization(before).active;
+    this.#pausedUntil = performance.now() + Math.min(busyMs * PAUSE_FACTOR, PAUSE_MS_MAX);
   }
 }

@@ -239,6 +239,11 @@ export class UnitSupervisor implements LocalSupervisor {
       .map(statusOf);
   }
 
+  peek(name: string): UnitStatus | undefined {
+    const entry = this.#units.get(name);
+    return entry && !entry.isImplied ? statusOf(entry) : undefined;
+  }
+
   journal(name: string, options?: JournalOptions): AsyncIterable<JournalEntry> {
     assertUnitName(name);
     return this.#journal.read(name, options, (ms) => this.#options.runtime.pace?.(ms));

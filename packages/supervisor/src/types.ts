@@ -239,6 +239,8 @@ export interface Supervisor extends AsyncDisposable {
   status(name: string): Promise<UnitStatus | undefined>;
   /** Returns the status of all units, without resource usage, which is expensive to read. */
   list(): readonly UnitStatus[];
+  /** Returns one unit's entry of {@link Supervisor.list} in constant time. Absent over systemd. */
+  peek?(name: string): UnitStatus | undefined;
   journal(name: string, options?: JournalOptions): AsyncIterable<JournalEntry>;
   /** Calls the listener on every state change, in order. Returns a function that unsubscribes. */
   onChange(listener: (status: UnitStatus) => void): () => void;

@@ -88,7 +88,7 @@ export class Agent implements AsyncDisposable {
     this.#scheduled = new TrackedNames(view, "schedule", (name) => {
       return view.schedule.get(name)?.value.machine === machineId;
     });
-    this.#loop = new PassLoop({ pass: () => this.#reconcile(), intervalMs, log });
+    this.#loop = new PassLoop({ pass: () => this.#reconcile(), intervalMs, log, paced: true });
     this.#stopListening = [
       options.view.onChange(() => this.#loop.wake()),
       options.presence.onBeat(() => this.#heard()),

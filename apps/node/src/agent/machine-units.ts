@@ -29,6 +29,7 @@ import { Sidekicks } from "./sidekicks.js";
 import { StatePublisher } from "./state-publisher.js";
 import { survivesDaemon } from "./survivors.js";
 import { startUnitHost } from "./unit-host.js";
+import { unitStatus } from "./unit-status.js";
 
 export interface MachineUnitsOptions {
   readonly config: Config;
@@ -111,9 +112,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     isBackend(name) {
       const content = supervisor.content(name) ?? "";
       if (!content.includes("Ingress")) return false;
-      const isActive = supervisor
-        .list()
-        .some((one) => one.name === name && one.active === "active");
+      const isActive = unitStatus(supervisor, name)?.active === "active";
       return isActive && parseUnit(name, content).model?.flotilla.ingress !== undefined;
     },
     publish(name) {
@@ -149,6 +148,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
           ? parsed(name)?.model
           : undefined;
       if (model || !loaded) host.setSurvivor(name, !!model && survivesDaemon(model, view, models));
+      sidekicks.refresh(name);
       if (loaded === undefined) health.forget(name);
       else if (loaded.launch === undefined) health.forgive(name);
       publisher.changed(name);
@@ -196,7 +196,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     domain: config.domain,
     ttlSeconds: config["machine-ttl"],
     endpointOf(name) {
-      const { address } = supervisor.list().find((status) => status.name === name) ?? {};
+      const { address } = unitStatus(supervisor, name) ?? {};
       return endpointOf(parsed(name)?.model, address);
     },
     isReady: (name) => isHealthy(name) && !serving.isWithdrawn(name),

@@ -5,6 +5,7 @@ import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { FlotillaSection } from "@flotilla/units";
 import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
+import { unitStatus } from "./unit-status.js";
 
 /** Which service a unit is, and where on its machine. */
 export type ServiceEndpoint = Required<Pick<FlotillaSection, "service" | "port" | "protocol">> & {
@@ -80,7 +81,7 @@ export class ServiceRegistrar implements AsyncDisposable {
 
   /** A unit became ready, or is no longer. */
   refresh(unit: string): void {
-    const status = this.#options.supervisor.list().find(({ name }) => name === unit);
+    const status = unitStatus(this.#options.supervisor, unit);
     if (status !== undefined && !this.#stopped) this.#follow(status);
   }
 

@@ -1,6 +1,7 @@
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
+import { unitStatus } from "./unit-status.js";
 
 export interface SidekicksOptions {
   readonly supervisor: Supervisor;
@@ -16,12 +17,24 @@ export interface SidekicksOptions {
 export class Sidekicks implements Disposable {
   readonly #options: SidekicksOptions;
   readonly #up = new Set<string>();
+  /** The loaded units whose [Install] section names another unit. */
+  readonly #followers = new Set<string>();
   readonly #stopListening: () => void;
 
   constructor(options: SidekicksOptions) {
     this.#options = options;
-    for (const { name, active } of options.supervisor.list()) if (isUp(active)) this.#up.add(name);
+    for (const { name, active } of options.supervisor.list()) {
+      if (isUp(active)) this.#up.add(name);
+      this.refresh(name);
+    }
     this.#stopListening = options.supervisor.onChange((status) => this.#follow(status));
+  }
+
+  /** Call this after a unit was loaded or unloaded. */
+  refresh(name: string): void {
+    const { supervisor, wantedBy } = this.#options;
+    if (wantedBy(name).length > 0 && unitStatus(supervisor, name)) this.#followers.add(name);
+    else this.#followers.delete(name);
   }
 
   [Symbol.dispose](): void {
@@ -36,8 +49,9 @@ export class Sidekicks implements Disposable {
     if (this.#up.has(name)) return;
     this.#up.add(name);
     const { supervisor, wantedBy, log } = this.#options;
-    for (const other of supervisor.list()) {
-      if (isUp(other.active) || !wantedBy(other.name).includes(name)) continue;
+    for (const follower of this.#followers) {
+      const other = wantedBy(follower).includes(name) && unitStatus(supervisor, follower);
+      if (!other || isUp(other.active)) continue;
       log.info(
         { unit: other.name, with: name },
         "starting a unit as its [Install] section requires",

@@ -14,6 +14,7 @@ import { txnOpsMax } from "../store/txn-limit.js";
 import { type Completion, endedLaunch, whyNotStarted } from "./completion.js";
 import type { HealthState } from "./health/health-monitor.js";
 import type { MachinePresence } from "./machine-presence.js";
+import { unitStatus } from "./unit-status.js";
 import type { LoadedUnit } from "./unit-worker.js";
 
 export interface StatePublisherOptions {
@@ -181,7 +182,7 @@ export class StatePublisher implements AsyncDisposable {
   /** Gives those that a change has overtaken. */
   async #publish(names: readonly string[], lease: bigint, signal: AbortSignal): Promise<string[]> {
     const { store, supervisor, presence, onClaimed } = this.#options;
-    const statuses = new Map(supervisor.list().map((status) => [status.name, status]));
+    const statuses = new Map(names.map((name) => [name, unitStatus(supervisor, name)]));
     if (names.some((name) => statuses.get(name)?.sub === "preparing")) this.#followProgress();
     const told = names.flatMap((name) => this.#telling(name, statuses.get(name), lease) ?? []);
     if (told.length === 0) return [];

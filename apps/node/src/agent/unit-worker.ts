@@ -1,6 +1,7 @@
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
+import { unitStatus } from "./unit-status.js";
 
 /** What the cluster wants of one unit on this machine. */
 export interface UnitTarget {
@@ -194,7 +195,7 @@ export class UnitWorker {
   }
 
   #isUp(): boolean {
-    const { active } = this.#supervisor.list().find(({ name }) => name === this.#name) ?? {};
+    const { active } = unitStatus(this.#supervisor, this.#name) ?? {};
     const isUp = active !== undefined && active !== "inactive" && active !== "failed";
     return isUp || this.#starts > 0;
   }

@@ -77,7 +77,7 @@ export class Engine implements AsyncDisposable {
     const { intervalMs, log } = options;
     this.#requestBytes = options.requestBytes ?? REQUEST_BYTES;
     this.#attempts = new Attempts(log);
-    this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs, log });
+    this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs, log, paced: true });
     this.#stopListening = options.view.onChange(() => this.#loop.wake());
     options.presence.onRegistered(() => this.#loop.wake());
   }

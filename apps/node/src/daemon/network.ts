@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { PreparationHook } from "@flotilla/supervisor";
+import { unitStatus } from "../agent/unit-status.js";
 import { networkRoutes } from "../api/network-routes.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import { NetworkController } from "../controllers/network/network-controller.js";
@@ -86,6 +87,6 @@ function advertise(
 }
 
 function isUp({ units }: RunningParts, unit: string): boolean {
-  const state = units.supervisor.list().find(({ name }) => name === unit)?.active;
+  const state = unitStatus(units.supervisor, unit)?.active;
   return state !== undefined && state !== "inactive" && state !== "failed";
 }

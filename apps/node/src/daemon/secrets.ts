@@ -1,4 +1,5 @@
 import assert from "node:assert/strict";
+import { unitStatus } from "../agent/unit-status.js";
 import { askThrough, secretPeerRoutes } from "../api/secrets/peer-routes.js";
 import { secretRoutes } from "../api/secrets/secret-routes.js";
 import type { DataDirectory } from "../config/data-directory.js";
@@ -70,7 +71,7 @@ export async function openSecrets(context: FeatureContext): Promise<Feature> {
   /** A unit that is up keeps its files even before its hook has adopted it. */
   function isUp(unit: string): boolean {
     if (hook.active.has(unit)) return true;
-    const state = running?.units.supervisor.list().find(({ name }) => name === unit)?.active;
+    const state = running && unitStatus(running.units.supervisor, unit)?.active;
     return state !== undefined && state !== "inactive" && state !== "failed";
   }
 
