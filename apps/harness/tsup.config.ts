@@ -11,6 +11,7 @@ export default defineConfig(
     robustness: "src/robustness/main.ts",
     "robustness-preload": "src/robustness/faults/preload.ts",
     etcdctl: "src/etcdctl/main.ts",
+    "bench-cluster": "src/bench/cluster/main.ts",
     "bench-store": "src/bench/store-bench.ts",
     "bench-dashboard": "src/bench/dashboard-bench.ts",
     "bench-compose": "src/bench/compose-bench.ts",

@@ -30,16 +30,16 @@ export function checkTools(): void {
 }
 
 /** Runs `work` with both stores, ours first, and ends them whatever comes of it. */
-export async function withContenders(
+export async function withContenders<T>(
   directory: string,
   members: number,
-  work: (contenders: readonly Contender[]) => Promise<void>,
-): Promise<void> {
+  work: (contenders: readonly Contender[]) => Promise<T>,
+): Promise<T> {
   const contenders: Contender[] = [];
   try {
     contenders.push(await contender("flotilla", [process.execPath, ETCD], directory, members));
     contenders.push(await contender("etcd", [DEBIAN_ETCD], directory, members));
-    await work(contenders);
+    return await work(contenders);
   } finally {
     for (const { cluster } of contenders) await cluster[Symbol.asyncDispose]();
   }

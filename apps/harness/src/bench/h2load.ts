@@ -11,6 +11,8 @@ export interface Load {
   readonly requests: number;
   readonly connections: number;
   readonly streams: number;
+  /** A file to which each request's start, status and duration in microseconds are appended. */
+  readonly log?: string;
 }
 
 export interface LoadResult {
@@ -19,8 +21,10 @@ export interface LoadResult {
 }
 
 /** Sends the same request again and again with Debian's h2load (package nghttp2-client). */
-export function h2load({ url, body, requests, connections, streams }: Load): Promise<LoadResult> {
+export function h2load(load: Load): Promise<LoadResult> {
+  const { url, body, requests, connections, streams, log } = load;
   const args = [
+    ...(log === undefined ? [] : [`--log-file=${log}`]),
     `--requests=${requests}`,
     `--clients=${connections}`,
     `--max-concurrent-streams=${streams}`,

@@ -49,7 +49,7 @@ export function describeRounds(): string {
   return `medians of ${ROUNDS} alternated rounds; cpu is seconds for 10,000 requests or events, all members`;
 }
 
-function median(values: number[]): number {
+export function median(values: number[]): number {
   const sorted = [...values].sort((a, b) => a - b);
   return sorted[Math.floor(sorted.length / 2)] ?? Number.NaN;
 }
