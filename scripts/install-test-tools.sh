@@ -54,6 +54,14 @@ if [ ! -x "$compose/bin/docker-compose" ] && command -v micromamba >/dev/null 2>
     echo "could not install docker-compose: the tests that need it are skipped"
 fi
 
+cosign="$(cd "$(dirname "$0")/.." && pwd)/.cache/cosign-3.0.4"
+if [ ! -x "$cosign/bin/cosign" ] && command -v micromamba >/dev/null 2>&1; then
+  echo "installing cosign from conda-forge"
+  timeout 120 micromamba create --yes --quiet --prefix "$cosign" --override-channels --channel conda-forge \
+    cosign=3.0.4 >/dev/null ||
+    echo "could not install cosign: the tests that need it are skipped"
+fi
+
 sh "$(dirname "$0")/unpack-cloud-init.sh" ||
   echo "could not unpack cloud-init: the test that needs it is skipped"
 

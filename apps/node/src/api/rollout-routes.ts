@@ -1,6 +1,8 @@
 import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
+import { JobError } from "../images/errors.js";
+import { pinnedImages } from "../images/pins.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { givenIn } from "../state/file-on.js";
 import { newRollout } from "../state/new-rollout.js";
@@ -38,12 +40,12 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   };
   const turn = (
     verb: "promote" | "revert",
-    change: (known: RolloutRecord, name: string) => Partial<RolloutRecord>,
+    change: (known: RolloutRecord, name: string) => Partial<RolloutRecord> | Promise<RolloutRecord>,
   ): void => {
     router.on(`POST /flotilla/v1/rollouts/:name/${verb}`, async (call) => {
       const { name } = unitName(call.parameters);
       const known = find(name, options);
-      await options.registry.putRollout(name, { ...known, ...change(known, name) });
+      await options.registry.putRollout(name, { ...known, ...(await change(known, name)) });
       answer(call);
     });
   };
@@ -69,7 +71,26 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     }
     return { phase: "running", strategy: { ...strategy, canaries: 0 }, reason: "promoted" };
   });
-  turn("revert", (known, name) => newRollback(name, known, options.view));
+  turn("revert", async (known, name) => {
+    await refuseUntrusted(name, newRollback(name, known, options.view), options);
+    // The engine may have advanced the rollout meanwhile.
+    return newRollback(name, find(name, options), options.view);
+  });
+}
+
+/** A rollback to an image that machines would refuse must not stop the running version. */
+async function refuseUntrusted(
+  name: string,
+  { before, contents }: RolloutRecord,
+  { resolvers = [] }: RolloutRoutesOptions,
+): Promise<void> {
+  for (const hash of new Set(Object.values(before))) {
+    const content = contents[hash] ?? "";
+    if (pinnedImages(content).size === 0) continue;
+    await resolveUnit(resolvers, name, content).catch((error: Error) => {
+      if (error.cause instanceof JobError && error.cause.code === "untrusted") throw error;
+    });
+  }
 }
 
 function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {

@@ -9,6 +9,7 @@ import type {
 } from "@flotilla/client";
 import type { FoundSignatures, Signature } from "@flotilla/image/signature";
 import type { PreparedImage } from "@flotilla/supervisor";
+import type { BuildTrust } from "../trust/base-images.js";
 
 /** The settings of the image service, which it receives as its only argument. */
 export interface ServiceSettings {
@@ -95,7 +96,8 @@ export interface Jobs {
   load: { takes: object; gives: NamedImage[] };
   /** Reads the context from the upload. `known` has the cluster's images by tag and by digest. */
   build: {
-    takes: PostBuild & WithCredentials & { known: Readonly<Record<string, ImageLocation>> };
+    takes: PostBuild &
+      WithCredentials & { known: Readonly<Record<string, ImageLocation>>; trust: BuildTrust };
     gives: BuildResult;
   };
   /** Unpacks a stored image for a container. Discards the container's earlier changes. */

@@ -1,4 +1,6 @@
 import type { CredentialsByRegistry, PostBuild, PostCommit, RunResult } from "@flotilla/client";
+import type { ClusterView } from "../state/cluster-view.js";
+import { buildTrust } from "../trust/base-images.js";
 import type { Catalog } from "./catalog.js";
 import type { Containers } from "./containers.js";
 import type { ImageService } from "./image-service.js";
@@ -36,6 +38,7 @@ export type MachineHandlers = {
 
 /** The parts that a machine's jobs depend on. */
 export interface MachineParts {
+  readonly view: ClusterView;
   readonly catalog: Catalog;
   readonly service: ImageService;
   readonly local: LocalImages;
@@ -48,7 +51,7 @@ export interface MachineParts {
 
 /** Creates this machine's handlers. */
 export function machineHandlers(parts: MachineParts): MachineHandlers {
-  const { catalog, service, local, containers, logins, sweep, attach } = parts;
+  const { view, catalog, service, local, containers, logins, sweep, attach } = parts;
   return {
     attach,
     async hold({ digest, credentials }, options) {
@@ -57,7 +60,8 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
     },
     async build(body, options) {
       const credentials = { ...(await logins.all()), ...body.credentials };
-      return service.run("build", { ...body, credentials, known: catalog.locateAll() }, options);
+      const cluster = { known: catalog.locateAll(), trust: buildTrust(view) };
+      return service.run("build", { ...body, credentials, ...cluster }, options);
     },
     commit: ({ unit, ...body }, options) => containers.commit(unit, body, options),
     async collect({ prune }) {

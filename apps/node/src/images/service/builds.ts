@@ -2,10 +2,12 @@ import type { ImageProgress } from "@flotilla/client";
 import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
 import type { BuildEvent } from "@flotilla/image/build";
+import { checkBaseImage } from "../../trust/base-images.js";
 import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
 import { mayBeInRegistry, parseReference } from "../references.js";
 import type { JobContext } from "./handler.js";
 import { hold, summarize } from "./held.js";
+import { signatureHandlers } from "./signatures.js";
 import type { Transfers } from "./transfers.js";
 
 const BUILDS_MAX = 16;
@@ -69,7 +71,7 @@ export class Builds {
   /** Fetches a base image from the cluster, or else from its registry. Adds pulled ones to `bases`. */
   async #fetchBase(
     reference: string,
-    { known, pull, credentials }: Jobs["build"]["takes"],
+    { known, pull, credentials, trust }: Jobs["build"]["takes"],
     context: JobContext,
     bases: NamedImage[],
   ): Promise<string> {
@@ -87,6 +89,10 @@ export class Builds {
       const holders = known[summary.digest]?.holders ?? [];
       image = { digest: summary.digest, holders, origin: reference };
     }
+    const base = { reference, digest: image.digest };
+    await checkBaseImage(trust, base, () =>
+      signatureHandlers(this.#transfers).findSignatures({ ...base, credentials }, context),
+    );
     await this.#transfers.fetch({ image, credentials }, context);
     if (pulled !== undefined) bases.push(pulled);
     return image.digest;
