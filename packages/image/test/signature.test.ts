@@ -94,7 +94,7 @@ function registry() {
   const base = "https://r.test/v2/web";
   const content = new Map([[DIGEST, manifest.bytes]]);
   const referrers = [];
-  let uploaded;
+  let uploaded = Buffer.alloc(0);
   const bodyOf = async (request) => Buffer.from(await request.arrayBuffer());
   const status = (code) =>
     new HttpResponse(null, { status: code, headers: { location: `${base}/upload` } });
