@@ -40,12 +40,13 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   };
   const turn = (
     verb: "promote" | "revert",
-    change: (known: RolloutRecord, name: string) => Partial<RolloutRecord> | Promise<RolloutRecord>,
+    change: (known: RolloutRecord, name: string) => Partial<RolloutRecord>,
   ): void => {
     router.on(`POST /flotilla/v1/rollouts/:name/${verb}`, async (call) => {
       const { name } = unitName(call.parameters);
+      if (verb === "revert") await refuseUntrusted(name, options);
       const known = find(name, options);
-      await options.registry.putRollout(name, { ...known, ...(await change(known, name)) });
+      await options.registry.putRollout(name, { ...known, ...change(known, name) });
       answer(call);
     });
   };
@@ -71,19 +72,13 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     }
     return { phase: "running", strategy: { ...strategy, canaries: 0 }, reason: "promoted" };
   });
-  turn("revert", async (known, name) => {
-    await refuseUntrusted(name, newRollback(name, known, options.view), options);
-    // The engine may have advanced the rollout meanwhile.
-    return newRollback(name, find(name, options), options.view);
-  });
+  turn("revert", (known, name) => newRollback(name, known, options.view));
 }
 
 /** A rollback to an image that machines would refuse must not stop the running version. */
-async function refuseUntrusted(
-  name: string,
-  { before, contents }: RolloutRecord,
-  { resolvers = [] }: RolloutRoutesOptions,
-): Promise<void> {
+async function refuseUntrusted(name: string, options: RolloutRoutesOptions): Promise<void> {
+  const { view, resolvers = [] } = options;
+  const { before, contents } = newRollback(name, find(name, options), view);
   for (const hash of new Set(Object.values(before))) {
     const content = contents[hash] ?? "";
     if (pinnedImages(content).size === 0) continue;
