@@ -15,6 +15,11 @@ need skopeo skopeo
 need umoci umoci
 need docker-registry docker-registry
 need zstd zstd
+need actool appc-spec
+need gpg gpg
+need gpg-agent gpg-agent
+need xz xz-utils
+need bzip2 bzip2
 need getfattr attr
 need ip iproute2
 need nft nftables

@@ -8,6 +8,7 @@ export default defineConfig(
     "registry/index": "src/registry/index.ts",
     "registry/names": "src/registry/names.ts",
     "signature/index": "src/signature/index.ts",
+    "aci/index": "src/aci/index.ts",
     "build/index": "src/build/index.ts",
     "build/context/index": "src/build/context/index.ts",
   }),

@@ -30,6 +30,8 @@ export type ImageErrorCode =
   | "wrong-platform"
   /** The registry refused the credentials or denied access. */
   | "unauthorized"
+  /** An ACI lacks a valid signature by a trusted key. */
+  | "untrusted"
   /** The registry kept answering 429. */
   | "rate-limited"
   /** The registry refused the request for another reason. */

@@ -1,3 +1,5 @@
+import type { SystemCallList } from "./isolation.js";
+
 /**
  * A container made from an image. It lives as long as the process that starts it
  * (`ProcessSpec.container`), which is its PID 1. A sandbox runs one container at a time, and the
@@ -26,6 +28,8 @@ export interface ContainerSpec {
   readonly noNewPrivileges?: boolean;
   /** `unconfined` turns the system call filter off. */
   readonly seccomp?: "default" | "unconfined";
+  /** Restricts the default filter further. */
+  readonly systemCalls?: SystemCallList;
   /** Mounts the root file system read-only. Add `tmpfs` mounts for /tmp and /run as needed. */
   readonly readOnly?: boolean;
   /** In any order; parents are mounted first. */

@@ -6,6 +6,7 @@ import type { KeptDescriptor, Sandbox, SandboxSpec } from "./sandbox.js";
 
 export type * from "./automount.js";
 export type * from "./container.js";
+export type * from "./isolation.js";
 export type * from "./limits.js";
 export type * from "./listener.js";
 export type * from "./process.js";

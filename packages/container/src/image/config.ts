@@ -62,7 +62,7 @@ export function containerConfig(input: ConfigInput): object {
   const filter =
     container.seccomp === "unconfined"
       ? undefined
-      : seccompConfig(input.program, state.capabilities.bounding);
+      : seccompConfig(input.program, state.capabilities.bounding, container.systemCalls);
   const isProvided = (path: string): boolean => mounts.some((mount) => mount.destination === path);
   return {
     ociVersion: "1.0.2",

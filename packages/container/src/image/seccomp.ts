@@ -1,6 +1,6 @@
 import type { OciProgram } from "../oci/detect.js";
 import { filteredArchitectures, ruleOf } from "../oci/seccomp.js";
-import type { SystemCallRule } from "../runtime.js";
+import type { SystemCallList, SystemCallRule } from "../runtime.js";
 import { ARCHITECTURES } from "../seccomp/call-numbers.js";
 import { compileFilter } from "../seccomp/compile.js";
 import { encode } from "../seccomp/program.js";
@@ -34,6 +34,12 @@ const GUARDED: Readonly<Record<string, string>> = {
   CAP_SYSLOG: "syslog",
 };
 
+/** An allow list always has these. crun or runc makes them between loading the filter and execve. */
+const STARTUP_CALLS = `capget capset chdir close close_range epoll_ctl epoll_pwait execve exit exit_group
+  faccessat2 fchown fcntl fstat fstatfs futex getcwd getdents64 getpid getppid madvise mmap nanosleep
+  newfstatat openat prctl read rt_sigaction rt_sigprocmask rt_sigreturn sched_yield setgid setgroups
+  setresgid setresuid setuid tgkill write`;
+
 /** The parts of a bundle's configuration that install the filter. */
 export interface SeccompConfig {
   readonly seccomp: object;
@@ -47,8 +53,13 @@ const cache = new Map<string, SeccompConfig>();
  * The filter of an image container: an allow list of the known calls that are not denied above.
  * Newer calls fail with ENOSYS. crun gets it compiled, which saves libseccomp's work at each start.
  */
-export function seccompConfig(program: OciProgram, capabilities: readonly string[]): SeccompConfig {
+export function seccompConfig(
+  program: OciProgram,
+  capabilities: readonly string[],
+  list?: SystemCallList,
+): SeccompConfig {
   const relevant = capabilities.filter((name) => name in GUARDED);
+  if (list !== undefined) return configOf(program, restricted(rulesFor(relevant), list));
   const key = [program, ...relevant].join(" ");
   const config = cache.get(key) ?? configOf(program, rulesFor(relevant));
   cache.set(key, config);
@@ -86,6 +97,23 @@ function rulesFor(capabilities: readonly string[]): SystemCallRule[] {
     { calls: denied, outcome: EPERM },
     ...(special.length > 0 ? [byFlag(0, "allow"), byFlag(CLONE_NEWUSER, EPERM)] : []),
   ];
+}
+
+/** Moves the calls that a list blocks out of the rules, and into one of their own. */
+function restricted(
+  rules: readonly SystemCallRule[],
+  { mode, calls, outcome }: SystemCallList,
+): SystemCallRule[] {
+  const listed = new Set([...calls, ...(mode === "allow" ? STARTUP_CALLS.split(/\s+/) : [])]);
+  const isBlocked = (name: string): boolean => listed.has(name) === (mode === "deny");
+  // clone3 keeps its ENOSYS, or the C library would never fall back to an allowed clone.
+  const blocked = knownCalls().filter(
+    (name) => isBlocked(name) && (mode === "deny" || name !== "clone3"),
+  );
+  return [
+    ...rules.map((rule) => ({ ...rule, calls: rule.calls.filter((name) => !isBlocked(name)) })),
+    { calls: blocked, outcome },
+  ].filter((rule) => rule.calls.length > 0);
 }
 
 function knownCalls(): string[] {

@@ -73,7 +73,11 @@ function createMirror(address: string, options: EndpointOptions): Endpoint {
 }
 
 function toReference(name: string | ImageReference): ImageReference {
-  return parseReference(typeof name === "string" ? name : formatReference(name));
+  const reference = parseReference(typeof name === "string" ? name : formatReference(name));
+  if (reference.scheme === undefined) return reference;
+  throw new ImageError("invalid-reference", `${formatReference(reference)} is not in a registry`, {
+    hint: "pull or load the ACI first; to push it, tag it with a registry's name",
+  });
 }
 
 /**

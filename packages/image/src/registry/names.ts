@@ -2,11 +2,14 @@
 
 export { parseReference, parseServer } from "./parse-reference.js";
 export {
+  ACI_SCHEME,
   DOCKER_HUB,
   familiarReference,
   formatReference,
   type ImageReference,
+  isDiscoverable,
   normalizeRegistry,
   referenceProblem,
+  repositoryName,
   tryParseReference,
 } from "./reference.js";

@@ -1,6 +1,12 @@
 /** The canonical name of Docker Hub, the registry of names that have none. */
 export const DOCKER_HUB = "docker.io";
 
+/** The start of a reference to an App Container image, such as `aci://example.com/app:1.0`. */
+export const ACI_SCHEME = "aci://";
+
+/** The names of App Container images and of their labels. */
+export const AC_IDENTIFIER: RegExp = /^[a-z0-9]+(?:[-._~/][a-z0-9]+)*$/;
+
 /** A parsed and normalised image reference, such as `docker.io/library/nginx:1.27`. */
 export interface ImageReference {
   /** Registry host with an optional port, in lower case. Docker Hub is `docker.io`. */
@@ -11,6 +17,10 @@ export interface ImageReference {
   readonly tag?: string;
   /** A digest such as `sha256:…`. It takes precedence over the tag. */
   readonly digest?: string;
+  /** Set for an ACI. `registry` is the first part of its name, and `repository` may be empty. */
+  readonly scheme?: "aci";
+  /** The port at which to discover an ACI. It is not part of the canonical form. */
+  readonly port?: number;
 }
 
 const PATH_COMPONENT = /^[a-z0-9]+(?:(?:[._]|__|-+)[a-z0-9]+)*$/;
@@ -20,6 +30,7 @@ const REGISTRY = new RegExp(
 );
 const TAG = /^\w[\w.-]{0,127}$/;
 const DIGEST = /^(?:sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/;
+const DIGEST_PROBLEM = "the digest must be sha256: followed by 64 lower-case hexadecimal digits";
 const HUB_ALIASES = new Set(["index.docker.io", "registry-1.docker.io", "registry.hub.docker.com"]);
 const NAME_LENGTH_MAX = 255;
 
@@ -35,17 +46,39 @@ export function normalizeRegistry(text: string): string | undefined {
   return HUB_ALIASES.has(host) ? DOCKER_HUB : host;
 }
 
+function readAci(text: string): ImageReference | string {
+  const form = /^([^/:@]+)(?::(\d{1,5})(?=\/))?(?:\/([^:@]+))?(?::([^@]+))?(?:@(.+))?$/;
+  const [, registry = "", port, repository = "", version, digest] = form.exec(text) ?? [];
+  const name = repositoryName({ registry, repository });
+  if (name.length > NAME_LENGTH_MAX || !AC_IDENTIFIER.test(name)) {
+    return 'write aci://NAME[:VERSION]; a name has up to 255 lower-case letters and digits, separated by "/", ".", "_", "~" or "-"';
+  }
+  if (port !== undefined && !(Number(port) > 0 && Number(port) < 65_536)) {
+    return "the port must be from 1 to 65535";
+  }
+  if (version !== undefined && !/^\w[\w.+~-]{0,127}$/.test(version)) {
+    return 'a version has 1 to 128 letters, digits, "_", ".", "+", "~" or "-"';
+  }
+  if (digest !== undefined && !DIGEST.test(digest)) return DIGEST_PROBLEM;
+  const tag = version ?? (digest === undefined ? "latest" : undefined);
+  return {
+    ...{ scheme: "aci", registry, repository },
+    ...(port !== undefined && { port: Number(port) }),
+    ...(tag !== undefined && { tag }),
+    ...(digest !== undefined && { digest }),
+  };
+}
+
 /** Parses a reference, or returns a sentence that explains why it is invalid. */
 function read(text: string): ImageReference | string {
   if (text === "") return "the name is empty";
+  if (text.startsWith(ACI_SCHEME)) return readAci(text.slice(ACI_SCHEME.length));
   if (text.includes("://")) return "a reference has no scheme; write REGISTRY/NAME[:TAG]";
   if (/^[0-9a-f]{64}$/.test(text)) return "64 hexadecimal digits are an image ID, not a name";
 
   const at = text.indexOf("@");
   const digest = at < 0 ? undefined : text.slice(at + 1);
-  if (digest !== undefined && !DIGEST.test(digest)) {
-    return "the digest must be sha256: followed by 64 lower-case hexadecimal digits";
-  }
+  if (digest !== undefined && !DIGEST.test(digest)) return DIGEST_PROBLEM;
   let name = at < 0 ? text : text.slice(0, at);
   let tag = digest === undefined ? "latest" : undefined;
   const colon = name.lastIndexOf(":");
@@ -79,8 +112,8 @@ function read(text: string): ImageReference | string {
 }
 
 /**
- * Parses `[REGISTRY/]NAME[:TAG][@DIGEST]` by Docker's rules. Returns undefined if it is invalid;
- * {@link referenceProblem} gives the reason.
+ * Parses `[REGISTRY/]NAME[:TAG][@DIGEST]` by Docker's rules, or `aci://NAME[:VERSION]`. Returns
+ * undefined if it is invalid; {@link referenceProblem} gives the reason.
  *
  * @example
  * ```ts
@@ -99,17 +132,27 @@ export function referenceProblem(text: string): string | undefined {
   return `invalid image reference ${JSON.stringify(text.slice(0, 400))}: ${result}`;
 }
 
+/** Returns the name without scheme, tag and digest, such as `docker.io/library/nginx`. */
+export function repositoryName({ registry, repository }: ImageReference): string {
+  return repository === "" ? registry : `${registry}/${repository}`;
+}
+
+/** True if an ACI's name starts with a domain, or if the user gave a port to discover it at. */
+export function isDiscoverable(name: string, port: number | undefined): boolean {
+  return port !== undefined || /^[^/]*\./.test(name);
+}
+
 /** Formats the canonical form, such as `docker.io/library/nginx:latest`. */
 export function formatReference(reference: ImageReference): string {
   const tag = reference.tag === undefined ? "" : `:${reference.tag}`;
   const digest = reference.digest === undefined ? "" : `@${reference.digest}`;
-  return `${reference.registry}/${reference.repository}${tag}${digest}`;
+  return `${reference.scheme ? ACI_SCHEME : ""}${repositoryName(reference)}${tag}${digest}`;
 }
 
 /** Formats the shortest form that parses to the same reference, such as `nginx:latest`. */
 export function familiarReference(reference: ImageReference): string {
   const canonical = formatReference(reference);
-  if (reference.registry !== DOCKER_HUB) return canonical;
+  if (reference.scheme || reference.registry !== DOCKER_HUB) return canonical;
   const short = canonical.slice(DOCKER_HUB.length + 1);
   for (const candidate of [short.replace(/^library\//, ""), short]) {
     const parsed = tryParseReference(candidate);

@@ -60,7 +60,7 @@ export async function containerProcess(
       network,
     ),
     workingDirectory: container.workingDirectory ?? (config.WorkingDir || "/"),
-    ...userOf(container, config),
+    ...userOf(container, image),
     limits: service.limits,
     untilExecuted: true,
     ...standardStreams(settings, "ExecStart", listeners),
@@ -111,16 +111,18 @@ function commandOf(
 
 function userOf(
   container: ContainerSection,
-  config: ImageRunConfig,
+  { config, isolation }: PreparedImage,
 ): Pick<ProcessSpec, "user" | "group" | "supplementaryGroups"> {
   const [user, group] =
     container.user === undefined
       ? (config.User ?? "").split(":")
       : [container.user, container.group];
+  const inherited = container.user === undefined ? (isolation?.groups ?? []) : [];
+  const groups = [...inherited.map(String), ...container.groups];
   return {
     ...(user && { user }),
     ...(group && { group }),
-    ...(container.groups.length > 0 && { supplementaryGroups: container.groups }),
+    ...(groups.length > 0 && { supplementaryGroups: groups }),
   };
 }
 

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { type ContainerSection, containerHostName, type UnitName } from "@flotilla/units";
 import type { PreparedImage, PreparedNetwork } from "../preparation/hook.js";
 import type { ContainerMount, ContainerSpec } from "../runtime.js";
+import { privilegesOf } from "./isolation.js";
 import { networkSpec } from "./network-spec.js";
 
 /** Writable in a read-only container, as in podman. */
@@ -25,10 +26,7 @@ export function containerSpec(
     hostname: containerHostName(name, container),
     ...networkSpec(container, network),
     ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),
-    capabilities: {
-      add: container.addedCapabilities.map((one) => one.toUpperCase()),
-      drop: container.droppedCapabilities.map((one) => one.toUpperCase()),
-    },
+    ...privilegesOf(container, image.isolation),
     noNewPrivileges: container.noNewPrivileges,
     seccomp: container.seccomp ? "default" : "unconfined",
     readOnly: container.readOnly,

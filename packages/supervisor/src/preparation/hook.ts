@@ -1,4 +1,5 @@
 import type { UnitModel } from "@flotilla/units";
+import type { ImageIsolation } from "../runtime.js";
 
 /** The service that a hook prepares. */
 export interface PreparationRequest {
@@ -44,6 +45,8 @@ export interface PreparedImage {
   /** An empty directory for this run. The runtime makes `upper` and `work` in it. */
   readonly writableDirectory: string;
   readonly config: ImageRunConfig;
+  /** The image's own restrictions. A setting of the unit takes precedence. */
+  readonly isolation?: ImageIsolation | undefined;
 }
 
 /** A read-only file that only the unit's processes see. */

@@ -5,6 +5,7 @@ import type { Clock } from "../clock.js";
 import { containerProcess, enteringProcess } from "../container/container-process.js";
 import { stemOf } from "../container/container-spec.js";
 import { CONTAINER_COMMAND } from "../container/image-settings.js";
+import { imageLimits } from "../container/isolation.js";
 import { WrittenFiles } from "../preparation/files.js";
 import type { Prepared } from "../preparation/hook.js";
 import type {
@@ -127,11 +128,16 @@ export class Activation {
     if (ignored.length > 0) {
       this.#log(`Not enforced by this supervisor: ${ignored.join(", ")}.`);
     }
+    const isolation = this.#options.prepared?.()?.image?.isolation;
+    if (isolation?.notApplied.length) {
+      this.#log(`Not applied from the image: ${isolation.notApplied.join(", ")}.`);
+    }
     await this.#options.leavings.note(this.#leavings(false, true));
     const creating = runtime.create({
       id: name,
       notify: service.notifyAccess !== "none",
       ...(service.rootDirectory !== undefined && { rootDirectory: service.rootDirectory }),
+      ...imageLimits(isolation),
       ...limitsIn(slices, withSandboxDevices(service, settings), contained),
       ...(!contained && delegated(service)),
       ...(settings.last("Service", "OOMPolicy") === "kill" && { oomKillsAll: true }),

@@ -72,7 +72,7 @@ async function* decompressWith(program: "xz" | "bzip2", file: Entry): AsyncGener
   await once(child, "spawn").catch((cause: unknown) => {
     throw new ImageError("unsupported", `cannot unpack a ${program} archive without ${program}`, {
       cause,
-      hint: `install ${program === "xz" ? "xz-utils" : program} on the machine that builds`,
+      hint: `install ${program === "xz" ? "xz-utils" : program} on the machine that unpacks it`,
     });
   });
   pipeline(Readable.from(readContent(file), { objectMode: false }), child.stdin, () => {});

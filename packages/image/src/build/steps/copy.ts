@@ -18,7 +18,7 @@ import { collectSources, type Source, type SourceRoot } from "./sources.js";
 type Copy = InstructionOf<"COPY" | "ADD">;
 
 /** Adds extended attributes, such as file capabilities, to the entries that come from layers. */
-async function withXattrs(listing: Listing): Promise<Listing> {
+export async function withXattrs(listing: Listing): Promise<Listing> {
   const paths = listing.flatMap(([, entry]) => (entry.inLayer ? [entry.hostPath!] : []));
   if (paths.length === 0) return listing;
   const found = await readXattrs(paths);
