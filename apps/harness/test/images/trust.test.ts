@@ -16,6 +16,8 @@ const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 const INDEX = "application/vnd.oci.image.index.v1+json";
 const ARCHITECTURE = process.arch === "x64" ? "amd64" : process.arch;
 const ROLLOUT = { healthyMs: 0 };
+/** Runs with `npm run trust`. */
+const longer = it.runIf(process.env["TRUST"] !== undefined);
 
 describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
   let directory: string;
@@ -38,7 +40,7 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
   const trust = (prefix: string, key: string) =>
     api().trust.addKey({ prefix, key: readFileSync(file(key), "utf8") });
   const unitFile = (image: string) =>
-    `[Container]\nImage=${image}\nNetwork=none\nStopSignal=KILL\nExec=sleep 1000\n`;
+    `[Container]\nImage=${image}\nNetwork=none\nStopSignal=KILL\nExec=sh -c "until test -e /exit; do sleep 0.2; done"\n`;
   const submit = (content: string) =>
     api().put("check.service", { content, desired: "inactive", replace: true });
   const deploy = (image: string) => submit(unitFile(image));
@@ -143,7 +145,7 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     await deploy(image);
   });
 
-  it("accepts a signed index, also for one platform of it and as a base image", async () => {
+  longer("accepts a signed index, also for one platform of it and as a base image", async () => {
     const digest = await publish("team/multi");
     const { length: size } = await manifests("team/multi:1");
     const entries = ["s390x", ARCHITECTURE].map((architecture) => ({
@@ -198,6 +200,21 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     expect(await cosign.verify("ours.pub", reference, true)).toHaveLength(1);
   });
 
+  longer("checks a loaded image, and deletes signatures with their image", async () => {
+    const image = named("team/loaded:1");
+    const digest = await publish("team/loaded");
+    expect((await succeeds("image", "pull", image)).stderr).toContain("it has no signature");
+    await succeeds("image", "sign", "--no-upload", "--key", file("cosign.key"), image);
+    await deploy(image);
+    await cluster.clean();
+    await succeeds("image", "save", "-o", file("image.tar"), image);
+    await api().images.remove(image);
+    expect((await succeeds("image", "load", "-i", file("image.tar"))).stdout).toContain(digest);
+    await expect(deploy(image)).rejects.toThrow("it has no signature");
+    await cosign.sign("cosign.key", image, false);
+    await deploy(image);
+  });
+
   it("lets only an admin change the policy, and protects key files", async () => {
     const { token } = await api().createToken({ name: "ci", role: "deploy" });
     const { trust: calls } = createClient({ endpoints: [cluster.other().apiUrl], token });
@@ -219,7 +236,10 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     await cosign.sign("cosign.key", image, true);
     await api().put("web.service", { content: unitFile(previous), desired: "launched" });
     await running();
-    await api().putRollout("web.service", { content: unitFile(image), ...ROLLOUT });
+    await api().putRollout("web.service", {
+      content: `${unitFile(image)}[Service]\nRestart=always\n`,
+      ...ROLLOUT,
+    });
     await waitFor("the rollout", async () => (await api().rollout("web.service")).phase === "done");
     const { machine } = await running();
     await waitFor(
@@ -250,9 +270,10 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
       );
     });
     await running(machine);
-    await flotilla("restart", "web.service");
+    // Restart= repeats the check.
+    await flotilla("exec", "web.service", "--", "touch", "/exit");
     await waitFor("the refusal", async () => {
-      const { stdout } = await flotilla("journal", "web.service");
+      const { stdout } = await flotilla("status", "web.service");
       return /is not trusted: its signature does not match a trusted key/.test(stdout);
     });
   });
