@@ -1,5 +1,11 @@
 #!/usr/bin/env node
-import { main } from "../dist/main.js";
+import { setFlagsFromString } from "node:v8";
+
+// Start-up would grow V8's young generation by 16 MB, which an idle daemon never gives back.
+const START_UP_MS = 3_000;
+setFlagsFromString("--semi-space-growth-factor=1");
+const { main } = await import("../dist/main.js");
+setTimeout(() => setFlagsFromString("--semi-space-growth-factor=2"), START_UP_MS).unref();
 
 // Node tells of what its libraries do with an address in place of a host name at each start with TLS.
 process.noDeprecation = true;

@@ -23,7 +23,7 @@ import { execRoutes } from "./exec/exec-routes.js";
 import { FLEET_PREFIXES, fleetApi } from "./fleet/fleet-api.js";
 import { sendJson } from "./http-errors.js";
 import { machineRoutes } from "./machine-routes.js";
-import { nodeMetrics } from "./metrics/node-metrics.js";
+import { lazyMetrics } from "./metrics/lazy-metrics.js";
 import type { Peers } from "./peers.js";
 import { planRoutes } from "./plan-routes.js";
 import { rebalanceRoute } from "./rebalance-route.js";
@@ -101,7 +101,7 @@ export class NodeRoutes {
     const { machineId, commands, health, peers, resolvers = [], misspelt = [] } = this.#options;
     const { router } = this;
     const reader = this.#reader;
-    const metrics = nodeMetrics({
+    const metrics = lazyMetrics({
       machines: () => view.machines.size,
       units: () => view.units.size,
       loadedUnits: () => supervisor.list().length,
@@ -140,7 +140,7 @@ export class NodeRoutes {
       cluster,
       registry,
       storeFiles: storeClientFiles(config),
-      metrics: () => metrics.metrics(),
+      metrics,
       serviceNames: () => declaredServices(view, models),
     });
     this.#isUp = true;
