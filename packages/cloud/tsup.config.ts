@@ -4,6 +4,7 @@ import { esm } from "../../tsup.base.js";
 export default defineConfig(
   esm({
     index: "src/index.ts",
+    "service-scaling/index": "src/service-scaling/index.ts",
     "openstack/index": "src/openstack/index.ts",
     "providers/index": "src/providers/index.ts",
   }),

@@ -1,5 +1,6 @@
 import { createRequire } from "node:module";
 import { Command, Help } from "commander";
+import { addAutoscale } from "./commands/autoscale/index.js";
 import { addCloudConfig } from "./commands/cloud-config/index.js";
 import { addCompletion } from "./commands/completion.js";
 import { addCompose } from "./commands/compose/index.js";
@@ -57,6 +58,7 @@ export function createProgram(environment: Environment): Command {
   program.commandsGroup("Units:");
   addUnitVerbs(program, context);
   addScale(program, context);
+  addAutoscale(program, context);
   addRollouts(program, context);
   addPlan(program, context);
   program.commandsGroup("Inspection:");

@@ -8,7 +8,7 @@ const LAYERS = [
   ["api"],
   ["controllers"],
   ["agent"],
-  ["images", "ingress", "network", "secrets", "trust", "updates", "volumes"],
+  ["images", "ingress", "network", "scaling", "secrets", "trust", "updates", "volumes"],
   ["state"],
   ["store", "pki", "config"],
   ["."],

@@ -37,6 +37,7 @@ import { readJournal } from "./journal-stream.js";
 import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
+import { ScalingClient } from "./scaling.js";
 import { SecretClient } from "./secrets.js";
 import { TrustClient } from "./trust.js";
 import { UpdateClient } from "./updates.js";
@@ -70,6 +71,8 @@ export class Client {
   readonly ingress: IngressClient;
   /** Trusted keys and image signatures. */
   readonly trust: TrustClient;
+  /** The number of instances, and autoscaling. */
+  readonly scaling: ScalingClient;
   /** Secrets and config files. */
   readonly secrets: SecretClient;
   /** Volumes, and moves of units that stay with their data. */
@@ -84,6 +87,7 @@ export class Client {
     this.membership = new MembershipClient(this.#connection);
     this.trust = new TrustClient(this.#connection);
     this.ingress = new IngressClient(this.#connection);
+    this.scaling = new ScalingClient(this.#connection);
     this.volumes = new VolumeClient(this.#connection);
     this.updates = new UpdateClient(this.#connection);
     this.secrets = new SecretClient(this.#connection);

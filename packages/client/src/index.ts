@@ -28,6 +28,7 @@ export {
   type Route,
   type Routes,
 } from "./api/routes.js";
+export type * from "./api/scaling.js";
 export * from "./api/secrets.js";
 export type { NewToken, PostToken, Role, TokenInfo } from "./api/tokens.js";
 export type * from "./api/trust.js";
@@ -62,6 +63,7 @@ export * from "./ingress.js";
 export { readLines } from "./lines.js";
 export * from "./membership.js";
 export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
+export * from "./scaling.js";
 export * from "./secrets.js";
 export * from "./trust.js";
 export * from "./updates.js";

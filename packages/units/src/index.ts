@@ -35,6 +35,7 @@ export {
   withNames,
 } from "./graph/graph.js";
 export { NEEDS, namedBy, STOPS_WITH, type StoppingKind } from "./graph/needs.js";
+export { AUTOSCALE_LIMITS } from "./keys/autoscale-keys.js";
 export { unitJsonSchema } from "./keys/json-schema.js";
 export { CAPABILITIES, ERROR_NUMBERS, SYSTEM_CALLS } from "./keys/kernel-names.js";
 export type { SectionSpec } from "./keys/section-table.js";

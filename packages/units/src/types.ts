@@ -427,6 +427,21 @@ export interface FlotillaSection {
   readonly ingress?: readonly IngressRule[];
   /** `WaitFor=`: conditions that must be met before the cluster starts the unit. */
   readonly waitFor?: readonly StartCondition[];
+  /** The `Autoscale…=` keys. */
+  readonly autoscale?: AutoscaleSettings;
+}
+
+/** The autoscaling policy of a template. The cluster has defaults for the absent values. */
+export interface AutoscaleSettings {
+  readonly min?: number;
+  readonly max: number;
+  /** The target in percent of `CPU=`, or else of `CPUQuota=`. */
+  readonly cpu?: number;
+  /** The target in percent of `Memory=`, or else of `MemoryMax=`. */
+  readonly memory?: number;
+  readonly intervalMs?: number;
+  readonly upWindowMs?: number;
+  readonly downWindowMs?: number;
 }
 
 /** One `WaitFor=` line of [X-Flotilla]. It delays a start, and never stops the unit. */

@@ -40,6 +40,8 @@ export interface DesireOptions extends WaitOptions {
   readonly block: boolean;
   /** Whether global units are waited for, too. */
   readonly everywhere?: boolean;
+  /** Units that are known to have reached the state, and need no further request. */
+  readonly reached?: ReadonlySet<UnitInfo>;
   /** The word by which it is asked for. */
   readonly verb: string;
 }
@@ -202,7 +204,7 @@ function tellWarnings(
 }
 
 /** Waits for units, tells what became of them, and gives the names of those that are as they should be. */
-async function report(
+export async function report(
   context: UnitContext,
   units: readonly UnitInfo[],
   desired: DesiredState,
@@ -225,7 +227,9 @@ async function report(
       continue;
     }
     const wait = { ...options, share: shareBefore(index, units) };
-    const reached = await attempt(context, name, () => untilDone(context, unit, wait));
+    const reached = options.reached?.has(unit)
+      ? [unit]
+      : await attempt(context, name, () => untilDone(context, unit, wait));
     if (reached === undefined) continue;
     done.push(name);
     if (desired === "launched") started.push(...reached);

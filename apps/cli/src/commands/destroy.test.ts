@@ -12,6 +12,6 @@ it("removes all units before it waits for one", async () => {
     },
   });
   await destroy(context, ["web@1", "web@2"], { block: true });
-  expect(done).toEqual(["web@1.service", "web@2.service", "looked", "looked"]);
+  expect(done).toEqual(["web@1.service", "web@2.service", "looked"]);
   expect(said).toEqual(["Destroyed web@1.service", "Destroyed web@2.service"]);
 });

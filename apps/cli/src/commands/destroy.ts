@@ -11,12 +11,24 @@ import { tellUnknown } from "./desire.js";
 export async function destroy(
   context: UnitContext,
   args: readonly string[],
-  { block, ...wait }: WaitOptions & { readonly block: boolean },
+  options: WaitOptions & { readonly block: boolean },
 ): Promise<void> {
   const removed = await attemptAll(context, args, (own, { name: { name } }) => remove(own, name));
+  await reportRemovals(context, removed, options);
+}
+
+/** Waits until destroyed units are on no machine, and reports each. One listing serves all that are gone. */
+export async function reportRemovals(
+  context: UnitContext,
+  removed: readonly string[],
+  { block, ...wait }: WaitOptions & { readonly block: boolean },
+): Promise<void> {
+  let loaded: ReadonlySet<string> | undefined;
   for (const [index, name] of removed.entries()) {
     await attempt(context, name, async () => {
-      if (block) await untilGone(context, name, { ...wait, share: shareBefore(index, removed) });
+      if (block && loaded?.has(name) !== false) {
+        loaded = await untilGone(context, name, { ...wait, share: shareBefore(index, removed) });
+      }
       await context.outcomes.add({ unit: name, result: "destroyed" }, `Destroyed ${name}\n`);
     });
   }
@@ -34,12 +46,14 @@ async function remove(context: UnitContext, name: string): Promise<string | unde
   }
 }
 
-async function untilGone(context: UnitContext, name: string, wait: WaitOptions): Promise<void> {
-  await poll(context, `${name} to be removed`, wait, async () => {
-    const left = (await context.api.states()).filter((state) => state.name === name);
+/** Resolves to the units that are still loaded. */
+function untilGone(context: UnitContext, name: string, wait: WaitOptions): Promise<Set<string>> {
+  return poll(context, `${name} to be removed`, wait, async () => {
+    const states = await context.api.states();
+    const left = states.filter((state) => state.name === name);
     const [first] = left;
     return first === undefined
-      ? { value: undefined }
+      ? { value: new Set(states.map((state) => state.name)) }
       : { waiting: `still loaded on ${left.length} machines (${first.active})` };
   });
 }

@@ -6,6 +6,7 @@ import { formatOption } from "../output/format-option.js";
 import { machineId, nameText, type SayMachine } from "../output/machine-names.js";
 import { shortTime } from "../output/times.js";
 import { Selection } from "../units/selection.js";
+import { decisionText } from "./autoscale/text.js";
 
 /** Revisions that are looked through for the last events. */
 const BACK = 20_000;
@@ -100,6 +101,8 @@ function what(event: ClusterEvent, on: SayMachine): string {
       return `machine ${on(event.machine)} is ${event.availability}`;
     case "rollout":
       return `rollout of ${event.unit} is ${event.phase}${event.reason ? `: ${event.reason}` : ""}`;
+    case "autoscale":
+      return `autoscaling of ${event.unit} ${decisionText(event)}`;
     case "engine":
       return event.machine === undefined
         ? "the engine has no leader"

@@ -15,6 +15,8 @@ import {
 import { ago, bytes, longTime } from "../output/times.js";
 import { Selection } from "../units/selection.js";
 import { unitArgument } from "../units/unit-source.js";
+import { autoscalersOf } from "./autoscale/lookup.js";
+import { explanationLines } from "./autoscale/text.js";
 import { printable } from "./images/printable.js";
 import { type JournalCommandOptions, journal } from "./journal/index.js";
 import { JOURNAL_FORMATS, journalText } from "./journal/line-text.js";
@@ -136,8 +138,16 @@ function statusText(report: UnitStatusReport, host: string, { paint, output }: C
 
 /** explain: where a unit runs or why nowhere, machine by machine. */
 async function explain(context: Context, arg: string): Promise<void> {
-  const explanation = await context.api.explain(unitArgument(arg).name.name);
-  await context.output.show(explanation, async () => {
+  const { name, isTemplate, template = isTemplate ? name : undefined } = unitArgument(arg).name;
+  const autoscalers = template === undefined ? [] : await autoscalersOf(context.api);
+  const autoscaling = autoscalers.find((one) => one.template === template);
+  const scaling = autoscaling ? explanationLines(autoscaling) : [];
+  if (autoscaling && isTemplate) {
+    // A template has no placement, and the cluster may have only its instances.
+    return context.output.show({ unit: name, autoscaling }, () => `${scaling.join("\n")}\n`);
+  }
+  const explanation = await context.api.explain(name);
+  await context.output.show({ ...explanation, ...(autoscaling && { autoscaling }) }, async () => {
     const nameOf = await machineNames(context);
     const names = explanation.machines.map(({ machine }) => nameOf(machine));
     const width = Math.max(...names.map(({ length }) => length));
@@ -151,7 +161,7 @@ async function explain(context: Context, arg: string): Promise<void> {
     const departures = (explanation.departures ?? []).map(
       ({ name, at, reason }) => `It left ${name} on ${longTime(at)} because ${reason}`,
     );
-    return `${[headline(explanation, nameOf), ...lines, ...departures].join("\n")}\n`;
+    return `${[headline(explanation, nameOf), ...lines, ...departures, ...scaling].join("\n")}\n`;
   });
 }
 

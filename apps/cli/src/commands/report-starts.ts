@@ -28,9 +28,15 @@ export async function reportStarts(
     if (!isOver) givenUp.add(unit);
   }
   if (givenUp.size < preparing.length) states = await watchStarts(context, units);
+  const places = new Map<string, { where: Pick<UnitOutcome, "machine" | "ip">; on: string }>();
   for (const unit of units.filter((each) => !givenUp.has(each))) {
     const { name } = unit;
-    const where = await placeOf(context, unit);
+    const key = `${unit.target} ${unit.current}`;
+    if (!places.has(key)) {
+      const where = await placeOf(context, unit);
+      places.set(key, { where, on: await placeText(context, where) });
+    }
+    const { where, on } = places.get(key)!;
     const state = states.get(unit);
     if (state !== undefined && hasFailed(state)) {
       context.failures.push(
@@ -38,7 +44,7 @@ export async function reportStarts(
       );
       continue;
     }
-    const text = `Unit ${name} launched${await placeText(context, where)}\n`;
+    const text = `Unit ${name} launched${on}\n`;
     await context.outcomes.add({ unit: name, result: "launched", ...where }, text);
     if (state?.sub === "auto-restart" || (state?.sub === "preparing" && state.restarts > 0)) {
       const report = await reportOf(context, name, state.machine);

@@ -1,29 +1,95 @@
 import { dirname, extname, join } from "node:path";
+import type { Client, ScalePlan, UnitInfo } from "@flotilla/client";
+import type { UnitName } from "@flotilla/units";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
+import { instanceDropIns } from "../units/local-drop-ins.js";
 import type { UnitContext } from "../units/outcome.js";
-import { unitArgument } from "../units/unit-source.js";
-import type { WaitOptions } from "../units/wait.js";
-import { bringTo } from "./desire.js";
-import { destroy } from "./destroy.js";
+import {
+  dropInOwner,
+  hasContainerSection,
+  readUnitFile,
+  unitArgument,
+} from "../units/unit-source.js";
+import { poll, type WaitOptions } from "../units/wait.js";
+import { ifUnsupported } from "./autoscale/lookup.js";
+import { bringTo, report } from "./desire.js";
+import { destroy, reportRemovals } from "./destroy.js";
 
 const INSTANCES_MAX = 99_999;
+/** After this many listings without progress, the remaining instances are awaited one by one. */
+const STILL_LOOKS = 20;
+
+type ScaleOptions = WaitOptions & { readonly block: boolean };
 
 /** scale: instances 1 to `count` of a template run, and none with a higher number is there. */
 export async function scale(
   context: UnitContext,
   arg: string,
   count: string,
-  options: WaitOptions & { readonly block: boolean },
+  options: ScaleOptions,
 ): Promise<void> {
-  const { missing, surplus } = await instancesToScale(context, arg, count);
-  if (missing.length > 0) {
-    await bringTo(context, missing, "launched", { ...options, replace: false, verb: "start" });
-  }
-  await destroy(context, surplus, options);
+  const { missing, surplus, hasRoute } = await instancesToScale(context, arg, count);
+  const template = unitArgument(arg).name.name;
   if (missing.length + surplus.length === 0) {
-    await context.output.say(`${unitArgument(arg).name.name} has ${count} instances\n`);
+    return context.output.say(`${template} has ${count} instances\n`);
   }
+  let hasFailed = false;
+  // If instances are both added and removed, the new ones must run first.
+  const startsHere =
+    missing.length > 0 &&
+    (!hasRoute || surplus.length > 0 || (await needsLocalFiles(context.api, template, missing)));
+  if (startsHere) {
+    const push = (...errors: unknown[]): void => {
+      hasFailed = true;
+      context.failures.push(...errors);
+    };
+    const starting = { ...options, replace: false, verb: "start" };
+    await bringTo({ ...context, failures: { push } }, missing, "launched", starting);
+  }
+  // The route would create an instance whose local file was refused from the template instead.
+  if (!hasRoute || hasFailed) return destroy(context, surplus, options);
+  const { start, remove } = await context.api.scaling.scale(template, { count: Number(count) });
+  if (start.length > 0) await reportLaunches(context, start, options);
+  await reportRemovals(context, remove, options);
+}
+
+/** Tells whether any of the instances has a file that the cluster cannot derive from its template. */
+async function needsLocalFiles(
+  api: Client,
+  template: string,
+  paths: readonly string[],
+): Promise<boolean> {
+  const stored = await api.findUnit(template);
+  if (stored === undefined) return true;
+  const isContainer = hasContainerSection(stored.content);
+  return paths.map(unitArgument).some((unit) => {
+    const dropIns = instanceDropIns(dropInOwner(unit, isContainer));
+    return dropIns.length > 0 || readUnitFile(unit) !== undefined;
+  });
+}
+
+/** Waits for all instances with one request per look. */
+async function reportLaunches(
+  context: UnitContext,
+  names: readonly string[],
+  options: ScaleOptions,
+): Promise<void> {
+  const { block, attempts, deadline = Infinity } = options;
+  const wanted = new Set(names);
+  const isReached = ({ current, global }: UnitInfo): boolean => current === "launched" && !global;
+  let [before, still] = [0, 0];
+  const units = await poll(context, "the instances to be launched", {}, async () => {
+    const own = (await context.api.units()).filter(({ name }) => wanted.has(name));
+    const left = own.filter((unit) => !isReached(unit) && !unit.global).length;
+    [before, still] = [left, left === before ? still + 1 : 0];
+    const isOver = !block || attempts || still >= STILL_LOOKS || performance.now() >= deadline;
+    if (left === 0 || isOver) return { value: new Map(own.map((unit) => [unit.name, unit])) };
+    return { waiting: `${left} of ${own.length} are not yet`, share: 1 - left / own.length };
+  });
+  const ordered = names.flatMap((name) => units.get(name) ?? []);
+  const reached = new Set(ordered.filter(isReached));
+  await report(context, ordered, "launched", { ...options, reached, verb: "start" });
 }
 
 /** Instances to start, and those to destroy, the highest first. */
@@ -31,7 +97,12 @@ export async function instancesToScale(
   { api }: Context,
   arg: string,
   count: string,
-): Promise<{ readonly missing: string[]; readonly surplus: string[] }> {
+): Promise<{
+  readonly missing: string[];
+  readonly surplus: readonly string[];
+  /** False for an older daemon. */
+  readonly hasRoute: boolean;
+}> {
   const { name: template, path } = unitArgument(arg);
   if (!template.isTemplate) {
     throw new CliError(`${template.name} is not a template`, {
@@ -47,6 +118,16 @@ export async function instancesToScale(
     const message = `cannot scale ${template.name} to ${count}: the limit is ${INSTANCES_MAX} instances`;
     throw new CliError(message, { exitCode: 2 });
   }
+  const planned = await api.scaling.plan(template.name, wanted).catch(ifUnsupported);
+  const { start, remove } = planned ?? (await planHere(api, template, wanted));
+  // The template's file is looked for where the argument points.
+  const asGiven = (name: string): string =>
+    join(dirname(path), `${name.slice(0, name.lastIndexOf("."))}${extname(path)}`);
+  return { missing: start.map(asGiven), surplus: remove, hasRoute: planned !== undefined };
+}
+
+/** Plans for a daemon that has no scale route. */
+async function planHere(api: Client, template: UnitName, wanted: number): Promise<ScalePlan> {
   const instance = (i: number): string => `${template.prefix}@${i}.${template.type}`;
   const units = await api.units();
   const known = new Map(units.map((unit) => [unit.name, unit]));
@@ -58,8 +139,5 @@ export async function instancesToScale(
     .filter((i) => i > wanted && known.has(instance(i)))
     .sort((a, b) => b - a)
     .map(instance);
-  // The template's file is looked for where the argument points.
-  const asGiven = (name: string): string =>
-    join(dirname(path), `${name.slice(0, name.lastIndexOf("."))}${extname(path)}`);
-  return { missing: missing.map(asGiven), surplus };
+  return { start: missing, remove: surplus };
 }

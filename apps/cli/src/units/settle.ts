@@ -42,12 +42,10 @@ function newest(
   units: readonly UnitInfo[],
 ): Map<UnitInfo, UnitStateInfo> {
   const found = new Map<UnitInfo, UnitStateInfo>();
+  const byPlace = new Map(states.map((state) => [`${state.name} ${state.machine}`, state]));
   for (const unit of units) {
-    const { name, hash, target } = unit;
-    const state = states.find(
-      (each) => each.name === name && each.machine === target && each.hash === hash,
-    );
-    if (state !== undefined) found.set(unit, state);
+    const state = byPlace.get(`${unit.name} ${unit.target}`);
+    if (state !== undefined && state.hash === unit.hash) found.set(unit, state);
   }
   return found;
 }

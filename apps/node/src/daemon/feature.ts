@@ -42,6 +42,8 @@ export interface RunningParts {
   readonly router: Router;
   readonly presence: MachinePresence;
   readonly units: MachineUnits;
+  /** The resolvers of all features. */
+  readonly resolvers: readonly UnitResolver[];
   /** Absent on a machine that never leads. */
   readonly engine: Engine | undefined;
 }

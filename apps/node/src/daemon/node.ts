@@ -39,6 +39,7 @@ import { openMembership } from "./membership.js";
 import { openNetwork } from "./network.js";
 import { openOperations } from "./operations.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
+import { openScaling } from "./scaling.js";
 import { openSecrets } from "./secrets.js";
 import { openUpdates } from "./updates.js";
 import { openVolumes } from "./volumes.js";
@@ -127,18 +128,20 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     openContainerNames,
     openIngress,
     openUpdates,
+    openScaling,
   ]) {
     const feature = await open({ ...known, directory, member: store, peers });
     closers.push({ what: open.name, close: async () => feature.close?.() });
     features.push(feature);
   }
+  const resolvers = features.flatMap(({ resolver }) => resolver ?? []);
   const routes = new NodeRoutes({
     ...known,
     commands: directory.commands,
     health,
     peers,
     misspelt,
-    resolvers: features.flatMap(({ resolver }) => resolver ?? []),
+    resolvers,
     checks: features.flatMap(({ checks }) => checks ?? []),
   });
   if (isWorker) routes.router.intercept(workerForwarding({ view, tls: () => access.tls }));
@@ -228,7 +231,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     joined,
     closers,
   });
-  const parts = { node, api, router: routes.router, presence, units, engine };
+  const parts = { node, api, router: routes.router, presence, units, engine, resolvers };
   for (const feature of features) feature.start?.(parts);
   routes.up({ units, engine, cluster: () => node.cluster() });
   up = true;

@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { AUTOSCALING_KINDS } from "./kinds/autoscaling.js";
 import { CORE_KINDS } from "./kinds/core.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
 import { IMAGE_KINDS } from "./kinds/images.js";
@@ -15,6 +16,7 @@ import { withFacts, withoutFacts } from "./machine-facts.js";
 export type { Availability, Desired } from "./kinds/core.js";
 
 type Kinds = typeof CORE_KINDS &
+  typeof AUTOSCALING_KINDS &
   typeof HISTORY_KINDS &
   typeof IMAGE_KINDS &
   typeof INGRESS_KINDS &
@@ -28,6 +30,7 @@ type Kinds = typeof CORE_KINDS &
 /** Every kind of record in the cluster state. */
 export const RECORD_KINDS: Kinds = {
   ...CORE_KINDS,
+  ...AUTOSCALING_KINDS,
   ...HISTORY_KINDS,
   ...IMAGE_KINDS,
   ...INGRESS_KINDS,

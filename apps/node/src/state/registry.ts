@@ -247,21 +247,24 @@ export class Registry {
   async destroy(name: string): Promise<void> {
     const exists = this.#view.units.has(name) || this.#view.unreadable.has(`units/${name}`);
     if (!exists) throw unknownUnit(name);
-    const result = await this.#store.txn({
-      compare: [],
-      success: [
-        deleteOp(this.#keys.unit(name)),
-        deleteOp(this.#keys.desired(name)),
-        deleteOp(this.#keys.schedule(name)),
-        deleteOp(this.#keys.rollout(name)),
-        deleteOp(this.#keys.finished(name)),
-        deleteOp(this.#keys.failure(name)),
-        deleteOp(this.#keys.timer(name)),
-        deleteOp(this.#keys.of("departure", name)),
-      ],
-    });
+    const result = await this.#store.txn({ compare: [], success: destroyOps(this.#keys, name) });
     await this.#view.reaches(result.revision);
   }
+}
+
+/** Returns the operations that delete all records of a unit or template. */
+export function destroyOps(keys: RegistryKeys, name: string): RequestOp[] {
+  return [
+    deleteOp(keys.unit(name)),
+    deleteOp(keys.desired(name)),
+    deleteOp(keys.schedule(name)),
+    deleteOp(keys.rollout(name)),
+    deleteOp(keys.finished(name)),
+    deleteOp(keys.failure(name)),
+    deleteOp(keys.timer(name)),
+    deleteOp(keys.of("departure", name)),
+    ...(name.includes("@.") ? [deleteOp(keys.of("autoscaler", name))] : []),
+  ];
 }
 
 /** Of a unit that is to be restarted. */

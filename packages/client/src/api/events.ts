@@ -1,5 +1,6 @@
 import type { Availability } from "./machines.js";
 import type { RolloutInfo } from "./rollouts.js";
+import type { AutoscaleDecision } from "./scaling.js";
 import type { DesiredState } from "./units.js";
 
 /** The fields that all events share. */
@@ -76,6 +77,13 @@ export interface RolloutEvent extends EventBase {
   readonly reason: string;
 }
 
+/** A decision about the count of an autoscaled template. */
+export interface AutoscaleEvent extends EventBase, Omit<AutoscaleDecision, "at"> {
+  readonly type: "autoscale";
+  /** The template. */
+  readonly unit: string;
+}
+
 /** The engine has a new leader, or none. */
 export interface EngineEvent extends EventBase {
   readonly type: "engine";
@@ -100,6 +108,7 @@ export type ClusterEvent =
   | MachineEvent
   | AvailabilityEvent
   | RolloutEvent
+  | AutoscaleEvent
   | EngineEvent
   | ReadyEvent;
 

@@ -16,6 +16,7 @@ import type { NetworkRoutes } from "./network.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
 import type { Reports } from "./reports.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
+import type { ScalingRoutes } from "./scaling.js";
 import type { SecretRoutes } from "./secrets.js";
 import type { NewToken, PostToken, TokenInfo } from "./tokens.js";
 import type { TrustRoutes } from "./trust.js";
@@ -69,6 +70,7 @@ export interface Routes
     TrustRoutes,
     MembershipRoutes,
     NetworkRoutes,
+    ScalingRoutes,
     SecretRoutes,
     UpdateRoutes,
     VolumeRoutes {

@@ -1,6 +1,7 @@
 import { dependencyOrder } from "../dependency-order.js";
 import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
+import { writeAutoscale } from "./autoscale.js";
 import { planBinds } from "./binds.js";
 import { replicasOf, type ServiceContext } from "./context.js";
 import { readExtension, writeIngress } from "./extension.js";
@@ -74,15 +75,19 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   writePlacement(context);
   const dependencies = writeDependencies(context);
   writeIngress(context);
+  const autoscale = writeAutoscale(context);
+  const { min = 0, max = REPLICAS_MAX } = autoscale ?? {};
+  const count = replicas === 0 ? 0 : Math.min(Math.max(replicas, min), max, REPLICAS_MAX);
   unit.plain("X-Compose.Project", project.name, []);
   unit.plain("X-Compose.Service", name, []);
-  const numbers = Array.from({ length: Math.min(replicas, REPLICAS_MAX) }, (_, i) => i + 1);
+  const numbers = Array.from({ length: count }, (_, i) => i + 1);
   return {
     service: name,
     file: `${stem}.container`,
     unit: `${stem}.service`,
     content: unit.finish(`${stem}.service`),
     instances: (mode === "global" ? [""] : numbers).map((number) => `${stem}${number}.service`),
+    ...(autoscale && { autoscale }),
     mode,
     image,
     dependencies,

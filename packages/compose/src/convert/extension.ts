@@ -8,6 +8,7 @@ import type { UnitWriter } from "./unit-writer.js";
 /** A service's `x-flotilla` section. */
 export interface Extension {
   readonly ingress?: unknown;
+  readonly autoscale?: unknown;
   readonly machine?: string | undefined;
   readonly metadata: Mapping<readonly string[]>;
   readonly spread: readonly string[];
@@ -17,7 +18,7 @@ export interface Extension {
 /** Reports a problem at a key. */
 type Refuse = (path: KeyPath, message: string, hint?: string) => void;
 
-const KEYS = ["ingress", "machine", "metadata", "spread", "job"];
+const KEYS = ["ingress", "machine", "metadata", "spread", "job", "autoscale"];
 const INGRESS_OPTIONS = ["tls", "cert", "key", "strip", "shared"];
 
 /** Returns `value` if it is a mapping. Reports other values, and keys that are not in `known`. */
@@ -62,6 +63,7 @@ export function readExtension(service: Service, unit: UnitWriter): Extension {
   const metadata = readMapping(given["metadata"], undefined, ["x-flotilla", "metadata"], refuse);
   return {
     ingress: given["ingress"],
+    autoscale: given["autoscale"],
     machine,
     metadata: Object.fromEntries(
       Object.entries(metadata).map(([key, value]) => [key, texts(value, "metadata", key)]),

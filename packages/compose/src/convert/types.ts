@@ -55,6 +55,8 @@ export interface ConvertedService {
   readonly content: string;
   /** The units that must run: the template's instances, or the global unit. */
   readonly instances: readonly string[];
+  /** The bounds of `x-flotilla.autoscale`. `instances` is then only the initial count. */
+  readonly autoscale?: { readonly min: number; readonly max: number };
   /** A job runs to completion once. */
   readonly mode: "replicated" | "global" | "job";
   readonly image: ImagePlan;

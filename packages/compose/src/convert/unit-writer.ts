@@ -38,6 +38,12 @@ export class UnitWriter {
     if (!lines.some(({ text }) => text === `${name}=${value}`)) this.raw(key, value);
   }
 
+  /** Tells whether a key has been added. */
+  has(key: UnitKey): boolean {
+    const [section = "", name] = key.split(".");
+    return this.#sections.get(section)?.some(({ text }) => text.startsWith(`${name}=`)) ?? false;
+  }
+
   /** Adds a value of a key that takes no quotes, unless the value is undefined. */
   plain(key: UnitKey, value: string | number | undefined, from: KeyPath): void {
     if (value === undefined) return;

@@ -431,7 +431,7 @@ MachineOf Runs where this unit runs.
 X-Fleet.Conflicts Does not run on a machine with a unit that matches these globs.
 Replaces Evicts the matching unit from its machine and runs there.
 Global Runs on every machine.
-CPU CPU that the scheduler reserves, such as 250m or 2.
+CPU CPU that the scheduler reserves, such as 0.25 or 2.
 Memory Memory that the scheduler reserves.
 Tasks Number of tasks that the scheduler reserves.
 X-Fleet.Priority Scheduling priority. Units with lower priority are preempted first.
@@ -449,6 +449,13 @@ X-Flotilla.Secret A secret of the cluster that the unit receives: NAME[,type=cre
 X-Flotilla.Config A config file of the cluster that the unit receives, with the options of Secret=.
 X-Flotilla.Ingress Serves the unit on ports 80 and 443: HOST[/PATH] PORT [tls=auto|acme|internal|off] [cert=SECRET] [key=SECRET] [strip=yes].
 X-Flotilla.WaitFor Delays the start until another unit, on any machine, meets a condition: UNIT [started|healthy|completed] [optional].
+AutoscaleMin Smallest number of instances of an autoscaled template. Default: 1.
+AutoscaleMax Largest number of instances. It turns autoscaling on.
+AutoscaleCPU Target for the instances' average CPU use, in percent of CPU=, or else of CPUQuota=.
+AutoscaleMemory Target for the instances' average memory use, in percent of Memory=, or else of MemoryMax=.
+AutoscaleInterval Time between two samples of the load. Default: 15s.
+AutoscaleUpWindow How long the load must be high before instances are added. Default: 30s.
+AutoscaleDownWindow How long the load must be low before instances are removed. Default: 5min.
 X-Health.HTTP Liveness probe: PORT/PATH must return a status below 400, or the unit is restarted.
 X-Health.TCP Liveness probe: the port must accept connections, or the unit is restarted.
 X-Health.Exec Liveness probe: the command must succeed, or the unit is restarted.

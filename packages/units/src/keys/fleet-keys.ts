@@ -3,6 +3,7 @@ import { UnitsError } from "../errors.js";
 import { isValidUnitName } from "../names/unit-name.js";
 import { compilePattern } from "../values/path-match.js";
 import { parseInteger } from "../values/scalars.js";
+import { AUTOSCALE_KEYS } from "./autoscale-keys.js";
 import { ingressRules } from "./ingress-keys.js";
 import { machineNames } from "./machine-keys.js";
 import { oneOf, opaque, requiredBoolean } from "./scalar-types.js";
@@ -202,6 +203,7 @@ export const FLOTILLA_KEYS: KeyTable = {
   Config: { type: configUses },
   WaitFor: { type: startConditions },
   Ingress: { type: ingressRules },
+  ...AUTOSCALE_KEYS,
   ...PLACEMENT_KEYS,
 };
 

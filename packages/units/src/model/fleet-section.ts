@@ -17,6 +17,7 @@ import { configUses, secretUses } from "../keys/secret-keys.js";
 import { startConditions } from "../keys/wait-for-keys.js";
 import type { FleetSection, FlotillaSection } from "../types.js";
 import { pathMatch } from "../values/path-match.js";
+import { readAutoscale } from "./autoscale.js";
 import { readServiceConfig } from "./service-config.js";
 import type { Settings } from "./settings.js";
 
@@ -112,6 +113,7 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
   const configs = settings.list(configUses, "X-Flotilla", "Config");
   const ingress = settings.list(ingressRules, "X-Flotilla", "Ingress");
   const waitFor = settings.list(startConditions, "X-Flotilla", "WaitFor");
+  const autoscale = readAutoscale(settings);
   return {
     protocol: settings.last(protocol, "X-Flotilla", "Protocol") ?? "tcp",
     whenCutOff: settings.last(whenCutOff, "X-Flotilla", "WhenCutOff") ?? "keep",
@@ -124,5 +126,6 @@ export function readFlotillaSection(settings: Settings): FlotillaSection {
     ...(configs.length === 0 ? {} : { configs }),
     ...(ingress.length === 0 ? {} : { ingress }),
     ...(waitFor.length === 0 ? {} : { waitFor }),
+    ...(autoscale === undefined ? {} : { autoscale }),
   };
 }

@@ -14,6 +14,7 @@ import type {
   UnitModel,
   UnitName,
 } from "../types.js";
+import { checkAutoscale } from "./autoscale.js";
 import { checkFleetSection, readFleetSection, readFlotillaSection } from "./fleet-section.js";
 import type { MachineSize } from "./resource-sections.js";
 import { checkContainerService } from "./service-checks.js";
@@ -150,12 +151,14 @@ function check(name: string, file: UnitFile, options: LoadOptions): Checked {
   if (isContainer(parsed, files)) {
     const settings = new Settings(files, parsed, options.specifiers, containerTable());
     checkFleetSection(settings);
+    checkAutoscale(settings, parsed);
     checkContainerService(settings, options.machine ?? {});
     checkContainer(settings, parsed, files);
     return { settings, parsed, containerFiles: files, diagnostics: settings.sorted() };
   }
   const settings = new Settings(files, parsed, options.specifiers);
   checkFleetSection(settings);
+  checkAutoscale(settings, parsed);
   checkTypeSection(settings, parsed, options.machine ?? {});
   return { settings, parsed, diagnostics: settings.sorted() };
 }

@@ -65,7 +65,7 @@ async function restartUnit(name: string): Promise<void> {
 /** As `flotilla scale`: instances 1 to the amount run, and none with a higher number remains. */
 export function scaleAction(template: string, instances: readonly Unit[]): Action {
   const numberOf = (name: string): number => Number(/@(\d+)\.[a-z]+$/.exec(name)?.[1] ?? 0);
-  const known = new Map(instances.map((unit) => [unit.name, unit]));
+  const known = new Set(instances.map(({ name }) => name));
   return {
     verb: "Scale",
     subject: shortName(template),
@@ -76,32 +76,23 @@ export function scaleAction(template: string, instances: readonly Unit[]): Actio
       initial: instances.filter(({ name }) => numberOf(name) > 0).length,
       max: Math.max(INSTANCES_MAX, instances.length),
     },
-    async prepare(amount) {
-      const content = await contentOf(template, instances);
-      const units = Array.from({ length: amount }, (_, i) => template.replace("@.", `@${i + 1}.`))
-        .filter((name) => known.get(name)?.desired !== "launched")
-        .map((name) => ({
-          name,
-          desired: "launched" as const,
-          ...(!known.has(name) && { content }),
-        }));
-      const destroy = [...known.keys()]
-        .filter((name) => numberOf(name) > amount)
-        .sort((a, b) => numberOf(b) - numberOf(a));
+    async prepare(count) {
+      const parameters = { name: template };
+      const [content, { start, remove }] = await Promise.all([
+        contentOf(template, instances),
+        call("GET /flotilla/v1/units/:name/scale", { parameters, query: { count } }),
+      ]);
+      const units = start.map((name) => ({
+        name,
+        desired: "launched" as const,
+        ...(!known.has(name) && { content }),
+      }));
       return {
-        plan: { units, destroy },
+        plan: { units, destroy: remove },
         async apply() {
           // Without its template, a group that is scaled to zero would lose its unit file.
-          if (amount === 0 && (await findContent(template)) === undefined) {
-            const body = { content, desired: "inactive" } as const;
-            await call("PUT /flotilla/v1/units/:name", { parameters: { name: template }, body });
-          }
-          await inTurn(units, ({ name, ...body }) =>
-            call("PUT /flotilla/v1/units/:name", { parameters: { name }, body }),
-          );
-          await inTurn(destroy, (name) =>
-            call("DELETE /flotilla/v1/units/:name", { parameters: { name } }),
-          );
+          const body = { count, keepTemplate: true };
+          await call("PUT /flotilla/v1/units/:name/scale", { parameters, body });
         },
       };
     },

@@ -35,6 +35,10 @@ function describe(event: NumberedEvent): string {
       return `Machine is ${event.availability}`;
     case "rollout":
       return `Rollout ${event.phase}${event.reason ? `: ${event.reason}` : ""}`;
+    case "autoscale": {
+      const change = event.from === event.to ? "Stays at" : `Scaled from ${event.from} to`;
+      return `${change} ${event.to}: ${event.reason}`;
+    }
     case "engine":
       return event.machine ? "Became the scheduler's leader" : "The scheduler has no leader";
     default:

@@ -63,6 +63,12 @@ export function clusterEvent(
       const { phase, reason } = rollout;
       return { ...base, type: "rollout", unit: name, phase, reason };
     }
+    case "autoscalers": {
+      const decision = gone ? undefined : read("autoscaler")?.decisions[0];
+      if (decision === undefined) return undefined;
+      const { from, to, reason } = decision;
+      return { ...base, type: "autoscale", unit: name, kind: decision.kind, from, to, reason };
+    }
     default:
       return undefined;
   }

@@ -5,6 +5,7 @@ import { CliError } from "../../../errors.js";
 import { numberOption } from "../../../number-option.js";
 import { hostNames } from "../../../output/machine-names.js";
 import { spanOption } from "../../../span-option.js";
+import { autoscalersOf } from "../../autoscale/lookup.js";
 import { deployedServices } from "../deployed.js";
 import { removeServices } from "../down.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
@@ -13,6 +14,7 @@ import { printNotices } from "../notices.js";
 import { removeUnusedFiles, StoredFiles } from "../stored-files.js";
 import { seedVolume, volumeNames } from "../volumes.js";
 import { applyPlans, submitNew } from "./apply.js";
+import { withLiveCount } from "./autoscaled.js";
 import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js";
 import { digestOf, fetchImage, type ImageOptions, planImages } from "./images.js";
 import { planService, type ServicePlan } from "./plan.js";
@@ -42,12 +44,13 @@ export async function up(
   const timeoutMs = waitTimeout === undefined ? 0 : spanOption("--wait-timeout", waitTimeout);
   const loaded = await loadWithSelection(invocation, names);
   const project = scaled(loaded.project, options.scale ?? []);
-  const [stored, volumes, machines, images, snapshot] = await Promise.all([
+  const [stored, volumes, machines, images, snapshot, autoscalers] = await Promise.all([
     StoredFiles.open(api, project.name),
     volumeNames(api),
     api.machines(),
     api.images.list(),
     readSnapshot(api),
+    autoscalersOf(api),
   ]);
   const conversion = await convertProject(project, {
     files: localFiles,
@@ -55,9 +58,16 @@ export async function up(
     existingVolumes: volumes,
   });
   const isNamed = (service: string): boolean => names.length === 0 || names.includes(service);
-  const services = conversion.services.filter(({ service }) =>
+  const selected = conversion.services.filter(({ service }) =>
     options.deps ? loaded.selected.has(service) : isNamed(service),
   );
+  const servicesAt = ({ units }: Snapshot): ConvertedService[] =>
+    selected.map((service) => {
+      const isScaled = options.scale?.some((one) => one.startsWith(`${service.service}=`));
+      const asked = isScaled ? project.services[service.service]?.scale : undefined;
+      return withLiveCount(service, { units, autoscalers, asked });
+    });
+  let services = servicesAt(snapshot);
   const restarts = (service: string): boolean => options.forceRecreate === true && isNamed(service);
   const planAll = (now: Snapshot, known: readonly ImageInfo[]): Promise<ServicePlan[]> =>
     planServices(api, project.name, services, { snapshot: now, images: known, restarts });
@@ -95,6 +105,7 @@ export async function up(
   if (plan.images.length > 0) {
     for (const image of plan.images) await fetchImage(invocation, image, services, options);
     initial = await readSnapshot(api);
+    services = servicesAt(initial);
     plan = { ...plan, services: await planAll(initial, await api.images.list()) };
   }
   const poller = new ClusterPoller(api);

@@ -3,7 +3,7 @@ import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import { containerName, destroyUnits } from "../deployed.js";
+import { containerName, destroyUnits, replicaOf } from "../deployed.js";
 import { statesOf, statusOf } from "../status.js";
 import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller.js";
 import { lastLines } from "./last-lines.js";
@@ -107,8 +107,8 @@ export class ServiceRunner {
     const { unit, content, instances, update } = this.#service;
     const { atOnce, healthyMs, revert } = update;
     await this.#untilNoRollout();
-    const extra =
-      update.surge && !hasSurplus ? [unit.replace("@.", `@${instances.length + 1}.`)] : [];
+    const next = Math.max(0, ...instances.map((name) => replicaOf(name) ?? 0)) + 1;
+    const extra = update.surge && !hasSurplus ? [unit.replace("@.", `@${next}.`)] : [];
     try {
       for (const name of extra) await this.#api.put(name, { desired: "launched" });
       await this.#untilReady(extra);
@@ -202,6 +202,7 @@ export class ServiceRunner {
       for (const name of names) {
         const unit = units.find((one) => one.name === name);
         const container = containerName(service, name);
+        if (unit === undefined && this.#service.autoscale) continue;
         if (unit === undefined)
           throw new CliError(`cannot start ${service}: ${name} was destroyed`);
         const own = statesOf(unit, states);

@@ -21,6 +21,7 @@ import {
 import { href, route } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 import { NotFound } from "../not-found.js";
+import { AutoscaleNote } from "./autoscale.js";
 import { Endpoints } from "./endpoints.js";
 import { Placement } from "./placement.js";
 import { Revisions, RolloutNote, useRollout } from "./revisions.js";
@@ -36,6 +37,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
       <PageHead title={name} condition={summarize(instances)} subtitle="Compose project">
         <ActionButtons actions={lifecycleActions(name, instances)} />
       </PageHead>
+      <AutoscaleNote templates={members.map((unit) => unit.name).filter(isTemplate)} />
       <Tabs
         tabs={{
           Summary: (
@@ -82,6 +84,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
         <ActionButtons actions={actions} />
       </PageHead>
       {rollout.data?.info && <RolloutNote info={rollout.data.info} />}
+      {isGroup && <AutoscaleNote templates={[name]} />}
       <Tabs
         tabs={{
           Summary: isGroup ? (

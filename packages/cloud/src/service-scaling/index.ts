@@ -1,0 +1,3 @@
+export { decideService } from "./decide.js";
+export { TOLERANCE } from "./recommend.js";
+export type * from "./types.js";
