@@ -90,7 +90,7 @@ test("an attestation by the same key is not a signature", () => {
 });
 
 /** A registry with the referrers API, which Debian's lacks. It lists one referrer per page. */
-function registry() {
+function registry(referrersStatus = () => 200) {
   const base = "https://r.test/v2/web";
   const content = new Map([[DIGEST, manifest.bytes]]);
   const referrers = [];
@@ -100,6 +100,7 @@ function registry() {
     new HttpResponse(null, { status: code, headers: { location: `${base}/upload` } });
   const transport = mockTransport(
     http.get(`${base}/referrers/:digest`, ({ params, request }) => {
+      if (referrersStatus() !== 200) return status(referrersStatus());
       const page = Number(new URL(request.url).searchParams.get("page"));
       const all = referrers.filter(({ subject }) => subject.digest === params.digest);
       const headers = page + 1 < all.length ? { link: `<?page=${page + 1}>; rel="next"` } : {};
@@ -151,6 +152,14 @@ test("signatures add up, and a registry with the referrers API gets no fallback 
   await expect(uploadSignatures(repository, OTHER, [])).rejects.toMatchObject({
     code: "not-found",
   });
+});
+
+test("the fallback tag is read even if the referrers API is refused", async () => {
+  let status = 404;
+  const { repository, verdicts } = registry(() => status);
+  await uploadSignatures(repository, DIGEST, signaturesOf(DIGEST).slice(0, 1));
+  status = 403;
+  expect(await verdicts(DIGEST)).toEqual(["bundle valid", expect.stringContaining("403")]);
 });
 
 test.each([

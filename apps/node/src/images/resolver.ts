@@ -81,9 +81,10 @@ export class ImageResolver {
       return { ...Object.fromEntries(kept), ...(await this.#admit(unit, reference, pinned, pull)) };
     }
     try {
+      const began = performance.now();
       const { digest, platforms } = await this.#find(reference, parsed.digest, pull);
       checkPlatform(this.#options.view, reference, platforms);
-      const signature = await this.#admit(unit, reference, digest, pull);
+      const signature = await this.#admit(unit, reference, digest, pull, performance.now() - began);
       return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...signature };
     } catch (error) {
       if (!(error instanceof JobError)) throw error;
@@ -98,10 +99,11 @@ export class ImageResolver {
     reference: string,
     digest: string,
     pull: ContainerSection["pull"] | undefined,
+    spentMs = 0,
   ): Promise<Pins> {
     try {
-      const offline = pull === "never";
-      const isSigned = await this.#options.verifier?.admit({ reference, digest }, { offline });
+      const options = { offline: pull === "never", spentMs };
+      const isSigned = await this.#options.verifier?.admit({ reference, digest }, options);
       return isSigned ? { [SIGNATURE_PIN]: "required" } : {};
     } catch (error) {
       if (!(error instanceof JobError)) throw error;

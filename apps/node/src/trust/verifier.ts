@@ -60,16 +60,20 @@ export class Verifier {
 
   /**
    * Checks an image at deployment, and returns true if it needed a signature. If no stored one is
-   * valid, the registry is asked unless `offline` is set. Throws `untrusted`.
+   * valid, the registry is asked unless `offline` is set. `spentMs` is the time that the
+   * deployment has already waited for the registry. Throws `untrusted`.
    */
-  async admit(image: NamedDigest, { offline = false } = {}): Promise<boolean> {
+  async admit(image: NamedDigest, { offline = false, spentMs = 0 } = {}): Promise<boolean> {
     const { view, signatures } = this.#options;
     await signatures.catchUp();
     const policy = policyOf(view);
     let reason = await this.#problem(image, policy);
     if (reason !== undefined && !offline) {
       const id = `${image.reference} ${image.digest}`;
-      const signal = limited(new AbortController().signal, DEPLOYMENT_MS);
+      const signal = limited(
+        new AbortController().signal,
+        Math.max(1_000, DEPLOYMENT_MS - spentMs),
+      );
       const asking =
         this.#asking.get(id) ??
         this.#fetch(image, policy, { signal }).finally(() => this.#asking.delete(id));

@@ -57,7 +57,7 @@ export async function findSignatures(
   { tag, signal }: AbortOptions & { readonly tag?: string | undefined } = {},
 ): Promise<FoundSignatures> {
   const failures = new Set<string>();
-  const all = async (reads: Promise<Signature[]>[]): Promise<Signature[]> =>
+  const all = async <T>(reads: Promise<T[]>[]): Promise<T[]> =>
     (await Promise.allSettled(reads)).flatMap((read) => {
       if (read.status === "fulfilled") return read.value;
       failures.add(read.reason instanceof Error ? read.reason.message : String(read.reason));
@@ -82,12 +82,22 @@ export async function findSignatures(
     );
   }
 
+  /** Reads both places, because a proxy may refuse the referrers API that the signer lacked too. */
   async function bundles(subject: string): Promise<Signature[]> {
-    const pages = (await ifFound(source.getReferrers(subject, { signal }))) ?? [
-      (await ifFound(source.getManifest(referrersTag(subject), { signal })))?.bytes,
+    const fallback = source.getManifest(referrersTag(subject), { signal });
+    const indexes = [
+      fallback.then(({ bytes }) => [bytes]),
+      source.getReferrers(subject, { signal }),
     ];
-    const referrers = pages.flatMap((page) => (page ? listed(page, "manifests") : []));
-    return all(referrers.filter(mayBeSignature).slice(-SIGNATURES_MAX).map(bundle));
+    const referrers = await all(
+      indexes.map(
+        async (pages) => (await ifFound(pages))?.flatMap((page) => listed(page, "manifests")) ?? [],
+      ),
+    );
+    const distinct = new Map(
+      referrers.filter(mayBeSignature).map((entry) => [entry.digest, entry]),
+    );
+    return all([...distinct.values()].slice(-SIGNATURES_MAX).map(bundle));
   }
 
   async function bundle(referrer: Entry): Promise<Signature[]> {
