@@ -67,6 +67,7 @@ export interface UpdateSettings {
 
 /** How the machine finds its cluster. `options` are flags of flotillad, without the dashes. */
 export type PlannedCluster = { readonly options: Readonly<Record<string, string>> } & (
+  | { readonly type: "init" }
   | { readonly type: "token"; readonly token: string }
   | { readonly type: "discovery"; readonly url: string }
 );

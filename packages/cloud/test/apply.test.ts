@@ -137,6 +137,14 @@ flotilla: {join_token: ${TOKEN}}`);
   expect(host.commands).toEqual(units);
 });
 
+it("creates a cluster once", async () => {
+  const [root, host] = [scratch(), recorder()];
+  const plan = planOf("flotilla: {init: true, options: {name: n1}}");
+  expect(await applyPlan(plan, { root, host, live: true })).toEqual(["created a cluster"]);
+  expect(await applyPlan(plan, { root, host, live: true })).toEqual([]);
+  expect(host.commands).toEqual([`flotillad init --name=n1 --data-dir=${root}/var/lib/flotilla`]);
+});
+
 it.each([
   ["  - {path: /b, owner: nobody}", "the user nobody does not exist"],
   ["  - {path: /b, owner: 'root:none'}", "the group none does not exist"],

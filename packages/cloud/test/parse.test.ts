@@ -91,6 +91,7 @@ it.each([
     `flotilla: {join_token: ${TOKEN.slice(0, -4)}}`,
     "2:24 error flotilla.join_token: is incomplete",
   ],
+  [`flotilla: {init: true, join_token: ${TOKEN}}`, "2:18 error flotilla.init: cannot be combined"],
   ["flotilla: {join_token: }", "2:12 error flotilla.join_token: is required"],
   [`#${"a".repeat(2 ** 20)}`, "1:1 error the user data is larger than 1 MiB"],
 ])("reports problem %#", (yaml, expected) => {

@@ -49,11 +49,11 @@ function quote(word: string): string {
   return `"${word.replaceAll(/["\\]/g, "\\$&").replaceAll(/[%$]/g, "$&$&")}"`;
 }
 
-/** Runs `flotillad join`, unless this data directory has joined with the same token and options. */
+/** Runs `flotillad init` or `join`, unless that has succeeded here with the same token and options. */
 export async function joinCluster(target: Target, plan: Plan): Promise<void> {
   const { root, host, live, flotillad, changed } = target;
   const { cluster } = plan;
-  if (cluster?.type !== "token") return;
+  if (cluster === undefined || cluster.type === "discovery") return;
   const directory = cluster.options["data-dir"] ?? DATA_DIRECTORY;
   await once(target, `${directory}/cloud-config.joined`, cluster, async () => {
     const real = root.resolve(directory, true);
@@ -61,11 +61,12 @@ export async function joinCluster(target: Target, plan: Plan): Promise<void> {
     // In another root, flotillad must use neither this host's name, nor its systemd, nor its
     // user's contexts. It finds no systemd below the data directory.
     const offline = { ...(plan.hostname && { name: plan.hostname }), "system-root": real };
+    const command = cluster.type === "init" ? ["init"] : ["join", "-"];
     await host.run({
-      argv: [...flotillad, "join", "-", ...flagsOf(live ? options : { ...offline, ...options })],
-      input: cluster.token,
+      argv: [...flotillad, ...command, ...flagsOf(live ? options : { ...offline, ...options })],
+      ...(cluster.type === "token" && { input: cluster.token }),
       environment: live ? {} : { XDG_CONFIG_HOME: root.resolve("/root/.config", true) },
     });
-    changed("joined the cluster");
+    changed(cluster.type === "init" ? "created a cluster" : "joined the cluster");
   });
 }

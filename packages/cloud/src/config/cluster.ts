@@ -30,7 +30,7 @@ export function readCluster(
   privateIp: string | undefined,
   updateChannel: string | undefined,
 ): PlannedCluster | undefined {
-  const flotilla = sections.flotilla.keys(["join_token", "options"]);
+  const flotilla = sections.flotilla.keys(["init", "join_token", "options"]);
   const fleet = sections.fleet.keys(["metadata", "public_ip"], NO_EFFECT);
   const [etcd, etcd2] = [sections.etcd, sections.etcd2].map(
     (section) => section.keys(["discovery"], NO_EFFECT).discovery,
@@ -49,6 +49,14 @@ export function readCluster(
       .flat()
       .join();
   }
+  if (flotilla.init.flag()) {
+    if (flotilla.join_token.isSet) {
+      const hint = "only the first machine creates the cluster; the others join it";
+      return flotilla.init.error("cannot be combined with flotilla.join_token", hint);
+    }
+    if (discovery.isSet) discovery.warn("is ignored because flotilla.init is set");
+    return { type: "init", options };
+  }
   if (flotilla.join_token.isSet) {
     if (discovery.isSet) discovery.warn("is ignored because flotilla.join_token is set");
     const token = flotilla.join_token.text()?.replaceAll(/\s/g, "") ?? "";
@@ -57,7 +65,12 @@ export function readCluster(
     return flotilla.join_token.error("is incomplete or mistyped", hint);
   }
   if (discovery.isSet) return readDiscovery(discovery, options, privateIp);
-  if (sections.flotilla.isSet) return flotilla.join_token.error("is required");
+  if (sections.flotilla.isSet) {
+    return flotilla.join_token.error(
+      "is required",
+      "on the first machine, set flotilla.init: true",
+    );
+  }
   if (sections.fleet.isSet)
     sections.fleet.warn("the machine joins no cluster", "add flotilla.join_token");
   return undefined;
