@@ -1,4 +1,6 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
 
-export default defineConfig(esm({ index: "src/index.ts", channels: "src/channels/index.ts" }));
+export default defineConfig(
+  esm({ index: "src/index.ts", channels: "src/channels/index.ts", os: "src/os/index.ts" }),
+);

@@ -9,6 +9,7 @@ import { UpdateController } from "../controllers/updates/update-controller.js";
 import { Logins } from "../images/logins.js";
 import { PassLoop } from "../pass-loop.js";
 import type { Records } from "../state/records.js";
+import { bootedSlots } from "../updates/booted-slots.js";
 import { UPDATES_CAPABILITY } from "../updates/context.js";
 import { updateFindings } from "../updates/findings.js";
 import { launchedSlots, launcherPath } from "../updates/launcher.js";
@@ -23,7 +24,7 @@ const COLLECT_MS = 600_000;
 export async function openUpdates(given: FeatureContext): Promise<Feature> {
   const { view, directory, peers, member } = given;
   const context = { ...given, log: given.log.child({ part: "updates" }) };
-  const slots = launchedSlots(directory.path);
+  const slots = launchedSlots(directory.path) ?? (await bootedSlots(directory.path));
   const releases = new ReleaseStore(
     context,
     resolve(directory.path, "releases"),

@@ -11,7 +11,13 @@ export function launcherPath(dataDirectory: string): string {
 
 /** Whether this process runs from the self-contained archive. */
 export function isArchive(): boolean {
-  return archiveRoot() !== undefined;
+  return archiveRoot() !== undefined && !isOsImage();
+}
+
+/** Whether this process is part of the OS image, which has OS slots and needs no launcher. */
+export function isOsImage(): boolean {
+  const root = archiveRoot();
+  return root !== undefined && existsSync(join(root, "lib/flotilla/os"));
 }
 
 function archiveRoot(): string | undefined {
@@ -22,11 +28,11 @@ function archiveRoot(): string | undefined {
 
 /**
  * Sets up slots if this process runs from the self-contained archive. Returns the launcher's path,
- * or undefined for a checkout or an npm installation.
+ * or undefined for a checkout, an npm installation or the OS image.
  */
 export async function setUpSlots(dataDirectory: string): Promise<string | undefined> {
   const tree = archiveRoot();
-  if (tree === undefined) return undefined;
+  if (tree === undefined || isOsImage()) return undefined;
   const installed = { tree, version: VERSION, format: RECORD_FORMAT };
   return await installLauncher(resolve(dataDirectory, "update"), installed);
 }

@@ -64,7 +64,8 @@ export function standingOf(machine: KnownMachine, update: Update, view: ClusterV
   const target = update.restore ? update.restore[id] : releaseFor(report, update, view);
   if (target === undefined) {
     if (update.restore) return excluded("the update did not change it");
-    return excluded(`no release ${update.version} for ${report.architecture} is published`);
+    const release = report.kind === "os" ? "OS release" : "release";
+    return excluded(`no ${release} ${update.version} for ${report.architecture} is published`);
   }
   if (report.current.id === target.id && !isBusy(machine)) return { progress: "done", target };
   const rolledBack = report.failed[target.id];

@@ -13,7 +13,9 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { messageOf, UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
+import { replaceFile } from "../replace-file.js";
 import { syncPath } from "../sync-path.js";
+import { checkUsable, clearSlot, releaseIn } from "./slot-state.js";
 import type { SlotRelease, SlotStatus, Slots, TrialLimits } from "./slots.js";
 import { unpack } from "./unpack.js";
 
@@ -47,11 +49,11 @@ export class DirectorySlots implements Slots {
   async status(): Promise<SlotStatus> {
     const names = await fs.readdir(this.#path());
     const slot = await fs.readlink(this.#path("current"));
-    const current = await this.#releaseIn(slot);
+    const current = await releaseIn(this.#path(slot));
     if (current === undefined) {
       throw new UpdateError("io", `${this.#path(slot, "release.json")} is missing or damaged`);
     }
-    const passive = await this.#releaseIn(otherSlot(slot));
+    const passive = await releaseIn(this.#path(otherSlot(slot)));
     const failed: Record<string, string> = {};
     for (const name of names.filter((one) => one.startsWith("failed."))) {
       const id = name.slice("failed.".length);
@@ -74,7 +76,7 @@ export class DirectorySlots implements Slots {
     checkUsable(await this.status(), release);
     const slot = this.#path(otherSlot(this.#options.slot));
     try {
-      await clear(slot);
+      await clearSlot(slot);
       await fs.mkdir(join(slot, "tree"), { recursive: true });
       await unpack(payload, join(slot, "tree"), signal);
       await fs.access(join(slot, "tree", PROGRAM), constants.X_OK).catch(() => {
@@ -83,7 +85,7 @@ export class DirectorySlots implements Slots {
       await describe(slot, release);
     } catch (cause) {
       // On a full disk, this returns the space to the daemon.
-      await clear(slot).catch(() => undefined);
+      await clearSlot(slot).catch(() => undefined);
       if (UpdateError.is(cause)) throw cause;
       const message = `cannot install release ${release.version}: ${messageOf(cause)}`;
       throw new UpdateError("io", message, { cause });
@@ -132,14 +134,6 @@ export class DirectorySlots implements Slots {
     return name;
   }
 
-  async #releaseIn(slot: string): Promise<SlotRelease | undefined> {
-    try {
-      return JSON.parse(await fs.readFile(this.#path(slot, "release.json"), "utf8"));
-    } catch {
-      return undefined;
-    }
-  }
-
   #path(...names: string[]): string {
     return join(this.#options.directory, ...names);
   }
@@ -156,7 +150,7 @@ export async function installLauncher(
   await fs.mkdir(directory, { recursive: true });
   if (!(await fs.readdir(directory)).includes("current")) {
     const slot = join(directory, "a");
-    await clear(slot);
+    await clearSlot(slot);
     await fs.mkdir(slot);
     await fs.symlink(installed.tree, join(slot, "tree"));
     await describe(slot, { ...installed, id: INSTALLED });
@@ -164,38 +158,12 @@ export async function installLauncher(
   }
   const home = dirname(createRequire(import.meta.url).resolve("@flotilla/update/package.json"));
   const launcher = join(directory, "launcher");
-  await replace(launcher, await fs.readFile(join(home, "launcher/launcher"), "utf8"), 0o755);
+  await replaceFile(launcher, await fs.readFile(join(home, "launcher/launcher"), "utf8"), 0o755);
   return launcher;
 }
 
-function checkUsable(status: SlotStatus, { id, version }: SlotRelease): void {
-  if (status.isTrial || status.running !== "current") {
-    throw new UpdateError("busy", "another release is on trial");
-  }
-  const reason = status.failed[id];
-  if (reason === undefined) return;
-  throw new UpdateError("bad-release", `release ${version} was rolled back: ${reason}`);
-}
-
-/** Empties a slot. It stops counting as complete before any other file is removed. */
-async function clear(slot: string): Promise<void> {
-  const wasComplete = await fs.unlink(join(slot, "release.json")).then(
-    () => true,
-    (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? false : Promise.reject(error)),
-  );
-  if (wasComplete) await syncPath(slot);
-  await fs.rm(slot, { recursive: true, force: true });
-}
-
 function describe(slot: string, { id, version, format }: SlotRelease): Promise<void> {
-  return replace(join(slot, "release.json"), JSON.stringify({ id, version, format }), 0o644);
-}
-
-async function replace(path: string, text: string, mode: number): Promise<void> {
-  await fs.writeFile(`${path}.new`, text, { mode });
-  await syncPath(`${path}.new`);
-  await fs.rename(`${path}.new`, path);
-  await syncPath(dirname(path));
+  return replaceFile(join(slot, "release.json"), JSON.stringify({ id, version, format }));
 }
 
 function isTrial(name: string): boolean {

@@ -43,7 +43,7 @@ export interface Slots {
   readonly kind: string;
   status(): Promise<SlotStatus>;
   /**
-   * Replaces the passive slot's content. If the payload is invalid, the slot is left empty. Rejects
+   * Replaces the passive slot's content. After a failure, the slot is empty or unchanged. Rejects
    * with `bad-release` for a release that was rolled back here, and with `busy` during a trial.
    */
   stage(release: OpenRelease, options?: { readonly signal?: AbortSignal }): Promise<void>;

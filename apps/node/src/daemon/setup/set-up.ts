@@ -8,7 +8,7 @@ import { messageOf, NodeError } from "../../errors.js";
 import { Enrollment } from "../../pki/enrollment.js";
 import { readIfPresent } from "../../pki/files.js";
 import { type JoinToken, parseJoinToken } from "../../pki/join-token.js";
-import { isArchive, setUpSlots } from "../../updates/launcher.js";
+import { isArchive, isOsImage, setUpSlots } from "../../updates/launcher.js";
 import type { Environment, Invocation, SetupCommand } from "../arguments.js";
 import { enrolledConfig } from "../enrolled/enrolled-config.js";
 import { createCluster } from "./create-cluster.js";
@@ -85,7 +85,7 @@ export async function setUp(
   }
   const launcher = await setUpSlots(dataDirectory);
   const viaLauncher = launcher && [resolve(findProgram("perl", path) ?? ""), launcher];
-  if (launcher === undefined) summary = `${WITHOUT_SLOTS}\n${summary}`;
+  if (launcher === undefined && !isOsImage()) summary = `${WITHOUT_SLOTS}\n${summary}`;
   if (command.foreground) {
     const onUp = (): void => say(summary);
     if (!viaLauncher) return { dataDirectory, onUp };
