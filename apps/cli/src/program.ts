@@ -22,6 +22,7 @@ import { addMember } from "./commands/member.js";
 import { addMembership } from "./commands/membership/index.js";
 import { addNetwork } from "./commands/network.js";
 import { addPlan } from "./commands/plan.js";
+import { addPools } from "./commands/pool/index.js";
 import { addRaft } from "./commands/raft/index.js";
 import { addSecrets } from "./commands/secrets/index.js";
 import { addServiceConfig } from "./commands/service-config.js";
@@ -82,6 +83,7 @@ export function createProgram(environment: Environment): Command {
   addIngress(program, context);
   program.commandsGroup("Machines:");
   addMembership(program, context);
+  addPools(program, context, environment);
   addCloudConfig(program, context, environment);
   addDoctor(program, context);
   addUpdate(program, context);

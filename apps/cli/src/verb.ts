@@ -38,6 +38,7 @@ const LATER_VERBS = [
   "machine",
   "move",
   "network",
+  "pool",
   "run",
   "secret",
   "trust",

@@ -13,6 +13,7 @@ export type NodeErrorCode =
   | "unit-differs"
   | "volume-conflict"
   | "update-conflict"
+  | "pool-conflict"
   | "not-launched"
   | "forbidden-origin"
   | "unauthenticated"

@@ -7,7 +7,7 @@ const LAYERS = [
   ["daemon", "etcd"],
   ["api"],
   ["controllers"],
-  ["agent"],
+  ["agent", "pools"],
   ["images", "ingress", "network", "scaling", "secrets", "trust", "updates", "volumes"],
   ["state"],
   ["store", "pki", "config"],

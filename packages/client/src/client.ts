@@ -37,6 +37,7 @@ import { readJournal } from "./journal-stream.js";
 import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
+import { PoolClient } from "./pools.js";
 import { ScalingClient } from "./scaling.js";
 import { SecretClient } from "./secrets.js";
 import { TrustClient } from "./trust.js";
@@ -77,6 +78,8 @@ export class Client {
   readonly secrets: SecretClient;
   /** Volumes, and moves of units that stay with their data. */
   readonly volumes: VolumeClient;
+  /** Machine pools. */
+  readonly pools: PoolClient;
   /** Updates of Flotilla itself. */
   readonly updates: UpdateClient;
   readonly #connection: Connection;
@@ -89,6 +92,7 @@ export class Client {
     this.ingress = new IngressClient(this.#connection);
     this.scaling = new ScalingClient(this.#connection);
     this.volumes = new VolumeClient(this.#connection);
+    this.pools = new PoolClient(this.#connection);
     this.updates = new UpdateClient(this.#connection);
     this.secrets = new SecretClient(this.#connection);
   }

@@ -19,6 +19,7 @@ export type {
 export * from "./api/membership.js";
 export type * from "./api/network.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult } from "./api/plan.js";
+export * from "./api/pools.js";
 export type { MachineReport, Reports, UnitUsage } from "./api/reports.js";
 export type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
 export {
@@ -63,6 +64,7 @@ export * from "./ingress.js";
 export { readLines } from "./lines.js";
 export * from "./membership.js";
 export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
+export * from "./pools.js";
 export * from "./scaling.js";
 export * from "./secrets.js";
 export * from "./trust.js";

@@ -103,6 +103,10 @@ function what(event: ClusterEvent, on: SayMachine): string {
       return `rollout of ${event.unit} is ${event.phase}${event.reason ? `: ${event.reason}` : ""}`;
     case "autoscale":
       return `autoscaling of ${event.unit} ${decisionText(event)}`;
+    case "pool": {
+      const machine = event.machineName && `${event.machineName} is ${event.state}: `;
+      return `pool ${event.pool}: ${machine ?? ""}${event.reason}`;
+    }
     case "engine":
       return event.machine === undefined
         ? "the engine has no leader"

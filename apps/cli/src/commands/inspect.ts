@@ -158,6 +158,7 @@ async function explain(context: Context, arg: string): Promise<void> {
         : reasons.join("; ");
       return `  ${names[i]?.padEnd(width)}  ${verdict}`;
     });
+    for (const { pool, reason } of explanation.pools ?? []) lines.push(`Pool ${pool}: ${reason}`);
     const departures = (explanation.departures ?? []).map(
       ({ name, at, reason }) => `It left ${name} on ${longTime(at)} because ${reason}`,
     );

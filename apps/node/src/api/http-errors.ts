@@ -14,6 +14,7 @@ const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "machine-removed": 403,
   "volume-conflict": 409,
   "update-conflict": 409,
+  "pool-conflict": 409,
   "not-launched": 409,
   "forbidden-origin": 403,
   unauthenticated: 401,

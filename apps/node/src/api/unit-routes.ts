@@ -11,6 +11,7 @@ import {
 } from "@flotilla/units";
 import * as v from "valibot";
 import { messageOf, NodeError } from "../errors.js";
+import { explainPools } from "../pools/explain.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";
@@ -169,6 +170,7 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
   const placement = options.view.schedule.get(name)?.value;
   const reasons = options.planner.current().explain(name);
   const stays = whyItStays(name, options.view, options.models);
+  const pools = info.unplaced ? explainPools(name, options.view, options.planner) : [];
   const explanation: Explanation = {
     unit: name,
     global: info.global,
@@ -186,6 +188,7 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
       load,
     })),
     ...(stays !== undefined && { stays }),
+    ...(pools.length > 0 && { pools }),
     departures: departuresOf(options.view, name),
   };
   sendJson(response, 200, explanation);

@@ -38,6 +38,7 @@ import { openIngress } from "./ingress.js";
 import { openMembership } from "./membership.js";
 import { openNetwork } from "./network.js";
 import { openOperations } from "./operations.js";
+import { openPools } from "./pools.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
 import { openScaling } from "./scaling.js";
 import { openSecrets } from "./secrets.js";
@@ -128,6 +129,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     openContainerNames,
     openIngress,
     openUpdates,
+    openPools,
     openScaling,
   ]) {
     const feature = await open({ ...known, directory, member: store, peers });

@@ -30,6 +30,8 @@ export interface JoinTokenRecord {
   /** Milliseconds since the epoch. */
   readonly createdAt: number;
   readonly expiresAt: number;
+  /** The token admits one machine only, which gets this name. */
+  readonly poolMachine?: string;
 }
 
 /** Validates a {@link JoinTokenRecord}. */
@@ -38,6 +40,7 @@ export const JoinTokenRecordSchema: v.GenericSchema<unknown, JoinTokenRecord> = 
   hash: v.pipe(v.string(), v.length(64)),
   createdAt: v.number(),
   expiresAt: v.number(),
+  poolMachine: v.exactOptional(v.string()),
 });
 
 /** Creates a token: its text for the user, and its record for the store. */

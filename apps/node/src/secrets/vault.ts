@@ -123,6 +123,12 @@ export class Vault {
       await view.refresh();
       const known = view.records[kind].get(name);
       if (known === undefined) throw unknownSecret(kind, name);
+      const [pool] = [...view.records.pool].find(([, { value }]) => value.secret === name) ?? [];
+      if (kind === "secret" && pool !== undefined) {
+        throw new NodeError("pool-conflict", `cannot remove secret ${name}: used by pool ${pool}`, {
+          hint: `flotilla pool rm ${pool} removes both`,
+        });
+      }
       refuseInUse(`${kind} ${name}`, usesOf(view).get(reference) ?? [], force);
       const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));
       const result = await store.txn({

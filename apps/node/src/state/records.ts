@@ -7,6 +7,7 @@ import { INGRESS_KINDS } from "./kinds/ingress.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { NETWORK_KINDS } from "./kinds/network.js";
+import { POOL_KINDS } from "./kinds/pools.js";
 import { SECRET_KINDS } from "./kinds/secrets.js";
 import { TRUST_KINDS } from "./kinds/trust.js";
 import { UPDATE_KINDS } from "./kinds/updates.js";
@@ -22,6 +23,7 @@ type Kinds = typeof CORE_KINDS &
   typeof INGRESS_KINDS &
   typeof MEMBERSHIP_KINDS &
   typeof NETWORK_KINDS &
+  typeof POOL_KINDS &
   typeof SECRET_KINDS &
   typeof TRUST_KINDS &
   typeof UPDATE_KINDS &
@@ -36,6 +38,7 @@ export const RECORD_KINDS: Kinds = {
   ...INGRESS_KINDS,
   ...MEMBERSHIP_KINDS,
   ...NETWORK_KINDS,
+  ...POOL_KINDS,
   ...SECRET_KINDS,
   ...TRUST_KINDS,
   ...UPDATE_KINDS,

@@ -1,4 +1,5 @@
 import type { Availability } from "./machines.js";
+import type { PoolMachineState } from "./pools.js";
 import type { RolloutInfo } from "./rollouts.js";
 import type { AutoscaleDecision } from "./scaling.js";
 import type { DesiredState } from "./units.js";
@@ -84,6 +85,16 @@ export interface AutoscaleEvent extends EventBase, Omit<AutoscaleDecision, "at">
   readonly unit: string;
 }
 
+/** A machine pool changed, made a decision about a machine, or has a problem. */
+export interface PoolEvent extends EventBase {
+  readonly type: "pool";
+  readonly pool: string;
+  readonly reason: string;
+  /** The machine that the decision is about, and its new state. */
+  readonly machineName?: string;
+  readonly state?: PoolMachineState | "gone";
+}
+
 /** The engine has a new leader, or none. */
 export interface EngineEvent extends EventBase {
   readonly type: "engine";
@@ -109,6 +120,7 @@ export type ClusterEvent =
   | AvailabilityEvent
   | RolloutEvent
   | AutoscaleEvent
+  | PoolEvent
   | EngineEvent
   | ReadyEvent;
 

@@ -14,6 +14,7 @@ import type {
 import type { MembershipRoutes } from "./membership.js";
 import type { NetworkRoutes } from "./network.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
+import type { PoolRoutes } from "./pools.js";
 import type { Reports } from "./reports.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
 import type { ScalingRoutes } from "./scaling.js";
@@ -71,6 +72,7 @@ export interface Routes
     MembershipRoutes,
     NetworkRoutes,
     ScalingRoutes,
+    PoolRoutes,
     SecretRoutes,
     UpdateRoutes,
     VolumeRoutes {

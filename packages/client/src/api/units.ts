@@ -163,6 +163,8 @@ export interface Explanation {
     /** The number of units on the machine, including global units. */
     readonly load: number;
   }[];
+  /** For a waiting unit: what each machine pool does about it. */
+  readonly pools?: readonly { readonly pool: string; readonly reason: string }[];
   /** The last five machines that the unit has left, newest first. Absent on older nodes. */
   readonly departures?: readonly Departure[];
 }

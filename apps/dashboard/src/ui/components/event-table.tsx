@@ -39,6 +39,10 @@ function describe(event: NumberedEvent): string {
       const change = event.from === event.to ? "Stays at" : `Scaled from ${event.from} to`;
       return `${change} ${event.to}: ${event.reason}`;
     }
+    case "pool": {
+      const machine = event.machineName && `${event.machineName} is ${event.state}: `;
+      return `Pool ${event.pool}: ${machine ?? ""}${event.reason}`;
+    }
     case "engine":
       return event.machine ? "Became the scheduler's leader" : "The scheduler has no leader";
     default:

@@ -2,6 +2,7 @@ import type { ClusterEvent, EventBase } from "@flotilla/client";
 import type { WatchEvent } from "@flotilla/kv";
 import { type RegistryKeys, splitKey } from "../../state/keys.js";
 import { decodeRecord, type Records, type StateRecord } from "../../state/records.js";
+import { poolEvent } from "./pool-event.js";
 
 /** What a change of the registry means to people; undefined for what tells them nothing. */
 export function clusterEvent(
@@ -68,6 +69,12 @@ export function clusterEvent(
       if (decision === undefined) return undefined;
       const { from, to, reason } = decision;
       return { ...base, type: "autoscale", unit: name, kind: decision.kind, from, to, reason };
+    }
+    case "pools":
+    case "pool-status":
+    case "pool-machines": {
+      const details = poolEvent(kind, name, { type, kv, prevKv });
+      return details && { ...base, type: "pool", ...details };
     }
     default:
       return undefined;

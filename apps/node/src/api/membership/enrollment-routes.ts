@@ -1,12 +1,12 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
-import type { JoinRole } from "@flotilla/client";
 import { isLoopback } from "../../address.js";
 import {
   checkAddresses,
   checkMachineId,
   checkPromotion,
+  checkTokenUnused,
   machineRemoved,
   roleForToken,
   uniqueName,
@@ -15,7 +15,7 @@ import { storeRoleOf } from "../../controllers/membership/seats.js";
 import { NodeError } from "../../errors.js";
 import { type Authority, issueCertificate, parsePublicKey } from "../../pki/authority.js";
 import { keyFingerprint } from "../../pki/fingerprint.js";
-import { isSecretOf } from "../../pki/join-token.js";
+import { isSecretOf, type JoinTokenRecord } from "../../pki/join-token.js";
 import {
   CA_ROUTE,
   CHECK_IN_ROUTE,
@@ -70,7 +70,7 @@ export function enrollmentRoutes(router: Router, context: MembershipContext): vo
 async function join(context: MembershipContext, { request, signal }: Call): Promise<JoinResponse> {
   const body = checked(JoinRequestSchema, await readSmallJson(request));
   const authority = await context.authority();
-  const granted = await roleOfToken(context, body, signal);
+  const { role: granted, poolMachine } = await validToken(context, body, signal);
   const { machineId: id, addresses } = body;
   const publicKey = parsePublicKey(body.publicKey);
   const fingerprint = keyFingerprint(publicKey);
@@ -88,16 +88,18 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
         },
       );
     }
+    checkTokenUnused(members, poolMachine);
     checkMachineId(members, id);
     checkAddresses(members, id, addresses, isSourceOf(request));
     const now = Date.now();
     const seats = await listSeats(context, members, { signal });
     const record: MemberRecord = {
-      name: uniqueName(members, body.name, body.mayRename),
+      name: uniqueName(members, poolMachine ?? body.name, body.mayRename && !poolMachine),
       role: roleForToken(granted, { members, seats, now }),
       keyFingerprint: fingerprint,
       ...addresses,
       joinedAt: now,
+      ...(poolMachine !== undefined && { poolMachine }),
     };
     if (record.role === "manager") checkPromotion(members, record);
     return record;
@@ -123,11 +125,11 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
   };
 }
 
-async function roleOfToken(
+async function validToken(
   { store, keys }: MembershipContext,
   { tokenId, secret }: JoinRequest,
   signal: AbortSignal,
-): Promise<JoinRole> {
+): Promise<JoinTokenRecord> {
   const stored = await store.get(joinTokenKey(keys, tokenId), { signal });
   const token = stored === null ? undefined : decodeJoinToken(stored.value);
   const hint = "create a new one on a manager: flotilla machine token";
@@ -136,7 +138,7 @@ async function roleOfToken(
       hint,
     });
   }
-  if (Date.now() < token.expiresAt) return token.role;
+  if (Date.now() < token.expiresAt) return token;
   const message = `the join token expired at ${new Date(token.expiresAt).toISOString()}`;
   throw new NodeError("unauthenticated", message, { hint });
 }

@@ -27,6 +27,15 @@ export function roleForToken(
   return counted.length < DEFAULT_MANAGERS && managers.length < MANAGERS_MAX ? "manager" : "worker";
 }
 
+/** Throws `unauthenticated` if the single-use token of a pool's machine has been used. */
+export function checkTokenUnused(members: Members, poolMachine: string | undefined): void {
+  if (poolMachine === undefined) return;
+  if (![...members.values()].some((each) => each.poolMachine === poolMachine)) return;
+  throw new NodeError("unauthenticated", `the join token was already used by ${poolMachine}`, {
+    hint: "create a new one on a manager: flotilla machine token",
+  });
+}
+
 /** Throws `membership-conflict` if an ID begins like another. DNS records are keyed by that part. */
 export function checkMachineId(members: Members, id: string): void {
   const prefix = id.slice(0, 8);

@@ -56,6 +56,8 @@ const schemas = {
     availability: v.exactOptional(AvailabilitySchema),
     /** While it is drained: how many units may be on their way. */
     atOnce: v.exactOptional(v.number()),
+    /** False stops all of its units, global ones too, as its own shutdown would. */
+    schedulable: v.exactOptional(v.literal(false)),
   }),
   rollout: fields({
     /** SHA-1 of the unit file that all units are to have. */

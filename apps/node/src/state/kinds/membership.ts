@@ -23,6 +23,10 @@ const schemas = {
     clientUrl: v.string(),
     /** Milliseconds since the epoch. */
     joinedAt: v.number(),
+    /** The name of the pool's machine whose single-use token it joined with. */
+    poolMachine: v.exactOptional(v.string()),
+    /** When its pool locked it out, in milliseconds since the epoch. */
+    removedAt: v.exactOptional(v.number()),
   }),
   /** A certificate issued to a person or program, by the fingerprint of its key. */
   client: fields({

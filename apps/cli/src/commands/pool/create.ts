@@ -1,0 +1,89 @@
+import type { PutPool } from "@flotilla/client";
+import { CloudError, readSource } from "@flotilla/cloud";
+import { ProviderError } from "@flotilla/cloud/providers";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import type { Environment } from "../../global-options.js";
+import { numberOption } from "../../number-option.js";
+import { spanOption } from "../../span-option.js";
+import { limitsText } from "./actions.js";
+import { type Flags, PROVIDERS } from "./providers.js";
+
+/** The options of `flotilla pool create`, and those of its providers. */
+export type CreateFlags = Flags & {
+  readonly provider: string;
+  readonly min: string;
+  readonly max?: string;
+  readonly metadata?: string;
+  readonly sshKeys?: string;
+  readonly archiveUrl?: string;
+  readonly archiveSha256?: string;
+  readonly addDelay: string;
+  readonly idleTime: string;
+  readonly joinTimeout: string;
+  readonly downTimeout: string;
+  readonly replace?: boolean;
+};
+
+export async function createPool(
+  { api, output }: Context,
+  name: string,
+  flags: CreateFlags,
+  environment: Environment,
+): Promise<void> {
+  const request = await requestOf(flags, environment).catch((cause: unknown) => {
+    if (!CloudError.is(cause) && !ProviderError.is(cause)) throw cause;
+    throw new CliError(cause.message, { hint: cause.hint, cause });
+  });
+  await output.show(
+    await api.pools.create(name, request),
+    (pool) => `Pool ${name} scales to ${limitsText(pool)}; see flotilla pool ls ${name}\n`,
+  );
+}
+
+async function requestOf(flags: CreateFlags, environment: Environment): Promise<PutPool> {
+  const { provider, archiveUrl: url, archiveSha256: sha256 } = flags;
+  refuseOtherProviders(flags);
+  if ((url === undefined) !== (sha256 === undefined)) {
+    throw new CliError("--archive-url and --archive-sha256 go together", { exitCode: 2 });
+  }
+  const min = numberOption("--min", flags.min);
+  return {
+    provider,
+    min,
+    max: flags.max === undefined ? Math.max(min, 1) : numberOption("--max", flags.max),
+    metadata: labelsOf(flags.metadata ?? ""),
+    ...(url !== undefined && sha256 !== undefined && { archive: { url, sha256 } }),
+    addDelayMs: spanOption("--add-delay", flags.addDelay),
+    idleMs: spanOption("--idle-time", flags.idleTime),
+    joinTimeoutMs: spanOption("--join-timeout", flags.joinTimeout),
+    downTimeoutMs: spanOption("--down-timeout", flags.downTimeout),
+    replace: flags.replace === true,
+    sshKeys: flags.sshKeys === undefined ? [] : await keysOf(flags.sshKeys),
+    ...(await PROVIDERS[flags.provider]?.read(flags, environment)),
+  };
+}
+
+function refuseOtherProviders(flags: CreateFlags): void {
+  for (const [name, { options }] of Object.entries(PROVIDERS)) {
+    const stray = options().find((option) => flags[option.attributeName()] !== undefined);
+    if (name === flags.provider || stray === undefined) continue;
+    throw new CliError(`${stray.long} needs --provider ${name}`, { exitCode: 2 });
+  }
+}
+
+function labelsOf(text: string): Record<string, string> {
+  const pairs = text.split(",").flatMap((part) => {
+    const pair = part.split("=").map((each) => each.trim());
+    if (pair.length === 2) return [pair];
+    if (part.trim() === "") return [];
+    throw new CliError(`--metadata: "${part}" is not KEY=VALUE`, { exitCode: 2 });
+  });
+  return Object.fromEntries(pairs);
+}
+
+async function keysOf(path: string): Promise<string[]> {
+  const text = new TextDecoder().decode((await readSource({ type: "file", path })).content);
+  const lines = text.split("\n").map((line) => line.trim());
+  return lines.filter((line) => line !== "" && !line.startsWith("#"));
+}
