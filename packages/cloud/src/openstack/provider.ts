@@ -6,7 +6,7 @@ import { listAll } from "./api/pages.js";
 import { decode } from "./api/responses.js";
 import { Session } from "./api/session.js";
 import { parseCredentials } from "./credentials.js";
-import { checkNames, type Resources, resolveResources } from "./resources.js";
+import { checkUnresolved, type Resources, resolveResources } from "./resources.js";
 import { isGone, NOVA_SERVER, type NovaServer, tagsOf, toMetadata, toServer } from "./servers.js";
 import { type OpenStackSettings, parseSettings } from "./settings.js";
 
@@ -59,7 +59,7 @@ export function createOpenStackProvider(options: OpenStackOptions): Provider {
   return {
     async check({ signal } = {}) {
       const { size } = await resolveResources(session, settings, signal);
-      await checkNames(session, settings, signal);
+      await checkUnresolved(session, settings, signal);
       return size;
     },
 

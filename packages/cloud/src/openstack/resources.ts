@@ -9,6 +9,11 @@ const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const NAMED = v.object({ id: v.string(), name: v.nullish(v.string()) });
 const FLAVOR = v.object({ ...NAMED.entries, vcpus: v.number(), ram: v.number() });
 const IMAGE = v.object({ ...NAMED.entries, status: v.string() });
+const NETWORK = v.object({
+  ...NAMED.entries,
+  shared: v.nullish(v.boolean()),
+  project_id: v.nullish(v.string()),
+});
 const ZONES = v.object({ availabilityZoneInfo: v.array(v.object({ zoneName: v.string() })) });
 
 /** The IDs that a pool's settings refer to at present. */
@@ -104,12 +109,13 @@ export async function resolveResources(
   return { flavorId: flavor.id, size, imageId: image.id, networkIds, securityGroupIds };
 }
 
-/** Checks the settings that Nova takes by name, and would refuse only at the first create. */
-export async function checkNames(
+/** Checks the settings that need no lookup, and that Nova would refuse only at the first create. */
+export async function checkUnresolved(
   session: Session,
-  { keyName, availabilityZone }: OpenStackSettings,
+  { keyName, availabilityZone, networks = [] }: OpenStackSettings,
   signal: AbortSignal | undefined,
 ): Promise<void> {
+  if (networks.length === 0) await checkDefaultNetwork(session, signal);
   const nova = { service: "compute", signal } as const;
   if (keyName !== undefined) {
     const path = `/os-keypairs/${encodeURIComponent(keyName)}`;
@@ -126,6 +132,23 @@ export async function checkNames(
       throw unknown("availability zone", availabilityZone);
     }
   }
+}
+
+/** Without a setting, Nova chooses among the project's own networks and the shared ones. */
+async function checkDefaultNetwork(
+  session: Session,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const projectId = await session.projectId(signal);
+  const collection = { action: "list networks", path: "/networks", key: "networks", signal };
+  const visible = await listAll(session, { ...collection, service: "network" }, NETWORK);
+  const usable = visible.filter(({ shared, project_id }) => shared || project_id === projectId);
+  if (usable.length === 1) return;
+  const names = session.clean(visible.map(({ id, name }) => name || id).join(", "));
+  const count = usable.length === 0 ? "no network" : "several networks";
+  throw new ProviderError("invalid", `the project has ${count}`, {
+    hint: names ? `choose with --network: ${names}` : "create one with: openstack network create",
+  });
 }
 
 function unknown(kind: string, wanted: string): ProviderError {

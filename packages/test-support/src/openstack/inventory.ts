@@ -62,6 +62,9 @@ export class Inventory {
     }
     if (/^\/compute\/v2.1\/flavors\/[^/]+\/os-extra_specs$/.test(path))
       return ok({ extra_specs: {} });
+    // Nova and the openstack client ask for these.
+    if (path === "/image/v2/schemas/image") return ok({ name: "image", properties: {} });
+    if (path.startsWith("/network/v2.0/quotas/")) return ok({ quota: { port: -1 } });
     if (path === "/network/v2.0/ports") return ok({ ports: [] });
     if (path === "/network/v2.0/extensions") return ok({ extensions: [] });
     const keyPairs = this.keyPairs.map((name) => ({ id: name, name }));
@@ -89,7 +92,7 @@ function filter(items: readonly Resource[], { searchParams }: URL): Resource[] {
   return items.filter(
     (item) =>
       item["os_hidden"] !== true &&
-      ["id", "name", "status", "project_id"].every(
+      ["id", "name", "status", "project_id", "tenant_id"].every(
         (key) => !searchParams.has(key) || searchParams.getAll(key).includes(String(item[key])),
       ),
   );
