@@ -22,7 +22,7 @@ export interface OpenStackOptions {
   readonly settings: unknown;
   /** The result of `loadOpenStackCredentials`. */
   readonly credentials: string;
-  /** The limit for each HTTP request. Default: 60,000. */
+  /** The limit for each HTTP request. Default: 45,000. */
   readonly timeoutMs?: number | undefined;
   /** A clock in milliseconds, for the token's expiry. Default: `Date.now`. */
   readonly now?: (() => number) | undefined;
@@ -33,7 +33,7 @@ export interface OpenStackOptions {
  * calls. Throws `invalid` if the settings or credentials are malformed.
  */
 export function createOpenStackProvider(options: OpenStackOptions): Provider {
-  const { timeoutMs = 60_000, now = Date.now } = options;
+  const { timeoutMs = 45_000, now = Date.now } = options;
   const settings = parseSettings(options.settings);
   const credentials = parseCredentials(options.credentials);
   const session = new Session(credentials, createSender(credentials.tls, timeoutMs), now);

@@ -174,7 +174,9 @@ describe("clouds.yaml", () => {
   });
 
   test.each([
-    ["", /no OpenStack credentials found/],
+    ["", /clouds.yaml defines no cloud/],
+    [CLOUDS.replace(": alice", ":\u00a0alice"), /:5:1: invalid YAML: .* no-break space/],
+    [`\`\`\`yaml\n${CLOUDS}`, /:1:1: invalid YAML: .* code fence/],
     ["clouds: prod", /clouds must be a mapping/],
     ["cloud: {}", /defines no cloud/],
     [`${CLOUDS}    cacert: clouds.yaml`, /cacert: clouds.yaml does not contain valid PEM/],

@@ -63,7 +63,10 @@ export class Inventory {
     if (/^\/compute\/v2.1\/flavors\/[^/]+\/os-extra_specs$/.test(path))
       return ok({ extra_specs: {} });
     // Nova and the openstack client ask for these.
-    if (path === "/image/v2/schemas/image") return ok({ name: "image", properties: {} });
+    if (path === "/image/v2/schemas/image") {
+      const fields = Object.keys(this.images[0] ?? {}).map((name) => [name, {}]);
+      return ok({ name: "image", properties: Object.fromEntries(fields) });
+    }
     if (path.startsWith("/network/v2.0/quotas/")) return ok({ quota: { port: -1 } });
     if (path === "/network/v2.0/ports") return ok({ ports: [] });
     if (path === "/network/v2.0/extensions") return ok({ extensions: [] });

@@ -49,7 +49,7 @@ export async function readConfigFile(
         .flatMap((stem) => [`${stem}.yaml`, `${stem}.yml`, `${stem}.json`])
         .find((path) => existsSync(path));
   if (file === undefined) return undefined;
-  return toSection(file, [], parseYaml(file, await readText(file)));
+  return toSection(file, [], parseYaml(file, await readText(file)) ?? new Map());
 }
 
 /** Reads a text file of at most 1 MiB, with LF line ends and without a BOM. */
@@ -99,10 +99,13 @@ function parseYaml(file: string, text: string): unknown {
       "indent with spaces, and put values that contain punctuation in single quotes",
     );
   };
+  // These come with text that is copied from a web page.
+  const oddSpace = /^ *([\w-]+:)?\u00a0/m.exec(text);
+  if (oddSpace) fail(oddSpace.index, "the line contains a no-break space");
+  const fence = /^```/m.exec(text);
+  if (fence) fail(fence.index, "the line is a Markdown code fence");
   const [problem] = [...document.errors, ...document.warnings];
   if (problem) fail(problem.pos[0], problem.code.toLowerCase().replaceAll("_", " "));
-  const oddIndent = /^ *\u00a0/m.exec(text);
-  if (oddIndent) fail(oddIndent.index, "the line is indented with a no-break space");
   visit(document, {
     Alias(_, alias) {
       if (alias.resolve(document) === undefined) fail(alias.range?.[0] ?? 0, "unknown alias");
