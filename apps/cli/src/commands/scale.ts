@@ -49,6 +49,7 @@ export async function scale(
   }
   // The route would create an instance whose local file was refused from the template instead.
   if (!hasRoute || hasFailed) return destroy(context, surplus, options);
+  if (startsHere && surplus.length === 0) return;
   const { start, remove } = await context.api.scaling.scale(template, { count: Number(count) });
   if (start.length > 0) await reportLaunches(context, start, options);
   await reportRemovals(context, remove, options);

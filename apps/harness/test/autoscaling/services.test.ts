@@ -12,6 +12,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { attachmentOf, enterOf, fetchFrom } from "../network/containers.js";
 
 const WORK = "i=0; while [ $i -lt 5000 ]; do i=$((i+1)); done; printf '\\r\\n'; hostname";
 const SERVER = `mkdir -p /www/cgi-bin; cd /www; hostname >index.html
@@ -31,6 +32,20 @@ const WEB = {
   },
 };
 
+const CLIENT = { image: BUSYBOX, command: ["sleep", "1000"], healthcheck: { test: "true" } };
+
+/** Starts a client. The result stops it and returns its answers. */
+function startLoad([enter, ...args]: readonly string[], busyFile: string, url: string) {
+  const script = join(import.meta.dirname, "load.mjs");
+  const load = spawn(enter, [...args, process.execPath, script, busyFile, url]);
+  onTestFinished(() => void load.stdin.end());
+  const answers = text(load.stdout);
+  return async () => {
+    load.stdin.end();
+    return (await answers).trim().split("\n");
+  };
+}
+
 describe.runIf(canRunNetworkCluster && canRunIngress)("service autoscaling", () => {
   let cluster: NetworkCluster;
   beforeAll(async () => {
@@ -41,40 +56,52 @@ describe.runIf(canRunNetworkCluster && canRunIngress)("service autoscaling", () 
 
   const running = (count: number) =>
     waitFor(`${count} instances`, async () => {
-      const states = (await cluster.api.states()).filter(({ name }) => name.startsWith("shop-"));
+      const states = (await cluster.api.states()).filter(({ name }) => name.startsWith("shop-web"));
       return states.length === count && states.every(({ health }) => health === "healthy");
     });
 
   it("follows a rising and falling load without a failed request", async () => {
-    const model = JSON.stringify({ name: "shop", services: { web: WEB } }).replaceAll("$", "$$$$");
+    const model = JSON.stringify({
+      name: "shop",
+      services: { web: WEB, client: CLIENT },
+    }).replaceAll("$", "$$$$");
     const file = join(writeFiles(cluster.root, { "compose.yaml": model }), "compose.yaml");
     await cluster.ok("compose", "-f", file, "up");
-    const urls = cluster.machines.map(({ ip }) => `http://${ip}/`);
-    for (const url of urls) {
-      const curl = ["curl", "-f", "--noproxy", "*", "-H", "Host: shop.example.com", url];
-      await waitFor(url, async () => (await cluster.onClient(...curl)).code === 0);
-    }
+    const proxy = `http://${cluster.machines[0].ip}/`;
+    const curl = ["curl", "-f", "--noproxy", "*", "-H", "Host: shop.example.com", proxy];
+    await waitFor("ingress", async () => (await cluster.onClient(...curl)).code === 0);
+    const machine = await cluster.machineOf("shop-client@1.service");
+    const { address } = await attachmentOf(machine, "shop-client@1");
+    const service = await waitFor("the service address", async () => {
+      const { services } = await machine.api.network();
+      const web = services.find(({ name }) => name === "web");
+      return web && (await fetchFrom(machine, address, web.address)) !== "refused" && web;
+    });
 
     const busy = join(cluster.root, "busy");
     writeFileSync(busy, "");
-    const [enter, ...args] = [...cluster.client.enter, process.execPath];
-    const load = spawn(enter, [...args, join(import.meta.dirname, "load.mjs"), busy, ...urls]);
-    onTestFinished(() => void load.stdin.end());
-    const answers = text(load.stdout);
+    const loads = [
+      startLoad(cluster.client.enter, busy, proxy),
+      startLoad(
+        [...machine.enter, ...enterOf(machine, address)],
+        busy,
+        `http://${service.address}/`,
+      ),
+    ];
     await running(2);
     await waitFor("metrics from both machines", async () => {
       const [{ status }] = await cluster.api.scaling.autoscalers();
       return /^CPU is at \d+%, target 50%, but the maximum is 2$/.test(status.reason);
     });
     const again = JSON.parse(await cluster.ok("compose", "-f", file, "up", "--dry-run", "-ojson"));
-    expect(again.services).toMatchObject([{ action: "none", remove: [] }]);
+    expect(again.services).toMatchObject(Array(2).fill({ action: "none", remove: [] }));
 
     rmSync(busy);
     await running(1);
-    load.stdin.end();
-    const lines = (await answers).trim().split("\n");
-    expect(lines.filter((line) => !/^200 \S+$/.test(line))).toEqual([]);
-    expect(new Set(lines).size).toBe(2);
+    for (const lines of await Promise.all(loads.map((stop) => stop()))) {
+      expect(lines.filter((line) => !/^200 \S+$/.test(line))).toEqual([]);
+      expect(new Set(lines).size).toBe(2);
+    }
 
     const [events, explained, listed] = await Promise.all([
       cluster.ok("events", "-n", "500", "shop-web@"),

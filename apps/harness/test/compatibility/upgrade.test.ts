@@ -44,6 +44,11 @@ it.runIf(canRun)(
       await member.ready();
     };
 
+    // The released daemon has no scale route.
+    await first.api.put("old@.service", { content: SLEEP, desired: "inactive" });
+    expect(await flotilla("scale", "old@", "1")).toContain("Unit old@1.service launched");
+    expect(await flotilla("scale", "old@", "0")).toBe("Destroyed old@1.service\n");
+
     await first.api.put("everywhere.service", {
       content: `${SLEEP}[X-Fleet]\nGlobal=yes\n`,
       desired: "launched",

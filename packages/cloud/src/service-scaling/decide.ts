@@ -96,7 +96,7 @@ function stabilised(
   if (wanted > count) {
     if (count === max) return { kind: "at-max", reason: `${load}, but the maximum is ${max}` };
     if (nowMs < noGrowthUntilMs) {
-      return { kind: "paused", reason: `${load}, but the count was just reduced manually` };
+      return { kind: "paused", reason: "the count was just reduced manually" };
     }
     const least = Math.min(...(within(history, nowMs - upWindowMs) ?? [count]));
     if (least <= count) {

@@ -74,7 +74,9 @@ export async function setPolicy(
 /** `flotilla autoscale rm`. */
 export async function removePolicy(context: Context, arg: string): Promise<void> {
   const template = templateArgument(arg);
-  await context.api.scaling.removePolicy(template).catch(refuseOlder);
+  // Refuses an older daemon, whose answer would look like a missing policy.
+  await listed(context);
+  await context.api.scaling.removePolicy(template);
   const left = (await listed(context)).find((one) => one.template === template);
   await context.output.show({ template, result: "removed" }, () =>
     left ? `${policyLines(left).join("\n")}\n` : `${template} is no longer autoscaled\n`,

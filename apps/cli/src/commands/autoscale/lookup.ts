@@ -1,9 +1,8 @@
 import { type Autoscaler, type Client, ClientError } from "@flotilla/client";
 
-/** For `catch`: turns an older daemon's "no such route" into undefined. */
+/** For `catch` on a route that never answers `not-found` itself: an older daemon gives undefined. */
 export function ifUnsupported(error: unknown): undefined {
-  const isMissing = ClientError.is(error) && error.code === "not-found";
-  if (isMissing && error.message.includes("no such route")) return undefined;
+  if (ClientError.is(error) && error.code === "not-found") return undefined;
   throw error;
 }
 

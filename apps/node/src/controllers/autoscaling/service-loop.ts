@@ -128,8 +128,10 @@ export class ServiceLoop {
     const template = this.#template;
     if (NORMAL.includes(kind) || this.#repeats < OBSTACLE_EVALUATIONS) return;
     const last = view.records.autoscaler.get(template)?.value.decisions[0];
-    const isRecorded = last?.kind === kind && this.#repeats > OBSTACLE_EVALUATIONS;
-    const isRecent = last?.kind === kind && Date.now() - last.at < REPEAT_MS;
+    // The reasons of other kinds change with every sample.
+    const isSame = last?.kind === kind && (kind !== "paused" || last.reason === reason);
+    const isRecorded = isSame && this.#repeats > OBSTACLE_EVALUATIONS;
+    const isRecent = isSame && Date.now() - last.at < REPEAT_MS;
     if (isRecorded || isRecent || policies.of(template) === undefined) return;
     const count = countOf(numberedInstances(template, view));
     const decision = { kind, from: count, to: count, reason };
