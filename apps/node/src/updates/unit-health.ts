@@ -1,9 +1,12 @@
 import type { UnitStatus } from "@flotilla/supervisor";
 import type { ClusterView } from "../state/cluster-view.js";
+import { modelOf, waitsFor } from "../state/ties.js";
+import type { UnitModels } from "../state/unit-models.js";
 
 /** This machine's units, as the supervisor and the cluster see them. */
 export interface LocalUnits {
   readonly view: ClusterView;
+  readonly models: UnitModels;
   readonly machineId: string;
   readonly statuses: readonly Pick<UnitStatus, "name" | "active" | "restarts">[];
 }
@@ -26,6 +29,7 @@ export function unitProblem(expected: readonly string[], units: LocalUnits): str
     const place = view.schedule.get(name)?.value.machine;
     if (active === undefined && place !== machineId && state === undefined) {
       if (view.failures.get(name)?.value.on.includes(machineId)) return `${name} has failed`;
+      if (place === undefined && isAwaited(name, units)) return `${name} is not scheduled`;
       continue;
     }
     if (active === "inactive" && (state?.done || state?.ended !== undefined)) continue;
@@ -33,6 +37,13 @@ export function unitProblem(expected: readonly string[], units: LocalUnits): str
     if (healthOf(name, units) !== "healthy") return `${name} is ${state?.health}`;
   }
   return undefined;
+}
+
+/** Whether a unit can run only on this machine, and so has to return to it after a reboot. */
+function isAwaited(name: string, { view, models, machineId }: LocalUnits): boolean {
+  const model = modelOf(name, view, models);
+  const { availability = "active" } = view.machines.get(machineId)?.value ?? {};
+  return model !== undefined && availability === "active" && waitsFor(model, machineId, view);
 }
 
 function healthOf(name: string, { view, machineId }: LocalUnits): string {

@@ -38,6 +38,7 @@ export interface UpdateAgentOptions extends UpdateContext {
   readonly releases: ReleaseStore;
   /** Whether the store answers this machine's heartbeats. */
   readonly isJoined: () => boolean;
+  readonly models: LocalUnits["models"];
   readonly statuses: () => LocalUnits["statuses"];
 }
 
@@ -211,8 +212,8 @@ export class UpdateAgent implements AsyncDisposable {
   }
 
   #units(): LocalUnits {
-    const { view, machineId, statuses } = this.#options;
-    return { view, machineId, statuses: statuses() };
+    const { view, models, machineId, statuses } = this.#options;
+    return { view, models, machineId, statuses: statuses() };
   }
 }
 
