@@ -1,0 +1,158 @@
+import { execFileSync } from "node:child_process";
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { RealProcess, waitFor } from "../../src/index.js";
+import { run } from "../run.js";
+
+export const HOST_IP = "192.0.2.1";
+export const GUEST_IP = "192.0.2.10";
+/** The options of every wait for the guest. An emulated CPU on a busy machine is very slow. */
+export const SLOW = { timeoutMs: 1_500_000, intervalMs: 1_000 };
+
+const FIRMWARE = "/usr/share/OVMF/OVMF";
+
+/** A network namespace with one tap device and a DHCP server. It has no route out and no DNS. */
+export class Lan implements AsyncDisposable {
+  /** Runs a command in the namespace. */
+  readonly prefix: readonly string[];
+  readonly #server: RealProcess;
+
+  private constructor(server: RealProcess) {
+    this.#server = server;
+    this.prefix = ["nsenter", "-t", String(server.pid), "-n"];
+  }
+
+  static async create(directory: string): Promise<Lan> {
+    const config = join(directory, "udhcpd.conf");
+    writeFileSync(
+      config,
+      `interface tap0\nstart ${GUEST_IP}\nend ${GUEST_IP}\nmax_leases 1\noption subnet 255.255.255.0\nlease_file ${directory}/leases\npidfile ${directory}/udhcpd.pid\n`,
+    );
+    const script = `ip link set lo up; ip tuntap add tap0 mode tap; ip address add ${HOST_IP}/24 dev tap0
+      ip link set tap0 up; exec busybox udhcpd -f "$0"`;
+    const server = new RealProcess({
+      command: "unshare",
+      args: ["--net", "sh", "-ec", script, config],
+      log: join(directory, "udhcpd.log"),
+    });
+    await waitFor("the DHCP server", () => server.output().includes("started"));
+    return new Lan(server);
+  }
+
+  run(...command: string[]) {
+    return run(this.prefix[0], [...this.prefix.slice(1), ...command], SLOW);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#server.stop();
+  }
+}
+
+/** Creates an SSH key, and returns the path of its private part. */
+export function createSshKey(directory: string): string {
+  const key = join(directory, "ssh-key");
+  execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", key]);
+  return key;
+}
+
+interface VirtualMachineOptions {
+  readonly parent: string;
+  readonly lan: Lan;
+  /** The path of the compressed disk image. */
+  readonly image: string;
+  readonly sshKey: string;
+  readonly hostname: string;
+  readonly userData: string;
+}
+
+/** A UEFI machine in QEMU with a disk of 8 GiB and an OpenStack config drive. */
+export class VirtualMachine implements AsyncDisposable {
+  static readonly accelerator = /\b(vmx|svm)\b/.test(readFileSync("/proc/cpuinfo", "utf8"))
+    ? "kvm:tcg"
+    : "tcg";
+  readonly #options: VirtualMachineOptions;
+  readonly #directory: string;
+  #qemu: RealProcess | undefined;
+
+  constructor(options: VirtualMachineOptions) {
+    this.#options = options;
+    this.#directory = mkdtempSync(join(options.parent, `${options.hostname}-`));
+    execFileSync("zstd", ["-dq", options.image, "-o", this.#path("disk")]);
+    execFileSync("truncate", ["-s", "8G", this.#path("disk")]);
+    copyFileSync(`${FIRMWARE}_VARS_4M.fd`, this.#path("variables"));
+    const files = this.#path("drive/openstack/latest");
+    mkdirSync(files, { recursive: true });
+    writeFileSync(join(files, "user_data"), options.userData);
+    writeFileSync(join(files, "meta_data.json"), JSON.stringify({ hostname: options.hostname }));
+    const iso = ["-R", "-V", "config-2", "-o", this.#path("drive.iso"), this.#path("drive")];
+    execFileSync("xorrisofs", ["-quiet", ...iso], { stdio: "ignore" });
+  }
+
+  /** Everything that the serial console has shown. */
+  get console(): string {
+    return this.#qemu?.output() ?? "";
+  }
+
+  powerOn(): void {
+    const [command, ...prefix] = this.#options.lan.prefix;
+    const args = [
+      ...["-machine", `q35,accel=${VirtualMachine.accelerator}`, "-cpu", "qemu64", "-m", "1G"],
+      ...["-nodefaults", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci"],
+      ...["-drive", `if=pflash,format=raw,readonly=on,file=${FIRMWARE}_CODE_4M.fd`],
+      ...["-drive", `if=pflash,format=raw,file=${this.#path("variables")}`],
+      ...["-drive", `if=none,id=disk,format=raw,file=${this.#path("disk")}`],
+      ...["-device", "virtio-blk-pci,drive=disk,bootindex=0"],
+      ...["-drive", `media=cdrom,format=raw,file=${this.#path("drive.iso")}`],
+      ...["-netdev", "tap,id=lan,ifname=tap0,script=no,downscript=no"],
+      ...["-device", "virtio-net-pci,netdev=lan,romfile="],
+    ];
+    this.#qemu = new RealProcess({
+      command,
+      args: [...prefix, "qemu-system-x86_64", ...args],
+      log: this.#path("console"),
+    });
+  }
+
+  /** Ends the machine as a power failure does. */
+  async powerOff(): Promise<void> {
+    await this.#qemu?.kill();
+  }
+
+  /** Runs a shell script as the user core. */
+  ssh(script: string) {
+    const options = [
+      "BatchMode=yes",
+      "ConnectTimeout=60",
+      "ServerAliveInterval=60",
+      "LogLevel=ERROR",
+      // The first key is accepted, and must then survive reboots and updates.
+      "StrictHostKeyChecking=accept-new",
+      `UserKnownHostsFile=${this.#path("known-hosts")}`,
+      "KexAlgorithms=curve25519-sha256",
+    ].map((option) => `-o${option}`);
+    const { lan, sshKey } = this.#options;
+    return lan.run("ssh", "-F", "none", "-i", sshKey, ...options, `core@${GUEST_IP}`, script);
+  }
+
+  /** Runs a shell script that must succeed, and returns its trimmed output. */
+  async sh(script: string): Promise<string> {
+    const result = await this.ssh(`set -e; ${script}`);
+    expect(result, `${script}\n${result.stdout}${result.stderr}`).toMatchObject({ code: 0 });
+    return result.stdout.trim();
+  }
+
+  /** Waits until the console shows a text. */
+  async shows(text: string): Promise<void> {
+    await waitFor(text, () => !this.#qemu.running || this.console.includes(text), SLOW);
+    expect(this.console).toContain(text);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.powerOff();
+  }
+
+  #path(name: string): string {
+    return join(this.#directory, name);
+  }
+}

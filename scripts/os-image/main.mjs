@@ -1,0 +1,107 @@
+// `npm run os-image -- [OPTIONS]` builds the disk image and its release: see docs/os-image.md.
+import { createReadStream, statSync } from "node:fs";
+import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { buildArchive } from "../package/archives.mjs";
+import { manifestOf, ROOT } from "../package/stage.mjs";
+import { run as runTool } from "../run.mjs";
+import { buildDisk } from "./disk.mjs";
+import { checkHost, run } from "./programs.mjs";
+import { bootstrap, buildSystem, hostSources } from "./system.mjs";
+
+const OPTIONS = {
+  "release-version": { type: "string", default: manifestOf(ROOT).version },
+  "signing-key": { type: "string" },
+  "stored-format": { type: "string", default: "1" },
+  archive: { type: "string" },
+  include: { type: "string", multiple: true, default: [] },
+  "kernel-option": { type: "string", multiple: true, default: [] },
+  "apt-source": { type: "string", multiple: true },
+  cache: { type: "string" },
+  fast: { type: "boolean" },
+  out: { type: "string", default: join(ROOT, "dist") },
+};
+
+const step = (what) => console.log(`… ${what}`);
+/** npm runs a script in the repository's root, and names the user's directory in INIT_CWD. */
+// biome-ignore lint/suspicious/noUndeclaredEnvVars: turbo does not run this script
+const userPath = (path) => path && resolve(process.env.INIT_CWD ?? "", path);
+
+/** Returns a function that signs a payload. Without a key, the result only provides the release's ID. */
+async function signerOf(options) {
+  const { createSigningKey, openRelease, writeRelease } = await import(
+    "../../packages/update/dist/index.js"
+  );
+  const temporary = createSigningKey();
+  const keyFile = userPath(options["signing-key"]);
+  const privateKey = keyFile ? await readFile(keyFile, "utf8") : temporary.privateKey;
+  const manifest = {
+    version: options["release-version"],
+    format: Number(options["stored-format"]),
+    architecture: "amd64",
+    kind: "os",
+  };
+  return async (payload, output) => {
+    // The ID does not depend on the key.
+    await writeRelease({ ...manifest, payload, output, privateKey: temporary.privateKey });
+    const stream = createReadStream(output);
+    const { release } = await openRelease(stream, [temporary.publicKey]);
+    stream.destroy();
+    if (keyFile) await writeRelease({ ...manifest, payload, output, privateKey });
+    return release;
+  };
+}
+
+/** Builds the files in the directory `work`, and returns the suffixes of those to keep. */
+async function build(options, work) {
+  const [root, payload, boot] = ["root", "payload", "boot"].map((name) => join(work, name));
+  const [tarball, disk] = [join(work, "payload.tar.gz"), join(work, "img")];
+  if (options.archive === undefined) {
+    await runTool("building Flotilla", ["turbo", "run", "build:js", "--output-logs=errors-only"]);
+  }
+  const sign = await signerOf(options);
+  // A bad key or version is reported before the slow steps.
+  await writeFile(tarball, "trial");
+  await sign(tarball, join(work, "release"));
+  const archive = userPath(options.archive) ?? (await buildArchive(work));
+  await run("tar", ["-tzf", archive, "--wildcards", "*/lib/flotilla/node"]);
+
+  step("installing Debian's packages");
+  const sources = options["apt-source"] ?? (await hostSources());
+  await bootstrap(root, { sources, include: options.include, cache: userPath(options.cache) });
+
+  step("compressing the system");
+  const version = options["release-version"];
+  const [level, kernelOptions] = [options.fast ? 1 : 15, options["kernel-option"]];
+  await buildSystem(root, { archive, version, payload, boot, level, kernelOptions });
+  await run("tar", ["-cf", tarball, "--use-compress-program=gzip -1", "-C", work, "payload"]);
+  const release = await sign(tarball, join(work, "release"));
+
+  step("writing the disk image");
+  const { installFirstSlot } = await import("../../packages/update/dist/os.js");
+  await installFirstSlot(boot, payload, release);
+  await buildDisk(disk, { boot, system: join(payload, "system"), data: root });
+  await run("zstd", ["--quiet", disk]);
+  return options["signing-key"] ? ["img.zst", "release"] : ["img.zst"];
+}
+
+let work;
+try {
+  const { values: options } = parseArgs({ options: OPTIONS });
+  checkHost();
+  process.umask(0o022);
+  const out = userPath(options.out);
+  await mkdir(out, { recursive: true });
+  work = await mkdtemp(join(out, ".os-image-"));
+  for (const suffix of await build(options, work)) {
+    const file = join(out, `flotilla-os-${options["release-version"]}-amd64.${suffix}`);
+    await rename(join(work, suffix), file);
+    console.log(`${file} (${(statSync(file).size / 1e6).toFixed(1)} MB)`);
+  }
+} catch (error) {
+  console.error(`cannot build the OS image: ${error.message}`);
+  process.exitCode = 1;
+} finally {
+  if (work) await rm(work, { recursive: true, force: true });
+}
