@@ -24,6 +24,13 @@ const PROVIDERS: Readonly<Record<string, (input: ProviderInput) => Promise<Provi
     const flotillad = [process.execPath, join(root, "bin/flotillad.js")];
     return createLocalProvider({ settings, flotillad, path: process.env["PATH"] ?? "" });
   },
+  async openstack({ settings, credentials }) {
+    if (credentials === undefined) {
+      throw new ProviderError("invalid", "the provider openstack needs credentials");
+    }
+    const { createOpenStackProvider } = await import("@flotilla/cloud/openstack");
+    return createOpenStackProvider({ settings, credentials });
+  },
 };
 
 /** Opens a provider by name. Throws `invalid`. */

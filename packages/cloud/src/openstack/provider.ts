@@ -1,5 +1,10 @@
 import * as v from "valibot";
-import { hasSameTags, type Provider, type ServerRequest } from "../providers/provider.js";
+import {
+  hasSameTags,
+  type Provider,
+  type Server,
+  type ServerRequest,
+} from "../providers/provider.js";
 import { ProviderError } from "../providers/provider-error.js";
 import { createSender } from "./api/http.js";
 import { listAll } from "./api/pages.js";
@@ -14,6 +19,9 @@ import { type OpenStackSettings, parseSettings } from "./settings.js";
 const USER_DATA_BYTES_MAX = 49_149;
 /** From this microversion, a listing shows the servers of a failed cell instead of omitting them. */
 const DOWN_CELLS = { "openstack-api-version": "compute 2.69" };
+/** The most faults that one listing looks up. */
+const FAULTS_MAX = 10;
+const SHOWN = v.object({ server: NOVA_SERVER });
 const CREATED = v.object({ server: v.object({ id: v.string() }) });
 
 /** The options of {@link createOpenStackProvider}. */
@@ -56,6 +64,14 @@ export function createOpenStackProvider(options: OpenStackOptions): Provider {
     return status === 406 ? {} : DOWN_CELLS;
   }
 
+  async function find(
+    id: string,
+    signal: AbortSignal | undefined,
+  ): Promise<NovaServer | undefined> {
+    const call = { action: `read the server ${id}`, path: pathOf(id), signal };
+    return (await session.find({ ...call, service: "compute" }, SHOWN))?.server;
+  }
+
   return {
     async check({ signal } = {}) {
       const { size } = await resolveResources(session, settings, signal);
@@ -72,13 +88,18 @@ export function createOpenStackProvider(options: OpenStackOptions): Provider {
         { ...collection, service: "compute", headers: listHeaders, signal },
         NOVA_SERVER,
       );
-      const unique = new Map(all.map((server) => [server.id, server]));
-      return [...unique.values()].flatMap((server) => {
+      const servers: Server[] = [];
+      let lookups = 0;
+      for (const server of new Map(all.map((each) => [each.id, each])).values()) {
         checkComplete("list servers", server);
         const tags = tagsOf(server);
-        if (tags?.cluster !== cluster || tags.pool !== pool || isGone(server)) return [];
-        return toServer(server, tags, (text) => session.clean(text));
-      });
+        if (tags?.cluster !== cluster || tags.pool !== pool || isGone(server)) continue;
+        // Listings lack the fault of a server that found no host. The list is valid without it.
+        const isLookedUp = server.status === "ERROR" && !server.fault && lookups++ < FAULTS_MAX;
+        const shown = isLookedUp ? await find(server.id, signal).catch(() => undefined) : undefined;
+        servers.push(toServer(shown ?? server, tags, (text) => session.clean(text)));
+      }
+      return servers;
     },
 
     async create(request, { signal } = {}) {
@@ -97,18 +118,21 @@ export function createOpenStackProvider(options: OpenStackOptions): Provider {
 
     async delete({ id, tags }, { signal } = {}) {
       const action = `delete the server ${id}`;
-      const path = `/servers/${encodeURIComponent(id)}`;
-      const call = { service: "compute", action, path, signal } as const;
-      const server = (await session.find(call, v.object({ server: NOVA_SERVER })))?.server;
+      const server = await find(id, signal);
       if (server === undefined || isGone(server)) return;
       checkComplete(action, server);
       const actual = tagsOf(server);
       if (actual === undefined || !hasSameTags(actual, tags)) {
         throw new ProviderError("invalid", `cannot ${action}: this pool did not create it`);
       }
-      await session.request({ ...call, method: "DELETE" }, [404]);
+      const call = { action, path: pathOf(id), signal };
+      await session.request({ ...call, service: "compute", method: "DELETE" }, [404]);
     },
   };
+}
+
+function pathOf(id: string): string {
+  return `/servers/${encodeURIComponent(id)}`;
 }
 
 function checkComplete(action: string, server: NovaServer): void {

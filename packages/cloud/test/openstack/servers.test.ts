@@ -197,6 +197,8 @@ describe("list", () => {
     const server = await provider.create(request());
     const failed = { ...server, state: "failed", fault: "No valid host was found." };
     expect(await provider.list(OWNER)).toEqual([failed]);
+    cloud.interceptOnce(new RegExp(server.id), () => "drop");
+    expect(await provider.list(OWNER)).toEqual([{ ...failed, fault: "no reason given" }]);
     await provider.delete(server);
     await expect.poll(() => provider.list(OWNER)).toEqual([]);
   });

@@ -76,11 +76,12 @@ export class Compute {
     const name = new RegExp(url.searchParams.get("name") ?? "");
     const shown = own.filter((server) => !server.isInDownCell && name.test(server.name));
     const down = version >= 69 && url.search === "" ? own.filter((each) => each.isInDownCell) : [];
+    // Nova lists a server that found no host without its fault.
     const views = [
       ...down.map(({ id, projectId }) => ({ id, status: "UNKNOWN", tenant_id: projectId })),
       ...shown.map((server) =>
         url.pathname.endsWith("/detail")
-          ? this.#view(server)
+          ? { ...this.#view(server), fault: undefined }
           : { id: server.id, name: server.name },
       ),
     ];

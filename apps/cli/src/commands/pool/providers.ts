@@ -1,6 +1,7 @@
 import { resolve } from "node:path";
 import type { PutPool } from "@flotilla/client";
 import { Option } from "commander";
+import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 
 /** The values of a command's options, by their camel-case names. */
@@ -44,6 +45,38 @@ export const PROVIDERS: Readonly<Record<string, ProviderCommand>> = {
       const path = directory && resolve(String(directory));
       const settings = { cpus, memory, subnet, directory: path, daemonOptions: daemonOption };
       return { settings: given(settings) };
+    },
+  },
+  openstack: {
+    options: () => [
+      new Option("--image <name>", "name or ID of the servers' image (required)"),
+      new Option("--flavor <name>", "name or ID of the servers' flavor (required)"),
+      repeatable("--network <name>", "name or ID of a network (default: the only one)"),
+      repeatable("--security-group <name>", "name or ID of a security group"),
+      new Option("--key-name <name>", "key pair to install on the servers"),
+      new Option("--availability-zone <name>", "zone of the servers"),
+      new Option("--config-drive", "attach the user data as a config drive"),
+      new Option(
+        "--os-cloud <name>",
+        "entry of clouds.yaml (default: OS_CLOUD, or OS_* variables)",
+      ),
+      new Option("--os-region-name <name>", "region (default: OS_REGION_NAME, or the entry's)"),
+    ],
+    async read(flags, environment) {
+      const { image, flavor, network, securityGroup, keyName, availabilityZone } = flags;
+      if (!image || !flavor) {
+        throw new CliError("--provider openstack needs --image and --flavor", { exitCode: 2 });
+      }
+      const { loadOpenStackCredentials } = await import("@flotilla/cloud/openstack");
+      const credentials = await loadOpenStackCredentials({
+        cloud: flags["osCloud"]?.toString(),
+        region: flags["osRegionName"]?.toString(),
+        environment,
+        directory: process.cwd(),
+      });
+      const lists = { networks: network, securityGroups: securityGroup };
+      const rest = { keyName, availabilityZone, configDrive: flags["configDrive"] };
+      return { settings: given({ image, flavor, ...lists, ...rest }), credentials };
     },
   },
 };
