@@ -55,7 +55,8 @@ export const PROVIDERS: Readonly<Record<string, ProviderCommand>> = {
       repeatable("--security-group <name>", "name or ID of a security group"),
       new Option("--key-name <name>", "key pair to install on the servers"),
       new Option("--availability-zone <name>", "zone of the servers"),
-      new Option("--config-drive", "attach the user data as a config drive"),
+      new Option("--config-drive", "attach a config drive (default without --archive-url)"),
+      new Option("--no-config-drive", "offer the user data only through the metadata service"),
       new Option(
         "--os-cloud <name>",
         "entry of clouds.yaml (default: OS_CLOUD, or OS_* variables)",
@@ -75,7 +76,9 @@ export const PROVIDERS: Readonly<Record<string, ProviderCommand>> = {
         directory: process.cwd(),
       });
       const lists = { networks: network, securityGroups: securityGroup };
-      const rest = { keyName, availabilityZone, configDrive: flags["configDrive"] };
+      // Flotilla's own image reads only a config drive; cloud-init also asks the metadata service.
+      const configDrive = flags["configDrive"] ?? flags["archiveUrl"] === undefined;
+      const rest = { keyName, availabilityZone, configDrive };
       return { settings: given({ image, flavor, ...lists, ...rest }), credentials };
     },
   },
