@@ -10,6 +10,7 @@ export default tests({
   exclude: [
     ...(process.env["FLEET"] ? [] : ["test/fleet/{actions,machines,scheduling}.test.ts"]),
     ...(process.env["MEMBERSHIP"] ? [] : ["test/membership/recovery.test.ts"]),
+    ...(process.env["OPENSTACK"] ? [] : ["test/openstack/**"]),
     ...(process.env["RECORD_RELEASE"] ? [] : ["test/compatibility/record.test.ts"]),
   ],
 });
