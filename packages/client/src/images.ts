@@ -9,6 +9,7 @@ import {
   type ImageInfo,
   type ImageProgress,
   type ImageRemoval,
+  type PostAci,
   type PostBuild,
   type PostCommit,
   type PostPrune,
@@ -103,6 +104,21 @@ export class ImageClient {
   /** Exports images as a tar. The stream fails if the archive is incomplete. */
   save(images: readonly string[], { signal }: CallOptions = {}): Promise<IncomingMessage> {
     const path = pathOf("GET /flotilla/v1/image-archive", {}, { images: images.join(",") });
+    return this.#connection.open({ method: "GET", path, signal, timeoutMs: EXPORT_MS });
+  }
+
+  /** Imports an App Container image with its dependencies. Rejects with `untrusted`. */
+  loadAci(
+    body: PostAci,
+    archive: AsyncIterable<Uint8Array>,
+    options?: ProgressOptions,
+  ): Promise<ImageInfo[]> {
+    return this.#follow("POST /flotilla/v1/aci", { body, upload: archive }, options);
+  }
+
+  /** Exports a tag as an App Container image. The stream fails if the archive is incomplete. */
+  saveAci(image: string, { signal }: CallOptions = {}): Promise<IncomingMessage> {
+    const path = pathOf("GET /flotilla/v1/aci", {}, { image });
     return this.#connection.open({ method: "GET", path, signal, timeoutMs: EXPORT_MS });
   }
 

@@ -8,6 +8,7 @@ export const MACHINE_FACT_PREFIX = "flotilla.";
 /** The machine capability that each kind of reference requires. */
 const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["image", "containers"],
+  ["aci", "aci"],
   ["network", "network"],
   ["secret", "secrets"],
   ["config", "secrets"],

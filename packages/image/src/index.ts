@@ -1,3 +1,4 @@
+export { ACI_MANIFEST_LABEL } from "./aci/labels.js";
 export type * from "./api/image.js";
 export type * from "./api/image-store.js";
 export type * from "./api/options.js";

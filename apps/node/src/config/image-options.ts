@@ -44,6 +44,6 @@ export const IMAGE_OPTIONS = {
   "insecure-registries": {
     schema: hosts,
     default: "",
-    help: "image registries that may use plain HTTP or an untrusted certificate, HOST[:PORT] or CIDR,…",
+    help: "image registries and ACI sites that may use plain HTTP or an untrusted certificate, HOST[:PORT] or CIDR,…",
   },
 } as const;

@@ -52,10 +52,15 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   });
   const directory = settings.containers;
   const containers = new Containers({ ...base, local, verifier, directory, missing, started });
+  let cluster: ClusterImages;
   const resolver = new ImageResolver({
     view,
     writer,
     verifier,
+    async discover(reference, signal) {
+      await started;
+      return (await cluster.pull({ reference }, { signal }))[0]!;
+    },
     async askRegistry(reference, signal) {
       const credentials = await logins.for(reference);
       return service.run("resolve", { reference, credentials }, { signal });
@@ -65,7 +70,7 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   const { signal } = closing;
 
   return {
-    capabilities: available ? ["images", "containers", "trust"] : ["images"],
+    capabilities: available ? ["images", "containers", "trust", "aci"] : ["images"],
     hooks: [containers.hook],
     resolver: (request) => resolver.resolve(request),
     checks: { cluster: () => trustFindings(view, verifier) },
@@ -75,7 +80,7 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
       const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
       const peer = { ...parts, handlers: machineHandlers(parts) };
       const runOn = machineRunner(peer);
-      const cluster = new ClusterImages({ ...parts, runOn });
+      cluster = new ClusterImages({ ...parts, runOn });
       imagePeerRoutes(router, peer);
       imageReadRoutes(router, { ...parts, cluster });
       imageWriteRoutes(router, { ...parts, cluster });

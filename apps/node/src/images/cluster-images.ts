@@ -1,6 +1,7 @@
 import type {
   ImageInfo,
   ImageRemoval,
+  PostAci,
   PostBuild,
   PostCommit,
   PostPull,
@@ -11,10 +12,11 @@ import type { ClusterView } from "../state/cluster-view.js";
 import type { SignatureStore } from "../trust/signature-store.js";
 import type { Signing } from "../trust/signing.js";
 import type { Verifier } from "../trust/verifier.js";
+import { aciImport } from "./aci-import.js";
 import type { Catalog } from "./catalog.js";
 import type { CatalogWriter, Removed } from "./catalog-writer.js";
 import type { ImageService } from "./image-service.js";
-import type { JobOptions, NamedImage } from "./jobs.js";
+import type { AciImport, ImportedImage, JobOptions, NamedImage } from "./jobs.js";
 import type { LocalImages } from "./local-images.js";
 import type { Logins } from "./logins.js";
 import type { MachineJobs, RunOnMachine } from "./machine-jobs.js";
@@ -32,9 +34,9 @@ export interface ClusterImagesOptions {
   readonly local: LocalImages;
   readonly logins: Logins;
   readonly runOn: RunOnMachine;
-  readonly signatures: Pick<SignatureStore, "sweep">;
+  readonly signatures: Pick<SignatureStore, "sweep" | "catchUp" | "of" | "addVerified">;
   readonly signing: Pick<Signing, "afterPush">;
-  readonly verifier: Pick<Verifier, "afterPull">;
+  readonly verifier: Pick<Verifier, "afterPull" | "check">;
 }
 
 /** How many machines are asked for a second copy before the operation settles for one. */
@@ -53,6 +55,17 @@ export class ClusterImages {
     const { view, machineId, catalog, service, local, logins } = this.#options;
     const { platform } = body;
     const reference = canonical(body.reference);
+    if (parseReference(reference).scheme === "aci") {
+      // The canonical form has no port.
+      const request = { reference: body.reference, platform };
+      return this.#importAci(body, options, async (inputs) => ({
+        ...(await service.run("pullAci", { ...inputs, ...request }, options)),
+        tags: [reference],
+      }));
+    }
+    if (body.skipVerify) {
+      throw new NodeError("bad-request", "verification can be skipped only for aci:// names");
+    }
     const credentials = await logins.for(reference, body.credentials);
     await options.onProgress?.({ type: "status", text: `Pulling ${reference}` });
     const image = await service.run("resolve", { reference, platform, credentials }, options);
@@ -103,6 +116,12 @@ export class ClusterImages {
     return loaded;
   }
 
+  loadAci(body: PostAci, options: JobOptions): Promise<ImageInfo[]> {
+    return this.#importAci(body, options, (inputs) =>
+      this.#options.service.run("loadAci", { ...inputs, signature: body.signature }, options),
+    );
+  }
+
   async build(body: PostBuild, options: JobOptions): Promise<ImageInfo[]> {
     const { catalog, writer, runOn } = this.#options;
     const tags = (body.tags ?? []).map(canonicalTag);
@@ -142,6 +161,26 @@ export class ClusterImages {
       .filter(({ value }) => value.capabilities?.includes("images"))
       .map(({ value }) => value.id);
     return this.#collect(removed, machines, { prune: { buildCache: all } }, options);
+  }
+
+  /** Runs a job that imports an ACI, and records the image with its signers. */
+  async #importAci(
+    { skipVerify }: PostAci,
+    options: JobOptions,
+    job: (inputs: AciImport) => Promise<ImportedImage>,
+  ): Promise<ImageInfo[]> {
+    const { machineId, writer, signatures, verifier } = this.#options;
+    await Promise.all([writer.catchUp(), signatures.catchUp()]);
+    const image = await job(aciImport(this.#options, skipVerify));
+    const { digest, tags, signers } = image;
+    // The tag comes last, so that a deployment never finds the image without its signers.
+    await writer.add(image, []);
+    for (const fingerprint of signers) await signatures.addVerified(digest, fingerprint);
+    const info = await this.#publish(machineId, image, options);
+    await verifier
+      .check({ reference: tags[0] ?? "", digest })
+      .catch((error: unknown) => options.onProgress?.({ type: "warning", text: messageOf(error) }));
+    return [info];
   }
 
   /** This machine builds if it can, so that its layer cache stays useful. */

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { ClientError, Connection, readOutcome } from "@flotilla/client";
 import type { Logger } from "pino";
 import { JobError, toJobError } from "./errors.js";
-import type { ExportEntry, JobOptions, Jobs, ServiceSettings } from "./jobs.js";
+import type { AciExport, ExportEntry, JobOptions, Jobs, ServiceSettings } from "./jobs.js";
 
 /** The process exits after this long without a job, which returns its memory. */
 const IDLE_MS = 300_000;
@@ -56,9 +56,9 @@ export class ImageService {
     });
   }
 
-  /** Passes an archive of stored images to `read`. */
+  /** Passes an archive of stored images, or the ACI of one, to `read`. */
   export(
-    body: readonly ExportEntry[],
+    body: readonly ExportEntry[] | AciExport,
     signal: AbortSignal,
     read: (archive: IncomingMessage) => Promise<void>,
   ): Promise<void> {

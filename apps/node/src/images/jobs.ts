@@ -6,6 +6,7 @@ import type {
   PostBuild,
   RegistryCredentials,
   RunProgress,
+  TrustedKey,
 } from "@flotilla/client";
 import type { FoundSignatures, Signature } from "@flotilla/image/signature";
 import type { PreparedImage } from "@flotilla/supervisor";
@@ -63,6 +64,25 @@ export interface BuildResult {
   readonly bases: readonly NamedImage[];
 }
 
+/** The inputs of a job that imports an App Container image. */
+export interface AciImport {
+  /** The OpenPGP keys, or `skip` to verify nothing. */
+  readonly keys: readonly TrustedKey[] | "skip";
+  /** The cluster's ACIs that may be dependencies, in order of preference. */
+  readonly known: readonly { readonly reference: string; readonly image: ImageLocation }[];
+}
+
+/** An imported ACI, with the fingerprints of the trusted keys that signed it. */
+export interface ImportedImage extends NamedImage {
+  readonly signers: readonly string[];
+}
+
+/** An image to export as an ACI of this name. */
+export interface AciExport {
+  readonly digest: string;
+  readonly reference: string;
+}
+
 interface WithCredentials {
   readonly credentials: CredentialsByRegistry;
 }
@@ -94,6 +114,12 @@ export interface Jobs {
   login: { takes: { registry: string; credentials: RegistryCredentials }; gives: null };
   /** Reads the archive from the upload. */
   load: { takes: object; gives: NamedImage[] };
+  /** Reads the ACI from the upload. `signature` is base64. */
+  loadAci: { takes: AciImport & { signature?: string | undefined }; gives: ImportedImage };
+  pullAci: {
+    takes: AciImport & { reference: string; platform?: string | undefined };
+    gives: ImportedImage;
+  };
   /** Reads the context from the upload. `known` has the cluster's images by tag and by digest. */
   build: {
     takes: PostBuild &

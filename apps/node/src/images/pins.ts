@@ -11,6 +11,9 @@ export const architecturesPin = (reference: string): string => `architectures:${
 /** The key of the pin that keeps a unit away from machines that cannot verify signatures. */
 export const SIGNATURE_PIN = "signature:image";
 
+/** The pin that keeps a unit off the machines that cannot run App Container images. */
+export const ACI_PIN = "aci:image";
+
 /** Returns the digests that a unit file pins, by canonical reference. */
 export function pinnedImages(content: string): Map<string, string> {
   const prefix = imagePin("");

@@ -2,6 +2,7 @@ import {
   familiarReference,
   formatReference,
   type ImageReference,
+  isDiscoverable,
   referenceProblem,
   tryParseReference,
 } from "@flotilla/image/reference";
@@ -35,11 +36,18 @@ export function canonicalTag(text: string): string {
 
 /**
  * Returns false for names that only the cluster can have: `localhost/NAME`, where no registry
- * listens, and digests. They are never pulled implicitly.
+ * listens, digests and ACIs. They are never pulled from a registry implicitly.
  */
 export function mayBeInRegistry(text: string): boolean {
   const isId = /^(?:sha\d+:[0-9a-f]+|[0-9a-f]{12,})$/.test(text);
-  return !isId && tryParseReference(text)?.registry !== "localhost";
+  const { scheme, registry } = tryParseReference(text) ?? {};
+  return !isId && scheme === undefined && registry !== "localhost";
+}
+
+/** Returns true for an `aci://` name that appc discovery can look up. */
+export function mayBeDiscovered(text: string): boolean {
+  const { scheme, registry = "", port, digest } = tryParseReference(text) ?? {};
+  return scheme === "aci" && digest === undefined && isDiscoverable(registry, port);
 }
 
 /** Returns a reference in the form that users write, or the first 12 digits of a digest. */

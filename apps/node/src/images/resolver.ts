@@ -11,8 +11,15 @@ import type { Verifier } from "../trust/verifier.js";
 import type { CatalogWriter } from "./catalog-writer.js";
 import { JobError, toJobError } from "./errors.js";
 import type { ImageSummary } from "./jobs.js";
-import { architecturesPin, imagePin, SIGNATURE_PIN } from "./pins.js";
-import { displayName, isDigest, mayBeInRegistry } from "./references.js";
+import { ACI_PIN, architecturesPin, imagePin, SIGNATURE_PIN } from "./pins.js";
+import {
+  canonical,
+  displayName,
+  isDigest,
+  mayBeDiscovered,
+  mayBeInRegistry,
+  parseReference,
+} from "./references.js";
 import { architecturesOf } from "./replicas.js";
 
 /** The parts that the resolver depends on. */
@@ -21,13 +28,16 @@ export interface ResolverOptions {
   readonly writer: Pick<CatalogWriter, "add" | "use" | "catchUp">;
   /** Asks the registry for a canonical reference. */
   readonly askRegistry: (reference: string, signal: AbortSignal) => Promise<ImageSummary>;
+  /** Copies an `aci://` image to the cluster, and tags it. */
+  readonly discover?: (reference: string, signal: AbortSignal) => Promise<Resolved>;
   /** Refuses the images that lack a required signature. */
   readonly verifier?: Pick<Verifier, "admit">;
   /** How long the registry may take, in milliseconds. */
   readonly timeoutMs?: number;
 }
 
-type Resolved = Pick<ImageSummary, "digest" | "platforms">;
+/** The facts that a unit pins. */
+export type Resolved = Pick<ImageSummary, "digest" | "platforms">;
 
 /** Less than the 10 s that clients wait by default, so that they get the reason. */
 const REGISTRY_MS = 8_000;
@@ -75,17 +85,18 @@ export class ImageResolver {
     const keys = [imagePin(reference), architecturesPin(reference)] as const;
     const pinned = pins[keys[0]] ?? "";
     if (isDigest(pinned)) {
-      const kept = [...keys, SIGNATURE_PIN].flatMap((key) =>
+      const kept = [...keys, SIGNATURE_PIN, ACI_PIN].flatMap((key) =>
         key in pins ? [[key, pins[key]!]] : [],
       );
       return { ...Object.fromEntries(kept), ...(await this.#admit(unit, reference, pinned, pull)) };
     }
     try {
       const began = performance.now();
-      const { digest, platforms } = await this.#find(reference, parsed.digest, pull);
+      const { digest, platforms } = await this.#find(parsed.scheme ? image : reference, pull);
       checkPlatform(this.#options.view, reference, platforms);
       const signature = await this.#admit(unit, reference, digest, pull, performance.now() - began);
-      return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...signature };
+      const needs = { ...signature, ...(parsed.scheme === "aci" && { [ACI_PIN]: "required" }) };
+      return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...needs };
     } catch (error) {
       if (!(error instanceof JobError)) throw error;
       const { hint = "build, load or pull the image first; flotilla image ls lists them" } = error;
@@ -115,18 +126,19 @@ export class ImageResolver {
     }
   }
 
-  async #find(
-    reference: string,
-    digest: string | undefined,
-    pull: ContainerSection["pull"] | undefined,
-  ): Promise<Resolved> {
+  /** `name` is canonical, except that an ACI's may have the port to discover it at. */
+  async #find(name: string, pull: ContainerSection["pull"] | undefined): Promise<Resolved> {
     const { view, writer } = this.#options;
+    const [reference, { digest }] = [canonical(name), parseReference(name)];
     await writer.catchUp();
     const tag = digest === undefined ? view.records.imageTag.get(reference)?.value : { digest };
     const record = tag && view.records.image.get(tag.digest)?.value;
     if (tag === undefined || record === undefined) {
-      if (pull === "always" || (pull !== "never" && mayBeInRegistry(reference))) {
-        return this.#ask(reference, digest === undefined);
+      if (
+        pull === "always" ||
+        (pull !== "never" && (mayBeInRegistry(name) || mayBeDiscovered(name)))
+      ) {
+        return this.#ask(name, digest === undefined);
       }
       const policy = pull === "never" ? ", and Pull=never is set" : "";
       throw new JobError("not-found", `the cluster does not have it${policy}`);
@@ -134,7 +146,7 @@ export class ImageResolver {
     const asksFirst = pull === "always" || pull === "newer" || (pull === undefined && tag.cached);
     if (asksFirst && digest === undefined) {
       try {
-        return await this.#ask(reference, true);
+        return await this.#ask(name, true);
       } catch (error) {
         if (pull === "always" || !(error instanceof JobError)) throw error;
       }
@@ -152,17 +164,17 @@ export class ImageResolver {
   }
 
   async #askAndRecord(reference: string, isTag: boolean): Promise<Resolved> {
-    const { view, writer, askRegistry, timeoutMs = REGISTRY_MS } = this.#options;
+    const { view, writer, askRegistry, discover, timeoutMs = REGISTRY_MS } = this.#options;
     const signal = limited(new AbortController().signal, timeoutMs);
-    const image = await askRegistry(reference, signal).catch((error: unknown) => {
+    const isAci = parseReference(reference).scheme === "aci";
+    const fail = (error: unknown): never => {
       if (!signal.aborted) throw toJobError(error);
-      const hint = `flotilla image pull ${displayName(reference)} waits longer`;
-      throw new JobError(
-        "unavailable",
-        `no answer from the registry in ${timeoutMs / 1000} s`,
-        hint,
-      );
-    });
+      const hint = `flotilla image pull ${isAci ? reference : displayName(reference)} waits longer`;
+      const problem = isAci ? "the ACI did not arrive" : "no answer from the registry";
+      throw new JobError("unavailable", `${problem} in ${timeoutMs / 1000} s`, hint);
+    };
+    if (isAci && discover) return discover(reference, signal).catch(fail);
+    const image = await askRegistry(reference, signal).catch(fail);
     checkPlatform(view, reference, image.platforms);
     const known = view.records.imageTag.get(reference)?.value;
     await writer.add(image, isTag ? [reference] : [], known === undefined || known.cached === true);

@@ -1,4 +1,9 @@
-import { normalizeRegistry, tryParseReference } from "@flotilla/image/reference";
+import {
+  ACI_SCHEME,
+  normalizeRegistry,
+  repositoryName,
+  tryParseReference,
+} from "@flotilla/image/reference";
 import { NodeError } from "../errors.js";
 import { withoutDefaultPort } from "../state/trust-policy.js";
 
@@ -13,6 +18,11 @@ export function normalizePrefix(text: string): string {
       },
     );
   const prefix = text.replace(/\/$/, "");
+  if (prefix.startsWith(ACI_SCHEME)) {
+    const aci = tryParseReference(`${prefix}/x`);
+    if (aci === undefined) throw refuse("it is not the start of an ACI's name");
+    return repositoryName(aci).slice(0, -"/x".length);
+  }
   if (prefix.includes("://")) throw refuse("a prefix has no scheme");
   if (prefix.includes("*")) throw refuse("a prefix has no wildcards; it covers all names below it");
   if (/@|\/.*:/.test(prefix)) throw refuse("a prefix has no tag or digest");

@@ -51,7 +51,12 @@ export class Signing {
       });
     }
     const reference = canonical(body.reference);
-    const { registry, repository: path, digest } = parseReference(reference);
+    const { scheme, registry, repository: path, digest } = parseReference(reference);
+    if (scheme === "aci") {
+      throw new NodeError("bad-request", `cannot sign ${reference}: an ACI is signed as a file`, {
+        hint: "save it, run gpg --armor --detach-sign FILE.aci, and load it again",
+      });
+    }
     const repository = `${registry}/${path}`;
     if (digest !== undefined) return { repository, digest };
     await writer.catchUp();

@@ -1,4 +1,5 @@
 import type { CredentialsByRegistry, TrustInfo, UnverifiedUnit } from "@flotilla/client";
+import { ACI_SCHEME, repositoryName } from "@flotilla/image/reference";
 import type { FoundSignatures } from "@flotilla/image/signature";
 import { messageOf } from "../errors.js";
 import { JobError } from "../images/errors.js";
@@ -161,12 +162,15 @@ export class Verifier {
 }
 
 function refusal({ reference, digest }: NamedDigest, reason: string, policy: TrustInfo): JobError {
-  const { registry, repository } = parseReference(reference);
-  const name = `${registry}/${repository}`;
+  const parsed = parseReference(reference);
+  const name = (parsed.scheme ? ACI_SCHEME : "") + repositoryName(parsed);
+  const signing = parsed.scheme
+    ? "load or pull the ACI with a signature by a trusted key"
+    : `if you trust this image, run flotilla image sign --key KEY ${name}@${digest}`;
   const hint =
     keysFor(policy, reference).length === 0
       ? `trust its signer with flotilla trust add --prefix ${name} KEY`
-      : `if you trust this image, run flotilla image sign --key KEY ${name}@${digest}; flotilla trust ls lists the keys`;
+      : `${signing}; flotilla trust ls lists the keys`;
   const message = `image ${displayName(reference)} (${displayName(digest)}) is not trusted: ${reason}`;
   return new JobError("untrusted", message, hint);
 }

@@ -54,9 +54,26 @@ export type RegistryCredentials =
 /** The caller's logins by registry host. They apply to one request and are not stored. */
 export type CredentialsByRegistry = Readonly<Record<string, RegistryCredentials>>;
 
+/** How to verify an App Container image and its dependencies. */
+export interface PostAci {
+  /** Its detached OpenPGP signature, in base64. */
+  readonly signature?: string;
+  /** Accept them without signatures. */
+  readonly skipVerify?: boolean;
+}
+
+/** The image to export as an App Container image. */
+export interface AciQuery {
+  /** A tag. It gives the ACI its name and version. */
+  readonly image: string;
+}
+
 /** An image to copy from a registry to the cluster. */
 export interface PostPull {
+  /** `aci://NAME[:VERSION]` finds an App Container image by discovery. */
   readonly reference: string;
+  /** Accept an App Container image and its dependencies without signatures. */
+  readonly skipVerify?: boolean;
   /** `OS/ARCHITECTURE[/VARIANT]`. By default, each machine gets its own platform. */
   readonly platform?: string;
   readonly credentials?: CredentialsByRegistry;
@@ -264,6 +281,21 @@ export interface ImageRoutes {
     upload: "application/octet-stream";
     gives: ImageEvent;
     stream: "application/x-ndjson";
+  };
+  /** Imports an App Container image. The body is the options as one line of JSON, then the ACI. */
+  "POST /flotilla/v1/aci": {
+    role: "deploy";
+    takes: PostAci;
+    upload: "application/octet-stream";
+    gives: ImageEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Exports an image as a gzip App Container image. */
+  "GET /flotilla/v1/aci": {
+    role: "deploy";
+    query: AciQuery;
+    gives: string;
+    stream: "application/octet-stream";
   };
   /** Creates or moves a tag. */
   "POST /flotilla/v1/images/tag": { role: "deploy"; takes: PostTag; gives: ImageInfo };

@@ -2,6 +2,7 @@ import { posix } from "node:path";
 import type { ImageIsolation } from "@flotilla/runtime-api";
 import type { ContainerConfig, ImageConfig } from "../oci/types.js";
 import { readIsolators } from "./isolators.js";
+import { ACI_ID_LABEL, ACI_MANIFEST_LABEL } from "./labels.js";
 import {
   type AciManifest,
   type App,
@@ -9,10 +10,6 @@ import {
   parseAciManifest,
   platformLabels,
 } from "./manifest.js";
-
-/** The labels in which a converted image keeps the ACI's manifest and image ID. */
-const MANIFEST_LABEL = "flotilla.aci.manifest";
-const ID_LABEL = "flotilla.aci.id";
 
 /** The manifest and image ID of the ACI that an image came from. */
 export interface AciOrigin {
@@ -22,7 +19,7 @@ export interface AciOrigin {
 
 /** Returns the ACI that an image was converted from or built on, if any. */
 export function originOf({ Labels = {} }: ContainerConfig = {}): AciOrigin | undefined {
-  const { [MANIFEST_LABEL]: manifest, [ID_LABEL]: id = "" } = Labels;
+  const { [ACI_MANIFEST_LABEL]: manifest, [ACI_ID_LABEL]: id = "" } = Labels;
   if (manifest === undefined) return undefined;
   return { manifest: parseAciManifest(Buffer.from(manifest)), id };
 }
@@ -36,7 +33,7 @@ export function isolationOf(config: ContainerConfig | undefined): ImageIsolation
 /** Converts a manifest to the defaults of containers. `user` is `USER:GROUP`, without paths. */
 export function toContainerConfig({ manifest, id }: AciOrigin, user: string): ContainerConfig {
   const kept = { ...manifest, dependencies: [], pathWhitelist: [] };
-  const Labels = { [MANIFEST_LABEL]: JSON.stringify(kept), [ID_LABEL]: id };
+  const Labels = { [ACI_MANIFEST_LABEL]: JSON.stringify(kept), [ACI_ID_LABEL]: id };
   const { app } = manifest;
   if (app === undefined) return { Labels };
   const environment = new Map([

@@ -81,7 +81,9 @@ async function getPage(name: string, options: DiscoveryOptions): Promise<Buffer 
     if (!ImageError.is(error) || error.cause === undefined) throw error;
     if (options.allowsPlainHttp?.(plain)) return getDocument(plain, PAGE_BYTES_MAX, options);
     throw new ImageError(error.code, error.message, {
-      hint: "for plain HTTP, list the host in flotillad's --insecure-registries, or give trust add --allow-http",
+      hint: /certificate/.test(error.message)
+        ? "NODE_EXTRA_CA_CERTS names a file of further certificate authorities"
+        : "for plain HTTP, list the host in flotillad's --insecure-registries, or give trust add --allow-http",
     });
   }
 }

@@ -55,8 +55,8 @@ export function unverified(subject: string, reason: string, hint?: string): Imag
 }
 
 /** The advice for an ACI whose signer is not trusted. */
-export function trustHint(name = "PREFIX"): string {
-  return `run flotilla trust add --prefix ${name} with the publisher's key or --discover`;
+export function trustHint(name?: string): string {
+  return `run flotilla trust add --prefix aci://${name ?? "NAME"} with the publisher's key or --discover`;
 }
 
 async function readSignature(bytes: Uint8Array, subject: string): Promise<Signature> {

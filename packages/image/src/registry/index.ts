@@ -13,6 +13,7 @@ export {
   removeDockerCredentials,
   saveDockerCredentials,
 } from "./docker-config.js";
+export { isListed } from "./hosts.js";
 export * from "./names.js";
 export type { RetryOptions } from "./retry.js";
 export {

@@ -4,6 +4,7 @@ import type { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { Context } from "../../context.js";
 import { CliError, messageOf } from "../../errors.js";
+import { type AciOptions, aciRequest } from "./aci.js";
 import { TransferProgress } from "./progress.js";
 import { showImages } from "./shared.js";
 
@@ -13,8 +14,13 @@ const LAYOUT_HINT = "for an OCI layout, run: tar -C DIRECTORY -c . | flotilla im
 /** `flotilla image load`. */
 export async function loadImages(
   context: Context,
-  { input = "-", quiet = false }: { readonly input?: string; readonly quiet?: boolean },
+  path: string | undefined,
+  options: AciOptions & { readonly input?: string; readonly quiet?: boolean },
 ): Promise<void> {
+  const { input = path ?? "-", quiet = false } = options;
+  if (path !== undefined && options.input !== undefined) {
+    throw new CliError("give either a file or -i, not both", { exitCode: 2 });
+  }
   if (input === "-" && process.stdin.isTTY) {
     const hint = "give -i FILE, or pipe the archive in";
     throw new CliError("no archive to load", { hint, exitCode: 2 });
@@ -24,7 +30,10 @@ export async function loadImages(
   try {
     using progress = new TransferProgress(process.stderr, { quiet });
     const archive = progress.count("sending", source, file?.size);
-    const images = await context.api.images.load(archive, progress);
+    const aci = await aciRequest(input, options);
+    const images = await (aci === undefined
+      ? context.api.images.load(archive, progress)
+      : context.api.images.loadAci(aci, archive, progress));
     await showImages(context, "Loaded", images);
   } finally {
     source.destroy();
@@ -49,14 +58,19 @@ export async function openArchive(
 export async function saveImages(
   { api }: Context,
   names: readonly string[],
-  { file = "-", quiet = false }: { readonly file?: string; readonly quiet?: boolean },
+  options: { readonly file?: string; readonly format?: string; readonly quiet?: boolean },
 ): Promise<void> {
+  const { file = "-", format = file.endsWith(".aci") ? "aci" : "oci", quiet = false } = options;
+  if (format === "aci" && names.length > 1) {
+    throw new CliError("an ACI holds one image", { hint: "save each on its own", exitCode: 2 });
+  }
   if (file === "-" && process.stdout.isTTY) {
     const hint = "give -o FILE, or redirect standard output";
     throw new CliError("cannot write an archive to a terminal", { hint, exitCode: 2 });
   }
   using progress = new TransferProgress(process.stderr, { quiet });
-  await writeArchive(await api.images.save(names), progress, file);
+  const response = format === "aci" ? api.images.saveAci(names[0] ?? "") : api.images.save(names);
+  await writeArchive(await response, progress, file);
 }
 
 /** Writes a response to a file, which appears only once it is complete, or to standard output for `-`. */

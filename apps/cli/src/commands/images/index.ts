@@ -19,7 +19,16 @@ type Act = <A extends unknown[]>(
 
 const QUIET = ["-q, --quiet", "show no progress"] as const;
 const MACHINE = ["--machine <id>", "the machine, for a unit that runs on several"] as const;
+const SKIP_VERIFY = [
+  "--skip-verify",
+  "accept an ACI and its dependencies without signatures",
+] as const;
 
+const formatOption = (): Option =>
+  new Option("--format <format>", "archive format (default: aci for a .aci file)").choices([
+    "oci",
+    "aci",
+  ]);
 const networkOption = (help: string): Option =>
   new Option("--network <mode>", help).choices(["host", "none"]);
 
@@ -57,8 +66,9 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
       act((context, path: string, options: never) => build(context, environment, path, options)),
     );
   tells(image.command("pull <name>"))
-    .description("copy an image from a registry to the cluster")
+    .description("copy an image from a registry, or aci://NAME[:VERSION], to the cluster")
     .option("--platform <os/arch>", "pull only this platform")
+    .option(...SKIP_VERIFY)
     .option(...QUIET)
     .action(
       act((context, name: string, options: object) =>
@@ -73,9 +83,12 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
         transfer(context, environment, "push", name, options),
       ),
     );
-  tells(image.command("load"))
-    .description("import an OCI or Docker archive")
+  tells(image.command("load [file]"))
+    .description("import an OCI or Docker archive, or an App Container image (ACI)")
     .option("-i, --input <file>", "the archive (default: standard input)")
+    .addOption(formatOption())
+    .option("--signature <file>", "an ACI's OpenPGP signature (default: FILE.asc)")
+    .option(...SKIP_VERIFY)
     .option(...QUIET)
     .action(act(loadImages));
   // As in Docker, -o names a file here and not a format.
@@ -83,8 +96,9 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
   file.attributeName = () => "file";
   image
     .command("save <images...>")
-    .description("export images as an archive that Docker and Podman can load")
+    .description("export images as an archive that Docker and Podman can load, or one as an ACI")
     .addOption(file)
+    .addOption(formatOption())
     .option(...QUIET)
     .action(act(saveImages));
   tells(image.command("login [registry]"))

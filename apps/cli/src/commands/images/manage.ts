@@ -12,11 +12,17 @@ export async function transfer(
   environment: Environment,
   direction: "pull" | "push",
   reference: string,
-  { platform, quiet = false }: { readonly platform?: string; readonly quiet?: boolean },
+  options: { readonly platform?: string; readonly skipVerify?: boolean; readonly quiet?: boolean },
 ): Promise<void> {
+  const { platform, skipVerify, quiet = false } = options;
   const credentials = await credentialsFor([reference], environment, context);
   using progress = new TransferProgress(process.stderr, { quiet });
-  const body = { reference, credentials, ...(platform !== undefined && { platform }) };
+  const body = {
+    reference,
+    credentials,
+    ...(platform !== undefined && { platform }),
+    ...(skipVerify && { skipVerify }),
+  };
   const images = await context.api.images[direction](body, progress);
   await showImages(context, direction === "pull" ? "Pulled" : "Pushed", images, quiet);
 }

@@ -50,7 +50,8 @@ export async function credentialsFor(
   environment: Environment,
   { warn }: Context,
 ): Promise<CredentialsByRegistry> {
-  const registries = new Set(references.flatMap((each) => tryParseReference(each)?.registry ?? []));
+  const parsed = references.flatMap((each) => tryParseReference(each) ?? []);
+  const registries = new Set(parsed.flatMap(({ scheme, registry }) => (scheme ? [] : registry)));
   if (registries.size === 0) return {};
   const lookUp = (await import("@flotilla/image/registry")).dockerCredentials({ environment });
   const logins = [];

@@ -1,9 +1,11 @@
 import { Argument, type Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { createOutput } from "../../create-context.js";
+import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { tells } from "../../output/format-option.js";
 import { escapingErrors } from "../images/shared.js";
+import type { DiscoverOptions } from "./discover.js";
 
 /** Adds `flotilla trust`, and `sign` to `flotilla image`. */
 export function addTrust(program: Command, contextOf: ContextOf, environment: Environment): void {
@@ -15,12 +17,28 @@ export function addTrust(program: Command, contextOf: ContextOf, environment: En
   const signing = () => import("./sign.js");
 
   const trust = program.command("trust").description("manage the keys that must sign images");
-  tells(trust.command("add <key>"))
-    .description("require images under a prefix to be signed; <key> is a public key file, or -")
+  tells(trust.command("add [key]"))
+    .description("require images under a prefix to be signed; [key] is a public key file, or -")
     .requiredOption("--prefix <prefix>", "start of the image names, such as example.com/team")
+    .option("--discover", "find the OpenPGP keys of ACIs by appc discovery, and ask to trust each")
+    .option("--fingerprint <hex>", "with --discover: trust this key without asking")
+    .option("--allow-http", "with --discover: allow plain HTTP")
     .action(
-      act(async (context, file: string, { prefix }: { prefix: string }) =>
-        (await policy()).addKey(context, prefix, file),
+      act(
+        async (
+          context,
+          file: string | undefined,
+          options: DiscoverOptions & { discover?: true },
+        ) => {
+          const { prefix, discover, fingerprint, allowHttp } = options;
+          if (file === undefined ? !discover : discover || fingerprint !== undefined || allowHttp) {
+            throw new CliError("give either a key file, or --discover with its options", {
+              exitCode: 2,
+            });
+          }
+          if (file !== undefined) return (await policy()).addKey(context, prefix, file);
+          return (await import("./discover.js")).addDiscoveredKeys(context, environment, options);
+        },
       ),
     );
   tells(trust.command("ls"))

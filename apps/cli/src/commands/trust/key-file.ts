@@ -3,7 +3,7 @@ import { CliError, messageOf } from "../../errors.js";
 
 const KEY_BYTES_MAX = 64 * 1024;
 
-/** Reads a key file, or standard input for `-`. */
+/** Reads a key file, or standard input for `-`. A binary OpenPGP key gets ASCII armor. */
 export async function readKeyFile(path: string): Promise<string> {
   let bytes = Buffer.alloc(0);
   try {
@@ -14,5 +14,8 @@ export async function readKeyFile(path: string): Promise<string> {
   } catch (error) {
     throw new CliError(`cannot read the key ${path}: ${messageOf(error)}`);
   }
-  return new TextDecoder().decode(bytes);
+  // A binary OpenPGP packet has its high bit set, as has only the byte order mark of a text key.
+  if ((bytes[0] ?? 0) < 0x80 || bytes[0] === 0xef) return new TextDecoder().decode(bytes);
+  const { readOpenPgpKeys } = await import("@flotilla/image/aci");
+  return (await readOpenPgpKeys(bytes)).map(({ key }) => key).join("");
 }

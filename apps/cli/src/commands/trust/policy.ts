@@ -19,9 +19,20 @@ export async function addKey(context: Context, prefix: string, file: string): Pr
       hint: "give the public key, such as cosign.pub",
     });
   }
-  const change = await context.api.trust.addKey({ prefix, key });
-  const lines = change.changed.map((each) => `Trusted key ${short(each)} for ${each.prefix}`);
-  await report(context, change, lines);
+  await trustKeys(context, prefix, [key]);
+}
+
+/** Trusts one or more public keys, and reports the result. */
+export async function trustKeys(
+  context: Context,
+  prefix: string,
+  keys: readonly string[],
+): Promise<void> {
+  const changes: TrustChange[] = [];
+  for (const key of keys) changes.push(await context.api.trust.addKey({ prefix, key }));
+  const changed = changes.flatMap((change) => change.changed);
+  const lines = changed.map((each) => `Trusted key ${short(each)} for ${each.prefix}`);
+  await report(context, { ...changes.at(-1)!, changed }, lines);
 }
 
 /** `flotilla trust rm`. */

@@ -69,7 +69,22 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
     );
   }
 
+  async function exportAci({ query, response, signal }: Call): Promise<void> {
+    const name = query.get("image") ?? "";
+    const { digest, tag: reference } = await find(name);
+    if (reference === undefined) {
+      throw new NodeError("bad-request", `cannot save ${name} as an ACI: it is not a tag`, {
+        hint: `flotilla image tag ${name} aci://NAME:VERSION`,
+      });
+    }
+    await local.hold(digest, { signal });
+    await service.export({ digest, reference }, signal, (archive) =>
+      pipeline(archive, response.writeHead(200, { "content-type": "application/octet-stream" })),
+    );
+  }
+
   router
+    .on("GET /flotilla/v1/aci", withStatus(exportAci))
     .on("GET /flotilla/v1/images", ({ response }) => sendJson(response, 200, catalog.list()))
     .on("GET /flotilla/v1/image-archive", withStatus(exportImages))
     .on(
@@ -105,6 +120,12 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
       respondWithJob(call, async (job) => {
         const { head, upload } = await inTime(call.request, splitUpload(call.request));
         return cluster.build(checked(BODIES.build, head), { ...job, upload });
+      }),
+    )
+    .on("POST /flotilla/v1/aci", (call) =>
+      respondWithJob(call, async (job) => {
+        const { head, upload } = await inTime(call.request, splitUpload(call.request));
+        return cluster.loadAci(checked(BODIES.aci, head), { ...job, upload });
       }),
     )
     .on("POST /flotilla/v1/images/tag", async ({ request, response }) => {

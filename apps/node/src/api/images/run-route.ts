@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { PostRun, RunResult } from "@flotilla/client";
+import { formatReference } from "@flotilla/image/reference";
 import { serviceNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { messageOf, NodeError } from "../../errors.js";
@@ -8,7 +9,7 @@ import type { CatalogWriter } from "../../images/catalog-writer.js";
 import type { ClusterImages } from "../../images/cluster-images.js";
 import type { JobOptions } from "../../images/jobs.js";
 import type { RunOnMachine } from "../../images/machine-jobs.js";
-import { mayBeInRegistry, parseReference } from "../../images/references.js";
+import { mayBeDiscovered, mayBeInRegistry, parseReference } from "../../images/references.js";
 import type { ImageResolver } from "../../images/resolver.js";
 import { runUnitFile } from "../../images/run-unit.js";
 import { sleep } from "../../sleep.js";
@@ -98,7 +99,7 @@ async function findOrPull(
     catalog.find(reference);
   } catch (error) {
     const isMissing = NodeError.is(error) && error.code === "not-found";
-    if (!isMissing || !mayBeInRegistry(reference)) throw error;
+    if (!isMissing || !(mayBeInRegistry(reference) || mayBeDiscovered(reference))) throw error;
     await cluster.pull({ reference, credentials }, job, true);
   }
   const { tag, digest } = catalog.find(reference);
@@ -107,8 +108,8 @@ async function findOrPull(
   const given = reference.includes("@") ? reference : undefined;
   const names = [given, ...catalog.tagsOf(digest), view.records.image.get(digest)?.value.origin];
   const trusted = names.find((name) => name !== undefined && verifier.hasKeys(name));
-  const { registry, repository } = parseReference(trusted ?? "localhost/untagged");
-  return `${registry}/${repository}@${digest}`;
+  const { tag: _, ...name } = parseReference(trusted ?? "localhost/untagged");
+  return formatReference({ ...name, digest });
 }
 
 async function untilLoaded(

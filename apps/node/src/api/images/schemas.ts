@@ -20,7 +20,8 @@ const credentials = v.exactOptional(v.record(v.string(), login));
 /** The request bodies of the image routes. */
 export const BODIES = {
   login,
-  pull: v.strictObject({ reference: v.string(), platform: text, credentials }),
+  pull: v.strictObject({ reference: v.string(), platform: text, skipVerify: flag, credentials }),
+  aci: v.strictObject({ signature: text, skipVerify: flag }),
   push: v.strictObject({ reference: v.string(), credentials }),
   tag: v.strictObject({ source: v.string(), target: v.string() }),
   prune: v.strictObject({ all: flag }),

@@ -7,7 +7,8 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
 import { messageOf } from "../../errors.js";
 import { splitUpload, streamJob } from "../job-stream.js";
-import type { ExportEntry, Jobs, ServiceSettings } from "../jobs.js";
+import type { AciExport, ExportEntry, Jobs, ServiceSettings } from "../jobs.js";
+import { aciHandlers, sendAci } from "./acis.js";
 import { Builds } from "./builds.js";
 import type { Handler, Handlers } from "./handler.js";
 import { signatureHandlers } from "./signatures.js";
@@ -40,6 +41,7 @@ async function serve(settings: ServiceSettings): Promise<void> {
   const handlers: Handlers = {
     ...storeHandlers(store, transfers),
     ...signatureHandlers(transfers),
+    ...aciHandlers(store, transfers, settings),
     ...writableLayerHandlers(store, settings.containers),
     build: (body, context) => builds.run(body, context),
   };
@@ -50,6 +52,7 @@ async function serve(settings: ServiceSettings): Promise<void> {
     response.once("close", () => abort.abort());
     const { head, upload } = await splitUpload(request);
     if (request.url === "/export") {
+      if (!Array.isArray(head)) return sendAci(store, head as AciExport, response, signal);
       return pipeline(store.save(head as ExportEntry[], { signal }), response);
     }
     const handler = handlers[request.url?.slice(1) as keyof Jobs] as Handler<keyof Jobs>;

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { type Image, ImageError, type ImageStore } from "@flotilla/image";
+import { ACI_MANIFEST_LABEL, type Image, ImageError, type ImageStore } from "@flotilla/image";
 import type { PreparedImage } from "@flotilla/supervisor";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
 import { hold, summarize } from "./held.js";
@@ -45,8 +45,10 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
   }
 
   async function describe(container: string, context: JobContext): Promise<PreparedImage> {
-    const { image: _, ...prepared } = await open(container, context);
-    return prepared;
+    const { image, ...prepared } = await open(container, context);
+    const { config } = image.config;
+    if (config?.Labels?.[ACI_MANIFEST_LABEL] === undefined) return prepared;
+    return { ...prepared, isolation: (await import("@flotilla/image/aci")).isolationOf(config) };
   }
 
   async function openChanges(container: string, context: JobContext) {
