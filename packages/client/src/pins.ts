@@ -10,6 +10,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["image", "containers"],
   ["aci", "aci"],
   ["network", "network"],
+  ["pods", "pods"],
   ["secret", "secrets"],
   ["config", "secrets"],
   ["signature", "trust"],

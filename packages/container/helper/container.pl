@@ -32,6 +32,9 @@ my %step = (
   link        => [2, sub { symlink $_[0], $_[1] or die "cannot link $_[1]: $!\n" }],
   overlay     => [2, \&mount_overlay],
   network     => [1, \&enter_network],
+  join        => [1, \&join_pod],
+  borrow      => [3, \&borrow_mount],
+  pod         => [4, \&create_pod],
   sysctl      => [2, \&set_sysctl],
   sysfs       => [1, \&mount_sysfs],
   device      => [5, \&create_device],
@@ -168,6 +171,69 @@ sub enter_network {
     if join(':', (stat $namespace)[0, 1]) eq join(':', (stat '/proc/self/ns/net')[0, 1]);
   call('setns', fileno $namespace, $network_only) == 0
     or die "cannot enter the network namespace $path: $!\n";
+}
+
+# Creates a pod's namespaces. The staging directory becomes the root, so that no host mount stays busy.
+sub create_pod {
+  my ($hostname, $shm_options, $has_own_network, $pid_file) = @_;
+  my ($ipc_and_uts, $network, $safe) = (0x8000000 | 0x4000000, 0x40000000, $NO_SUID | $NO_DEV | $NO_EXEC);
+  call('unshare', $ipc_and_uts | ($has_own_network ? $network : 0)) == 0
+    && call('sethostname', $hostname, length $hostname) == 0
+    or die "cannot create the pod's namespaces: $!\n";
+  if ($has_own_network) {
+    my ($set_flags, $request) = (0x8914, pack 'a16 s x22', 'lo', 1);
+    my $socket;
+    socket($socket, 2, 2, 0) && ioctl($socket, $set_flags, $request)
+      or die "cannot bring up the loopback interface: $!\n";
+  }
+  mkdir $_ for qw(shm mqueue);
+  call('mount', 'shm', 'shm', 'tmpfs', $safe, $shm_options) == 0
+    && call('mount', 'mqueue', 'mqueue', 'mqueue', $safe, 0) == 0
+    or die "cannot mount the pod's /dev/shm and /dev/mqueue: $!\n";
+  linger($pid_file);
+}
+
+# Leaves an idle child behind, as a detached container runtime leaves its container.
+sub linger {
+  my ($pid_file) = @_;
+  open(my $file, '>', $pid_file) or die "cannot create $pid_file: $!\n";
+  open(my $errors, '>', $error_file) or die "cannot create $error_file: $!\n";
+  unless (call('pivot_root', '.', '.') == 0 && call('umount2', '.', 2) == 0 && chdir '/') {
+    syswrite $errors, "cannot leave the host's file system: $!\n";
+    exit 1;
+  }
+  my $pid = fork // die "fork: $!\n";
+  if ($pid == 0) {
+    close $_ for $file, $errors;
+    $0 = 'flotilla-pod';
+    sleep while 1;
+  }
+  syswrite $file, "$pid\n";
+  exit 0;
+}
+
+# Enters the IPC and UTS namespaces of a process in a pod.
+sub join_pod {
+  my ($pid) = @_;
+  for my $type (qw(ipc uts)) {
+    open(my $namespace, '<', "/proc/$pid/ns/$type") or die "cannot join the pod: $!\n";
+    die "cannot join the pod: it has exited\n" if (stat $namespace)[1] == (stat "/proc/self/ns/$type")[1];
+    call('setns', fileno $namespace, 0) == 0 or die "cannot join the pod: $!\n";
+  }
+}
+
+# Mounts a directory of another process's mount namespace. Only a process in there can clone it.
+sub borrow_mount {
+  my ($pid, $source, $target) = @_;
+  my $open = sub { open(my $file, '<', $_[0]) or die "cannot open $_[0]: $!\n"; $file };
+  my ($own, $other, $directory) = map { $open->($_) } '/proc/self/ns/mnt', "/proc/$pid/ns/mnt", '.';
+  call('setns', fileno $other, 0) == 0 or die "cannot enter the pod: $!\n";
+  my $tree = eval { clone_tree($source, 0) };
+  call('setns', fileno $own, 0) == 0 && chdir $directory or die "cannot leave the pod: $!\n";
+  my $from_descriptor = 4;
+  defined $tree && mkdir($target) && call('move_mount', $tree, '', $AT_FDCWD, $target, $from_descriptor) == 0
+    or die $@ || "cannot mount the pod's $source: $!\n";
+  call('close', $tree);
 }
 
 sub set_sysctl {

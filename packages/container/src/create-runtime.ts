@@ -104,6 +104,7 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
       ...containers,
       bundles,
       ids: new IdRanges(),
+      pods: new Map(),
       layout: cgroups.layout,
     };
     const warn = (warning: Warning): void => options.onWarning?.(warning);

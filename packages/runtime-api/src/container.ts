@@ -12,6 +12,11 @@ import type { SystemCallList } from "./isolation.js";
  */
 export interface ContainerSpec {
   readonly root: ContainerRoot;
+  /**
+   * The id of the sandbox that holds the container's pod. The settings of its {@link PodSpec}
+   * replace those given here, except that a mount here overrides the pod's at the same path.
+   */
+  readonly pod?: string;
   /** Default: derived from the sandbox's id. */
   readonly hostname?: string;
   /** `none` is a private network namespace with a loopback interface. */
@@ -50,6 +55,15 @@ export interface ContainerSpec {
     readonly options?: readonly string[];
   };
 }
+
+/**
+ * The network, IPC and UTS namespaces, /dev/shm, user mapping and mounts that containers share. An
+ * idle process holds them (`ProcessSpec.pod`), so they outlast each container.
+ */
+export type PodSpec = Pick<
+  ContainerSpec,
+  "hostname" | "network" | "userNamespace" | "mounts" | "shmSizeBytes" | "hosts" | "dns"
+>;
 
 /**
  * A network namespace that the caller has configured. It belongs to the host's user namespace, so

@@ -1,4 +1,4 @@
-import type { ContainerSpec } from "./container.js";
+import type { ContainerSpec, PodSpec } from "./container.js";
 import type { Protection } from "./protection.js";
 
 /** CPU and I/O scheduling settings (sched(7), ioprio_set(2)). */
@@ -48,6 +48,8 @@ export interface ProcessSpec {
    * on the host (or in the sandbox's `rootDirectory`).
    */
   readonly container?: ContainerSpec | "enter";
+  /** Starts the idle process of a pod, in place of `path`. `executed` resolves once containers can join. */
+  readonly pod?: PodSpec;
   /**
    * In a `rootDirectory`, lifts the container's default restrictions. `capabilities` keeps all
    * capabilities, as for systemd's `!` prefix. `full`, as for `+`, also turns off the default system

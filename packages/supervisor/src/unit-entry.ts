@@ -107,7 +107,8 @@ export function readDefinition(
     };
   }
   const owner = ownerOfProcesses(unit.name, file.assignments);
-  const given = unit.container ? file.assignments.map(withServiceNames) : file.assignments;
+  const given =
+    (unit.container ?? unit.pod) ? file.assignments.map(withServiceNames) : file.assignments;
   const assignments = owner ? [...given, ...processSettings(owner, file.assignments)] : given;
   const settings = new UnitSettings(unit.name, { assignments }, specifiers);
   if (unit.name.isTemplate) {
@@ -134,7 +135,7 @@ export function readDefinition(
 /** Turns the definition of a container unit into a refusal. Others are returned unchanged. */
 export function withoutContainers(definition: Definition, reason: string): Definition {
   const { model } = definition;
-  if (model?.container === undefined) return definition;
+  if (model === undefined || (model.container ?? model.pod) === undefined) return definition;
   const message = `${model.name.name} is a container unit: ${reason}`;
   const refusal = new SupervisorError("unsupported", message);
   return { ...definition, load: "error", model: undefined, settings: undefined, refusal };
@@ -233,7 +234,7 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     stateChangedAt: state.stateChangedAt || loadedAt,
     ...(state.statusErrno && { statusErrno: state.statusErrno }),
     ...(state.nextTriggerAt !== undefined && { nextTriggerAt: state.nextTriggerAt }),
-    ...(state.container && { imageDigest: state.container.digest }),
+    ...(state.container?.digest && { imageDigest: state.container.digest }),
     ...(state.container?.address && { address: state.container.address }),
     ...(state.container?.healthCheck && { healthCheck: state.container.healthCheck }),
     ...(entry.healthFailure && { healthFailure: entry.healthFailure }),

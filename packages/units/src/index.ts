@@ -17,7 +17,7 @@ export {
 } from "./calendar/timestamp.js";
 export { healthTestCommand } from "./container/commands.js";
 export { checkContainerIntent } from "./container/detect.js";
-export { containerNameOf, serviceNameOf } from "./container/names.js";
+export { containerNameOf, podNameOf, serviceNameOf } from "./container/names.js";
 export { containerHostName, DEFAULT_NETWORK, fixedHostPorts } from "./container/network.js";
 export type * from "./container/types.js";
 export { isVolumeName } from "./container/volumes.js";
@@ -64,6 +64,9 @@ export {
   parseUnitName,
   UNIT_NAME_LENGTH_MAX,
 } from "./names/unit-name.js";
+export { podContainerFiles, withPodContainers } from "./pod/bundle.js";
+export { attachmentOf } from "./pod/read.js";
+export type * from "./pod/types.js";
 export { quadletDropIns } from "./quadlet/drop-ins.js";
 export {
   checkQuadlet,

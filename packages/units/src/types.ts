@@ -1,5 +1,6 @@
 import type { CalendarSpec } from "./calendar/spec.js";
 import type { ContainerSection } from "./container/types.js";
+import type { PodSection } from "./pod/types.js";
 import type { SecretUse } from "./quadlet/types.js";
 import type { IngressRule } from "./values/ingress-rule.js";
 
@@ -462,6 +463,8 @@ export interface UnitModel {
   readonly service?: ServiceSection;
   /** Present if the service runs a container image. `service.execStart` is then empty. */
   readonly container?: ContainerSection;
+  /** Present if the service holds the namespaces of a pod. `service.execStart` is then empty. */
+  readonly pod?: PodSection;
   readonly timer?: TimerSection;
   readonly path?: PathSection;
   readonly socket?: SocketSection;

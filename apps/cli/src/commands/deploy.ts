@@ -7,6 +7,7 @@ import { formatOption, tells } from "../output/format-option.js";
 import { machineLegends } from "../output/machine-names.js";
 import { table } from "../output/table.js";
 import { spanOption } from "../span-option.js";
+import { podPathOf } from "../units/pod-arguments.js";
 import { readDeployedFile, unitArgument } from "../units/unit-source.js";
 import { poll, type WaitOptions } from "../units/wait.js";
 import { blocking, type GivenWaitOptions, waiting, waitOptions } from "./wait-options.js";
@@ -120,7 +121,7 @@ function historyText(revisions: readonly RolloutRevision[]): string {
 }
 
 async function deploy(context: Context, file: string, options: DeployOptions): Promise<void> {
-  const unit = unitArgument(file);
+  const unit = unitArgument(podPathOf(file) ?? file);
   const content = readDeployedFile(unit);
   if (content === undefined) {
     throw new CliError(`there is no file ${unit.path}`, {

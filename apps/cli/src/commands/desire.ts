@@ -1,4 +1,4 @@
-import { basename, dirname, join } from "node:path";
+import { basename, dirname } from "node:path";
 import {
   type DesiredState,
   type PutUnit,
@@ -19,6 +19,8 @@ import {
   type UnitContext,
   type UnitOutcome,
 } from "../units/outcome.js";
+import { podsFirst, withTheirContainers } from "../units/pod-arguments.js";
+import { podFileOf } from "../units/pod-files.js";
 import {
   dropInOwner,
   hasContainerSection,
@@ -53,12 +55,16 @@ export async function bringTo(
   desired: DesiredState,
   options: DesireOptions & { readonly replace: boolean },
 ): Promise<void> {
-  const units = await attemptAll(context, args, (own, argument) =>
+  const { first, containers } = await podsFirst(context.api, args, options.replace);
+  const units = await attemptAll(context, first, (own, argument) =>
     desired === "launched" && argument.name.isTemplate && isContainerPath(argument.path)
       ? putFirstInstance(own, argument, options)
       : put(own, argument, desired, options),
   );
-  await report(context, units, desired, options);
+  units.push(
+    ...(await attemptAll(context, containers, (own, one) => put(own, one, desired, options))),
+  );
+  await report(context, await withTheirContainers(context.api, units), desired, options);
 }
 
 /** stop, unload: asks for a state of units that are there, and leaves others out, as fleetctl does. */
@@ -127,7 +133,7 @@ async function put(
   return tellWarnings(context, await context.api.put(name, body));
 }
 
-/** `start web@.container` submits the template and starts its first instance. */
+/** `start web@.container` or `web@.pod` submits the template and starts its first instance. */
 async function putFirstInstance(
   context: Context,
   template: UnitArgument,
@@ -139,7 +145,7 @@ async function putFirstInstance(
   context.warn(
     `${name} is a template: starting ${prefix}@1; flotilla scale ${prefix}@ N runs more`,
   );
-  const first = unitArgument(join(dirname(template.path), `${prefix}@1.container`));
+  const first = unitArgument(template.path.replace(/@(?=\.\w+$)/, "@1"));
   return put(context, first, "launched", options);
 }
 
@@ -166,6 +172,10 @@ export async function wish(
   const file = readUnitFile(unit);
   const isBusy = STATES.indexOf(known?.desired ?? "inactive") > STATES.indexOf(desired);
   const isSame = known !== undefined && file !== undefined && isSameFile(known.content, file);
+  // Only its pod's file changes a container.
+  if (known?.pod !== undefined && (isSame || replace) && podFileOf(file ?? "")) {
+    return { body: { desired: wanted }, known };
+  }
   const takesFile = known === undefined || isSame || (replace && !isBusy);
   if (file !== undefined && takesFile) {
     // An unchanged file keeps its pins: only `deploy` looks for a tag that has moved.

@@ -1,6 +1,7 @@
 import { ClientError } from "@flotilla/client";
 import { attemptAll } from "../units/attempt-all.js";
 import { attempt, type UnitContext } from "../units/outcome.js";
+import { withoutPodContainers } from "../units/pod-arguments.js";
 import { poll, shareBefore, type WaitOptions } from "../units/wait.js";
 import { tellUnknown } from "./desire.js";
 
@@ -13,7 +14,8 @@ export async function destroy(
   args: readonly string[],
   options: WaitOptions & { readonly block: boolean },
 ): Promise<void> {
-  const removed = await attemptAll(context, args, (own, { name: { name } }) => remove(own, name));
+  const whole = await withoutPodContainers(context.api, args);
+  const removed = await attemptAll(context, whole, (own, { name: { name } }) => remove(own, name));
   await reportRemovals(context, removed, options);
 }
 

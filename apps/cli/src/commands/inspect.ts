@@ -13,6 +13,7 @@ import {
   type SayMachine,
 } from "../output/machine-names.js";
 import { ago, bytes, longTime } from "../output/times.js";
+import { withContainerArguments } from "../units/pod-arguments.js";
 import { Selection } from "../units/selection.js";
 import { unitArgument } from "../units/unit-source.js";
 import { autoscalersOf } from "./autoscale/lookup.js";
@@ -70,7 +71,7 @@ const NOT_RUNNING = 3;
 
 /** status: as systemctl's, from every machine that has the unit. */
 async function status(context: Context, args: readonly string[]): Promise<void> {
-  const selection = new Selection(args);
+  const selection = new Selection(await withContainerArguments(context.api, args));
   const units = selection.among(selection.isOpen ? await context.api.units() : []);
   if (units.length === 0) throw selection.nothing();
   const reports: UnitStatusReport[] = [];

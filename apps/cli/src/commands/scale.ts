@@ -1,10 +1,10 @@
-import { dirname, extname, join } from "node:path";
 import type { Client, ScalePlan, UnitInfo } from "@flotilla/client";
 import type { UnitName } from "@flotilla/units";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { instanceDropIns } from "../units/local-drop-ins.js";
 import type { UnitContext } from "../units/outcome.js";
+import { podPathOf, withTheirContainers } from "../units/pod-arguments.js";
 import {
   dropInOwner,
   hasContainerSection,
@@ -30,7 +30,7 @@ export async function scale(
   options: ScaleOptions,
 ): Promise<void> {
   const { missing, surplus, hasRoute } = await instancesToScale(context, arg, count);
-  const template = unitArgument(arg).name.name;
+  const template = unitArgument(podPathOf(arg) ?? arg).name.name;
   if (missing.length + surplus.length === 0) {
     return context.output.say(`${template} has ${count} instances\n`);
   }
@@ -88,7 +88,8 @@ async function reportLaunches(
     if (left === 0 || isOver) return { value: new Map(own.map((unit) => [unit.name, unit])) };
     return { waiting: `${left} of ${own.length} are not yet`, share: 1 - left / own.length };
   });
-  const ordered = names.flatMap((name) => units.get(name) ?? []);
+  const launched = names.flatMap((name) => units.get(name) ?? []);
+  const ordered = await withTheirContainers(context.api, launched);
   const reached = new Set(ordered.filter(isReached));
   await report(context, ordered, "launched", { ...options, reached, verb: "start" });
 }
@@ -104,7 +105,7 @@ export async function instancesToScale(
   /** False for an older daemon. */
   readonly hasRoute: boolean;
 }> {
-  const { name: template, path } = unitArgument(arg);
+  const { name: template, path } = unitArgument(podPathOf(arg) ?? arg);
   if (!template.isTemplate) {
     throw new CliError(`${template.name} is not a template`, {
       hint: "give a template name such as web@",
@@ -123,7 +124,7 @@ export async function instancesToScale(
   const { start, remove } = planned ?? (await planHere(api, template, wanted));
   // The template's file is looked for where the argument points.
   const asGiven = (name: string): string =>
-    join(dirname(path), `${name.slice(0, name.lastIndexOf("."))}${extname(path)}`);
+    path.replace(/@(?=\.\w+$)/, name.slice(name.lastIndexOf("@"), name.lastIndexOf(".")));
   return { missing: start.map(asGiven), surplus: remove, hasRoute: planned !== undefined };
 }
 

@@ -35,7 +35,7 @@ export async function instanceContent(api: Client, unit: UnitArgument): Promise<
 }
 
 async function withSiblingPins(api: Client, template: string, local: string): Promise<string> {
-  if (!local.includes("[Container]")) return local;
+  if (!/\[(?:Container|Pod)\]/.test(local)) return local;
   const units = listed.get(api) ?? api.units();
   listed.set(api, units);
   const sibling = (await units).find(({ name }) => parseUnitName(name).template === template);

@@ -8,6 +8,7 @@ import {
   isValidUnitName,
   parseUnitFile,
   parseUnitName,
+  podNameOf,
   quadletDropIns,
   serviceNameOf,
   type UnitName,
@@ -23,10 +24,10 @@ export interface DropInOwner {
   readonly isContainer: boolean;
 }
 
-/** Returns the paths of a unit's drop-ins in order. Those of a `.container` come before its service's. */
+/** Returns the paths of a unit's drop-ins in order. Those of a `.container` or `.pod` come before its service's. */
 export function dropInsOf({ name: { name }, folder, isContainer }: DropInOwner): readonly string[] {
   const fileSystem = limitedFileSystem();
-  const container = isContainer ? containerNameOf(name) : undefined;
+  const container = isContainer ? containerNameOf(name) : podNameOf(name);
   return [
     ...(container === undefined ? [] : quadletDropIns(container, resolve(folder), fileSystem)),
     ...unitDropIns(name, resolve(folder), fileSystem),

@@ -4,9 +4,11 @@ import {
   containerNameOf,
   parseUnitFile,
   parseUnitName,
+  podNameOf,
   serviceNameOf,
   UNIT_TYPES,
   type UnitName,
+  withPodContainers,
 } from "@flotilla/units";
 import { CliError, messageOf } from "../errors.js";
 import {
@@ -16,7 +18,8 @@ import {
   instanceDropIns,
   withDropIns,
 } from "./local-drop-ins.js";
-import { readUnitText } from "./unit-file-limit.js";
+import { readPodContainers } from "./pod-files.js";
+import { checkUnitSize, readUnitText } from "./unit-file-limit.js";
 
 /** What a command-line argument names: a unit, and a file that may hold it. */
 export interface UnitArgument {
@@ -27,10 +30,10 @@ export interface UnitArgument {
 
 /**
  * `web@1`, `web@1.service` or `some/folder/web@1.service`: without a unit type it is a service.
- * `web@1.container` names `web@1.service`.
+ * `web@1.container` names `web@1.service`, and `web@1.pod` names `web-pod@1.service`.
  */
 export function unitArgument(text: string): UnitArgument {
-  const typed = [...UNIT_TYPES, "container"].some((type) => text.endsWith(`.${type}`));
+  const typed = [...UNIT_TYPES, "container", "pod"].some((type) => text.endsWith(`.${type}`));
   const path = typed ? text : `${text}.service`;
   try {
     return { name: parseUnitName(serviceNameOf(basename(path))), path };
@@ -54,7 +57,8 @@ export function readUnitFile(unit: UnitArgument): string | undefined {
 export function readTemplateFile(unit: UnitArgument): string | undefined {
   const { name, path } = unit;
   if (name.template === undefined) return undefined;
-  const own = isContainerPath(path) ? containerNameOf(name.template) : undefined;
+  const nameOf = path.endsWith(".pod") ? podNameOf : containerNameOf;
+  const own = isContainerPath(path) ? nameOf(name.template) : undefined;
   return readEither(unit, join(dirname(path), own ?? name.template));
 }
 
@@ -83,16 +87,20 @@ export function hasContainerSection(text: string): boolean {
   );
 }
 
-/** Tells whether an argument was written with `.container`. */
+/** Tells whether an argument was written with `.container` or `.pod`. */
 export function isContainerPath(path: string): boolean {
-  return serviceNameOf(path) !== path;
+  return /\.(?:container|pod)$/.test(path);
 }
 
-/** A service without a `.service` file may have a `.container` file. */
+/** A service without a `.service` file may have a `.container` or `.pod` file. */
 function readEither(unit: UnitArgument, path: string): string | undefined {
-  const found = [path, containerNameOf(path)].find((one) => one !== undefined && existsSync(one));
+  const pod = podNameOf(basename(path));
+  const found = [path, containerNameOf(path), pod && join(dirname(path), pod)].find(
+    (one) => one !== undefined && existsSync(one),
+  );
   if (found === undefined) return undefined;
   const text = readUnitText(found);
+  if (found.endsWith(".pod")) return withItsContainers(unit, found, text);
   // The cluster sees only the service's name, and would run an ExecStart= on the host.
   if (isContainerPath(found) && !hasContainerSection(text)) {
     throw new CliError(`${found} has no [Container] section`, {
@@ -101,4 +109,18 @@ function readEither(unit: UnitArgument, path: string): string | undefined {
     });
   }
   return withDropIns(unit.name.name, text, dropInsOf(dropInOwner(unit, hasContainerSection(text))));
+}
+
+/** The cluster stores a pod and its containers as one file, so that they are updated together. */
+function withItsContainers(unit: UnitArgument, path: string, text: string): string {
+  if (!parseUnitFile(text).sections.some(({ name }) => name === "Pod")) {
+    throw new CliError(`${path} has no [Pod] section`, {
+      code: "bad-unit",
+      hint: "add the line [Pod], even if it needs no settings",
+    });
+  }
+  const own = withDropIns(unit.name.name, text, dropInsOf(dropInOwner(unit, false)));
+  const whole = withPodContainers(own, readPodContainers(path));
+  checkUnitSize(`${path} with its containers`, Buffer.byteLength(whole));
+  return whole;
 }

@@ -15,6 +15,7 @@ import {
 } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../state/launch.js";
+import { isLeftOver } from "../state/pods.js";
 import { unitHash } from "../state/registry.js";
 import { unmetConditions } from "../state/start-conditions.js";
 import { TrackedNames } from "../state/tracked-names.js";
@@ -25,6 +26,7 @@ import { isFrozen } from "./frozen-target.js";
 import type { HostUnits } from "./host-units.js";
 import type { MachinePresence } from "./machine-presence.js";
 import type { LaunchMemory } from "./unit-host.js";
+import { unitStatus } from "./unit-status.js";
 import { type LoadedUnit, type UnitTarget, UnitWorker } from "./unit-worker.js";
 
 export interface AgentOptions {
@@ -131,6 +133,12 @@ export class Agent implements AsyncDisposable {
   /** There may be more to do. */
   wake(): void {
     this.#loop.wake();
+  }
+
+  /** Starts those of these units again that are meant to run and have ended. */
+  relaunch(names: readonly string[]): void {
+    for (const name of names) this.#workers.get(name)?.relaunch();
+    this.wake();
   }
 
   /** A unit as this machine has it; undefined when it is not loaded. */
@@ -324,6 +332,9 @@ export class Agent implements AsyncDisposable {
       this.#heldSince.delete(name);
       return false;
     }
+    // Otherwise BindsTo= would start a pod that is stopped or has conditions of its own.
+    const pod = model.container?.pod?.unit;
+    if (pod !== undefined && !this.#isRunning(pod)) return true;
     if (unmetConditions(model, view, this.#trustedRevision()).length > 0) return true;
     const holder = model.socket?.service;
     const isLeaving = (one: string): boolean =>
@@ -341,6 +352,11 @@ export class Agent implements AsyncDisposable {
       log.info({ unit: name, needed, earlier, onHost }, "waiting for dependencies");
     }
     return needed.length > 0 || now - (since ?? now) < EARLIER_MS;
+  }
+
+  #isRunning(unit: string): boolean {
+    if (this.#workers.get(unit)?.loaded?.launch === undefined) return false;
+    return unitStatus(this.#options.supervisor, unit)?.active === "active";
   }
 
   /**
@@ -373,7 +389,7 @@ export class Agent implements AsyncDisposable {
       const job = jobOf(name, view, models);
       const file = fileOn(view, name, machineId);
       if (job === undefined || job.desired === "inactive" || file === undefined) continue;
-      if (unreadableOfUnit(view, name) !== undefined) continue;
+      if (unreadableOfUnit(view, name) !== undefined || isLeftOver(file.content, view)) continue;
       if (job.fleet.global && !globals.has(name)) continue;
       const { hash, content } = file;
       const launch = launchOf(view, name, hash);

@@ -1,4 +1,4 @@
-import { fixedHostPorts, type UnitModel } from "@flotilla/units";
+import { attachmentOf, fixedHostPorts, type UnitModel } from "@flotilla/units";
 import type { ServiceEndpoint } from "./service-registrar.js";
 
 /**
@@ -9,12 +9,13 @@ import type { ServiceEndpoint } from "./service-registrar.js";
 export function endpointOf(
   model: UnitModel | undefined,
   address: string | undefined,
+  pod: UnitModel | undefined = undefined,
 ): ServiceEndpoint | undefined {
   const { service, port, protocol = "tcp", serviceConfig: config } = model?.flotilla ?? {};
   if (service === undefined || port === undefined) return undefined;
   const endpoint = { service, port, protocol, ...(config && { config }) };
   if (address === undefined) return endpoint;
-  for (const mapping of model?.container?.publishedPorts ?? []) {
+  for (const mapping of attachmentOf(pod ?? model)?.publishedPorts ?? []) {
     const { ip = "0.0.0.0", container } = mapping;
     const host = fixedHostPorts(mapping);
     const matches =

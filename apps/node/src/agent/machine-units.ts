@@ -1,6 +1,6 @@
 import type { KeyValue } from "@flotilla/kv";
-import type { JobResult, LocalSupervisor, PreparationHook } from "@flotilla/supervisor";
-import type { UnitModel } from "@flotilla/units";
+import type { JobResult, LocalSupervisor, PreparationHook, UnitStatus } from "@flotilla/supervisor";
+import { attachmentOf, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { Closer } from "../closers.js";
 import type { DataDirectory } from "../config/data-directory.js";
@@ -11,18 +11,20 @@ import type { ClusterView } from "../state/cluster-view.js";
 import { isElsewhere } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import type { RegistryKeys } from "../state/keys.js";
+import { launchOf } from "../state/launch.js";
 import { unchanged } from "../state/registry.js";
 import { type ParsedUnit, parseUnit, type UnitModels } from "../state/unit-models.js";
 import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
 import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
-import { HealthMonitor } from "./health/health-monitor.js";
+import { HealthMonitor, type HealthState } from "./health/health-monitor.js";
 import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
 import { HostUnits } from "./host-units.js";
 import { LeavingUnits } from "./leaving-units.js";
 import type { MachinePresence } from "./machine-presence.js";
+import { PodMonitor } from "./pod-monitor.js";
 import { ServiceRegistrar } from "./service-registrar.js";
 import { ServingUnits } from "./serving-units.js";
 import { Sidekicks } from "./sidekicks.js";
@@ -98,10 +100,28 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     onChange(name) {
       publisher.changed(name);
       refresh(name);
+      pods.changed(name);
     },
     log: log.child({ part: "health" }),
   });
-  const isHealthy = (name: string): boolean => (health.state(name) ?? "healthy") === "healthy";
+  const hasGivenUp = (status: UnitStatus): boolean =>
+    health.gaveUp(status.name) || gaveUp(status, parsed(status.name)?.model);
+  const pods: PodMonitor = new PodMonitor({
+    supervisor,
+    loadedUnit: (name) => agent.loadedUnit(name),
+    healthOf: (name) => health.state(name),
+    isLaunched: (name) => (view.units.has(name) ? launchOf(view, name) !== undefined : undefined),
+    gaveUp: hasGivenUp,
+    onChange(pod) {
+      publisher.changed(pod);
+      refresh(pod);
+    },
+    onStarted: (containers) => agent.relaunch(containers),
+    log: log.child({ part: "pods" }),
+  });
+  const healthOf = (name: string): HealthState | undefined =>
+    pods.health(name) ?? health.state(name);
+  const isHealthy = (name: string): boolean => (healthOf(name) ?? "healthy") === "healthy";
   const serving = new ServingUnits({
     supervisor,
     isReady: isHealthy,
@@ -125,7 +145,16 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     registrar.refresh(name);
   };
   const withdraw = async (name: string): Promise<void> => {
-    await Promise.all([serving.withdraw(name), registrar.withdraw(name), leaving.withdraw(name)]);
+    // A pod takes its containers down, and gets no connections while one of them stops.
+    const pod = pods.podOf(name);
+    const names = [name, ...(pod === undefined ? pods.containersOf(name) : [pod])];
+    await Promise.all(
+      names.flatMap((one) => [
+        serving.withdraw(one),
+        registrar.withdraw(one),
+        leaving.withdraw(one),
+      ]),
+    );
   };
   const sidekicks = new Sidekicks({
     supervisor,
@@ -153,6 +182,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       else if (loaded.launch === undefined) health.forgive(name);
       publisher.changed(name);
       refresh(name);
+      pods.changed(name);
     },
     hasClaimed: (name) => publisher.hasClaimed(name),
     beforeStop: withdraw,
@@ -168,9 +198,11 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     supervisor,
     machineId,
     loadedUnit: (name) => agent.loadedUnit(name),
-    healthOf: (name) => health.state(name),
+    healthOf,
     isLeaving: (name) => leaving.has(name),
-    gaveUp: (status) => health.gaveUp(status.name) || gaveUp(status, parsed(status.name)?.model),
+    // A container that fails here moves with its whole pod.
+    gaveUp: (status) =>
+      pods.gaveUp(status.name) || (!pods.podOf(status.name) && hasGivenUp(status)),
     isDone: (status, loaded) => isDone(status, loaded, parsed(status.name)?.model),
     completionOf: (status, loaded) =>
       completionOf(status, loaded, { view, models, keys, machineId }),
@@ -197,7 +229,8 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     ttlSeconds: config["machine-ttl"],
     endpointOf(name) {
       const { address } = unitStatus(supervisor, name) ?? {};
-      return endpointOf(parsed(name)?.model, address);
+      const pod = pods.podOf(name);
+      return endpointOf(parsed(name)?.model, address, pod ? parsed(pod)?.model : undefined);
     },
     isReady: (name) => isHealthy(name) && !serving.isWithdrawn(name),
     log,
@@ -214,6 +247,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
         // One that was not restarted is up still.
         publisher.changed(name);
         refresh(name);
+        pods.changed(name);
       }
     },
     async told() {
@@ -225,11 +259,13 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       { what: "states", close: () => publisher[Symbol.asyncDispose]() },
       { what: "units", close: () => host.shutdown() },
       { what: "sidekicks", close: async () => sidekicks[Symbol.dispose]() },
+      { what: "pods", close: async () => pods[Symbol.dispose]() },
       { what: "health", close: async () => health[Symbol.dispose]() },
       { what: "agent", close: () => agent[Symbol.asyncDispose]() },
     ],
     async handOver() {
       health[Symbol.dispose]();
+      pods[Symbol.dispose]();
       serving[Symbol.dispose]();
       sidekicks[Symbol.dispose]();
       await agent[Symbol.asyncDispose]();
@@ -263,6 +299,6 @@ function wantedBy(model: UnitModel | undefined): readonly string[] {
 }
 
 function isRouted(model: UnitModel | undefined): boolean {
-  const hasAlias = model?.container?.networks.some(({ aliases }) => aliases.length > 0) ?? false;
+  const hasAlias = attachmentOf(model)?.networks.some(({ aliases }) => aliases.length > 0) ?? false;
   return hasAlias || (model?.flotilla.ingress?.length ?? 0) > 0;
 }

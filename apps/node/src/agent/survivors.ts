@@ -9,11 +9,14 @@ import type { UnitModels } from "../state/unit-models.js";
  * only if the cluster will not start the unit elsewhere.
  */
 export function survivesDaemon(model: UnitModel, view: ClusterView, models: UnitModels): boolean {
-  const { name, flotilla } = model;
+  const { name, flotilla, container } = model;
+  // A container stays where its pod does.
+  const placed = container?.pod ? modelOf(container.pod.unit, view, models) : model;
+  if (placed === undefined) return false;
   if (name.type !== "service" && name.type !== "mount") return false;
-  if (flotilla.whenCutOff === "stop" || !staysPut(model)) return false;
+  if (flotilla.whenCutOff === "stop" || !staysPut(placed)) return false;
   const namesakes = [...view.machines.values()].filter(
-    ({ value }) => value.name === flotilla.machines?.[0],
+    ({ value }) => value.name === placed.flotilla.machines?.[0],
   );
   if (namesakes.length > 1) return false;
   // The next daemon could not listen on an address that the service still has.

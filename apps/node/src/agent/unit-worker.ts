@@ -194,6 +194,14 @@ export class UnitWorker {
     });
   }
 
+  /** Lets the next `launch` start it again if it has ended. */
+  relaunch(): void {
+    if (this.#launched === undefined || this.#isUp()) return;
+    this.#supervisor.resetFailed(this.#name);
+    this.#launched = undefined;
+    this.#onLoaded(this.#name);
+  }
+
   #isUp(): boolean {
     const { active } = unitStatus(this.#supervisor, this.#name) ?? {};
     const isUp = active !== undefined && active !== "inactive" && active !== "failed";

@@ -6,6 +6,7 @@ import { pinnedImages } from "../images/pins.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { givenIn } from "../state/file-on.js";
 import { newRollout } from "../state/new-rollout.js";
+import { checkPodChange } from "../state/pods.js";
 import type { RolloutRecord } from "../state/records.js";
 import type { Registry } from "../state/registry.js";
 import { newRollback } from "../state/rollback.js";
@@ -101,6 +102,7 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<void> {
   const name = unitName(call.parameters);
   const { content: source, ...strategy } = checked(PutSchema, await readJson(call.request));
   checkUnit(name, source);
+  checkPodChange(name.name, source, view);
   const content = await resolveUnit(resolvers, name.name, source);
   await registry.putRollout(name.name, newRollout(name, content, strategy, view));
 }

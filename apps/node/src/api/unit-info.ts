@@ -39,6 +39,7 @@ export class UnitReader {
       ...(unplaced === undefined ? {} : { unplaced }),
       ...(isFinished(this.#view, name) && { finished: true }),
       ...(compose && { compose }),
+      ...(model?.container?.pod && { pod: model.container.pod.unit }),
     };
   }
 

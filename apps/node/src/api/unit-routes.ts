@@ -6,7 +6,9 @@ import {
   formatDiagnostic,
   parseUnitFile,
   parseUnitName,
+  podNameOf,
   serviceNameOf,
+  type UnitModel,
   type UnitName,
 } from "@flotilla/units";
 import * as v from "valibot";
@@ -18,12 +20,13 @@ import { departuresOf } from "../state/departures.js";
 import { isClusterTimer } from "../state/launch.js";
 import { dataLossWarning, STICKY_HINT } from "../state/local-data.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
-import { whyItStays } from "../state/ties.js";
+import { staysPut, whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { visibleContent } from "./auth/credentials.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
+import { bringPodUp, untilContainersFollow } from "./pod-units.js";
 import { type Call, type Router, readJson } from "./router.js";
 import { awaitedBy, situationOf } from "./situation.js";
 import type { UnitReader } from "./unit-info.js";
@@ -103,12 +106,15 @@ async function putUnit(call: Call, options: UnitRoutesOptions): Promise<void> {
   const content = body.content ?? templateContent(name, view);
   let created = false;
   let warnings: readonly string[] = [];
-  if (content === undefined) await registry.setDesired(name.name, desired);
-  else {
+  if (content === undefined) {
+    await bringPodUp(name, desired, options);
+    await registry.setDesired(name.name, desired);
+  } else {
     warnings = checkUnit(name, content);
     const pinned = await resolveUnit(options.resolvers ?? [], name.name, content);
     ({ created } = await registry.putUnit(name.name, pinned, desired, { replace }));
   }
+  await untilContainersFollow(name.name, options);
   const unit = reader.info(name.name);
   if (unit === undefined) throw unknownUnit(name.name);
   const result: PutUnitResult = { unit, created, warnings };
@@ -123,6 +129,44 @@ function templateContent(name: UnitName, view: ClusterView): string | undefined 
 
 /** Throws NodeError `bad-unit` with every diagnostic when the cluster could not run the unit. */
 export function checkUnit(name: UnitName, content: string): string[] {
+  const { model, warnings } = checkFile(name, content);
+  const pod = model.container?.pod?.unit;
+  if (pod !== undefined) {
+    throw new NodeError("bad-unit", `${name.name} is a container of ${podNameOf(pod)}`, {
+      hint: `start or deploy ${podNameOf(pod)}, with the files of its containers beside it`,
+    });
+  }
+  if (model.pod?.containers.length === 0) {
+    throw new NodeError("bad-unit", `${podNameOf(name.name)} has no containers`, {
+      hint: `put a .container file with Pod=${podNameOf(name.template ?? name.name)} beside it`,
+    });
+  }
+  const containers = model.pod?.containers ?? [];
+  // Loading the pod has reported the containers' other warnings.
+  for (const one of containers) checkFile(one.model.name, one.content);
+  // A unit with MachineOf= may follow one that stays; `doctor` can tell.
+  if (model.fleet.machineOf.length > 0 || model.flotilla.sticky !== undefined || staysPut(model))
+    return warnings;
+  const risks = [{ model, content, file: fileOf(name, content) }, ...containers].flatMap((one) => {
+    const risk = dataLossWarning(one.model, one.content);
+    return risk
+      ? `${one.file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${STICKY_HINT}`
+      : [];
+  });
+  return [...warnings, ...risks];
+}
+
+/** The cluster knows a container or pod by its service's name, but the lines are in another file. */
+function fileOf({ name }: UnitName, content: string): string {
+  const sections = parseUnitFile(content).sections.map((section) => section.name);
+  if (sections.includes("Pod")) return podNameOf(name) ?? name;
+  return (sections.includes("Container") && containerNameOf(name)) || name;
+}
+
+function checkFile(
+  name: UnitName,
+  content: string,
+): { readonly model: UnitModel; readonly warnings: string[] } {
   const parsed = parseUnitFile(content, { file: name.name });
   const misplaced = checkContainerIntent(name, parsed);
   if (misplaced.length > 0) {
@@ -131,10 +175,10 @@ export function checkUnit(name: UnitName, content: string): string[] {
     });
   }
   const { model, diagnostics } = parseUnit(name.name, content);
-  // The cluster knows a container by its service's name, but the lines are in a .container file.
-  const isContainer = parsed.sections.some((section) => section.name === "Container");
-  const file = (isContainer && containerNameOf(name.name)) || name.name;
-  const lines = diagnostics.map((diagnostic) => formatDiagnostic({ ...diagnostic, file }));
+  const file = fileOf(name, content);
+  const lines = diagnostics.map((one) =>
+    formatDiagnostic(one.file === name.name ? { ...one, file } : one),
+  );
   if (model === undefined || diagnostics.some(({ severity }) => severity === "error")) {
     throw new NodeError("bad-unit", `${file} is not a valid unit`, { diagnostics: lines });
   }
@@ -150,10 +194,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
       },
     );
   }
-  // A unit with MachineOf= may follow one that stays; `doctor` can tell.
-  const risk = model.fleet.machineOf.length === 0 ? dataLossWarning(model, content) : undefined;
-  if (risk === undefined) return lines;
-  return [...lines, `${file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${STICKY_HINT}`];
+  return { model, warnings: lines };
 }
 
 export function refuseRunningTemplate(name: UnitName, desired: string): void {

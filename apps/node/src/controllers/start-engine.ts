@@ -1,6 +1,7 @@
 import type { UnitModels } from "../state/unit-models.js";
 import { DrainDuty } from "./drains/drain-duty.js";
 import { Engine, type EngineOptions } from "./engine.js";
+import { PodController } from "./pods/pod-controller.js";
 import { RetryDuty } from "./retries/retry-duty.js";
 import { RolloutDuty } from "./rollouts/rollout-duty.js";
 import { RosterDuty } from "./roster/roster-duty.js";
@@ -19,6 +20,7 @@ export function startEngine(options: EngineOptions & { readonly models: UnitMode
   const known = { store, keys, view, models, planner };
   engine.addDuty("drains", new DrainDuty({ view, planner, models, carryOut }));
   engine.addDuty("rollouts", new RolloutDuty({ ...known, log: log.child({ part: "rollout" }) }));
+  engine.addDuty("pods", new PodController({ ...known, log: log.child({ part: "pods" }) }));
   engine.addDuty("retries", new RetryDuty({ ...known, log: log.child({ part: "retries" }) }));
   engine.addDuty("timers", new TimerDuty({ ...known, log: log.child({ part: "timers" }) }));
   engine.addDuty("roster", new RosterDuty(known));

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { domainPrefix, RecordCache } from "@flotilla/discovery/dns";
 import { DNS_PORT } from "@flotilla/network";
 import type { PreparationHook, UnitStatus } from "@flotilla/supervisor";
+import { attachmentOf } from "@flotilla/units";
 import type { ServingUnits } from "../agent/serving-units.js";
 import { NodeError } from "../errors.js";
 import type { MachineNetwork } from "../network/machine-network.js";
@@ -45,10 +46,10 @@ export async function openContainerNames(context: FeatureContext): Promise<Featu
 
   const hook: PreparationHook = {
     name: "names",
-    applies: ({ container }) => (container?.networks.length ?? 0) > 0,
+    applies: (model) => (attachmentOf(model)?.networks.length ?? 0) > 0,
     async prepare({ model }) {
       await service?.flush();
-      if (service?.problem === undefined || !model.container?.requiresNetwork) return undefined;
+      if (service?.problem === undefined || !attachmentOf(model)?.requiresNetwork) return undefined;
       throw new NodeError("failed", `cannot start the name server: ${service.problem}`, {
         hint: HINT,
       });
@@ -94,7 +95,7 @@ function stateOf(
 ): Update {
   const resolversOf = (unit: string): readonly string[] => {
     const file = fileOn(view, unit, machineId);
-    return (file && models.get(unit, file).model?.container?.dns.servers) ?? [];
+    return (file && attachmentOf(models.get(unit, file).model)?.dns.servers) ?? [];
   };
   return {
     table: nameTable({ view, machineId, local: network.local(), resolversOf }),

@@ -70,7 +70,7 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   const { signal } = closing;
 
   return {
-    capabilities: available ? ["images", "containers", "trust", "aci"] : ["images"],
+    capabilities: available ? ["images", "containers", "trust", "aci", "pods"] : ["images"],
     hooks: [containers.hook],
     resolver: (request) => resolver.resolve(request),
     checks: { cluster: () => trustFindings(view, verifier) },

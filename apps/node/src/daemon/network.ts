@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import type { PreparationHook } from "@flotilla/supervisor";
+import { attachmentOf } from "@flotilla/units";
 import { unitStatus } from "../agent/unit-status.js";
 import { networkRoutes } from "../api/network-routes.js";
 import type { DataDirectory } from "../config/data-directory.js";
@@ -37,7 +38,7 @@ export async function openNetwork(context: FeatureContext): Promise<Feature> {
 
   return {
     capabilities: network === undefined ? [] : [CAPABILITY],
-    hooks: network === undefined ? [] : [networkHook(network)],
+    hooks: network === undefined ? [] : [networkHook(network), podAddressHook(network)],
     checks: {
       cluster: () => clusterFindings(view),
       machine() {
@@ -62,12 +63,21 @@ export async function openNetwork(context: FeatureContext): Promise<Feature> {
 function networkHook(network: MachineNetwork): PreparationHook {
   return {
     name: "network",
-    applies: ({ container }) => (container?.networks.length ?? 0) > 0,
+    applies: (model) => (attachmentOf(model)?.networks.length ?? 0) > 0,
     async prepare({ name, model, signal, progress }) {
-      return { network: await network.attach({ ...model.container!, name, signal, progress }) };
+      return { network: await network.attach({ ...attachmentOf(model)!, name, signal, progress }) };
     },
     adopt: async ({ name }) => ({ network: await network.adopt(name) }),
     release: (name) => network.detach(name),
+  };
+}
+
+/** A container in a pod has the pod's address, for its probes and its service record. */
+function podAddressHook(network: MachineNetwork): PreparationHook {
+  return {
+    name: "pod-address",
+    applies: ({ container }) => container?.pod !== undefined,
+    prepare: async ({ model }) => ({ network: await network.find(model.container!.pod!.unit) }),
   };
 }
 

@@ -57,7 +57,7 @@ export async function openVolumes(given: FeatureContext): Promise<Feature> {
 
 /** Keeps a unit away from machines whose flotillad would ignore the keys that protect its data. */
 function requiredPins({ name, model }: ResolveRequest, view: ClusterView): Pins {
-  const hasVolumes = (model.container?.volumes.length ?? 0) > 0;
+  const hasVolumes = ((model.pod ?? model.container)?.volumes.length ?? 0) > 0;
   if (!hasVolumes && !isSticky(model) && model.flotilla.machines === undefined) return {};
   const [prefix, type] = name.split("@.");
   for (const [unit, { value }] of isSticky(model) ? view.schedule : []) {

@@ -1,5 +1,6 @@
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { ClusterView } from "../state/cluster-view.js";
+import { withContainers } from "../state/pods.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { copyName } from "./catalog.js";
 import { pinnedImages } from "./pins.js";
@@ -21,16 +22,17 @@ export function pendingPulls(name: string, view: ClusterView, models: UnitModels
   const { hash, contents, units } = rollout.value;
   const content = contents[hash] ?? "";
   const pinned = pinnedImages(content);
-  const referenceOf = (unit: string): string | undefined => {
-    if (pinned.size <= 1) return [...pinned.keys()][0];
-    const image = tryParseReference(
-      models.get(unit, { hash, content }).model?.container?.image ?? "",
-    );
-    return image && formatReference(image);
+  const referencesOf = (unit: string): string[] => {
+    if (pinned.size <= 1) return [...pinned.keys()];
+    const { model } = models.get(unit, { hash, content });
+    return (model ? withContainers(model) : []).flatMap(({ container }) => {
+      const image = tryParseReference(container?.image ?? "");
+      return image ? formatReference(image) : [];
+    });
   };
+  const needs = units.flatMap((unit) => referencesOf(unit).map((one) => [unit, one] as const));
   const pending = new Map<string, PrePull>();
-  for (const unit of pinned.size === 0 ? [] : units) {
-    const reference = referenceOf(unit) ?? "";
+  for (const [unit, reference] of needs) {
     const digest = pinned.get(reference);
     if (digest === undefined) continue;
     const platforms = view.records.image.get(digest)?.value.platforms ?? [];

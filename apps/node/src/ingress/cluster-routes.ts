@@ -1,8 +1,9 @@
 import type { IngressBackend } from "@flotilla/client";
-import { type IngressRule, isValidUnitName, parseUnitName } from "@flotilla/units";
+import { attachmentOf, type IngressRule, isValidUnitName, parseUnitName } from "@flotilla/units";
 import { formatAddress } from "../address.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { fileOn } from "../state/file-on.js";
+import { modelOf } from "../state/ties.js";
 import { TrackedNames } from "../state/tracked-names.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { buildRoutes, type Claim, type Route, type RouteTable, routeName } from "./routes.js";
@@ -57,9 +58,11 @@ export class ClusterRoutes {
         const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
         const machineIp = view.machines.get(machine)?.value.ip;
         if (rule === undefined || machineIp === undefined) continue;
-        const isBridged = model?.container !== undefined && model.container.network !== "host";
+        const owner = model?.container?.pod?.unit ?? unit;
+        const network = attachmentOf(owner === unit ? model : modelOf(owner, view, this.#models));
+        const isBridged = network !== undefined && network.network !== "host";
         const host = isBridged
-          ? view.records.attachment.get(`${unit}/${machine}`)?.value.address
+          ? view.records.attachment.get(`${owner}/${machine}`)?.value.address
           : machineIp;
         const isUp = state.active === "active" || state.active === "reloading";
         // An instance with another file is about to be replaced.

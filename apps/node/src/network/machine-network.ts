@@ -179,6 +179,13 @@ export class MachineNetwork {
     return record && this.#prepared(host, record.address);
   }
 
+  /** Returns the attachment that another unit has made. */
+  async find(name: string): Promise<PreparedNetwork | undefined> {
+    const started = await this.#started.catch(() => undefined);
+    const record = this.#attachments.all.get(name);
+    return started && record && this.#prepared(started.host, record.address);
+  }
+
   /** Removes a container's link, namespace, rules and record. */
   async detach(name: string): Promise<void> {
     const { kernel } = await this.#started;

@@ -54,7 +54,8 @@ export function checkPolicy(
   const refuse = (cause: string, hint: string): never => {
     throw new NodeError("bad-unit", `cannot autoscale ${template}: ${cause}`, { hint });
   };
-  const { service, fleet } = unit.model ?? {};
+  const { service, fleet, pod, container } = unit.model ?? {};
+  if (pod ?? container?.pod) refuse("pods are not supported", "use flotilla scale");
   if (service === undefined || service.type === "oneshot") {
     refuse("it is not a long-running service", "use flotilla scale");
   }

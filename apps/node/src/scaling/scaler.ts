@@ -6,6 +6,7 @@ import { NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { type GuardedWrite, nested, outcomes, transactions } from "../state/guarded-writes.js";
 import type { RegistryKeys } from "../state/keys.js";
+import { refusePodContainer } from "../state/pods.js";
 import { encodeRecord } from "../state/records.js";
 import { destroyOps, isThere, noneUnder, putOp, unchanged, unitHash } from "../state/registry.js";
 import { refuseUnreadable, unreadableOfUnit } from "../state/unreadable.js";
@@ -55,6 +56,7 @@ export class Scaler {
   async apply(change: ScaleChange): Promise<boolean> {
     const { store, view } = this.#options;
     const { template, plan: { start = [], remove = [] } = {} } = change;
+    for (const name of [...start, ...remove]) refusePodContainer(name, view);
     const fence = change.fence ? [change.fence] : [];
     const source = fileOf(template, view)?.unit.content;
     let head: GuardedWrite | undefined = this.#head(change, source);

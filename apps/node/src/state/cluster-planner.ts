@@ -1,4 +1,5 @@
 import { type Changes, Scheduler, type Strategy, type UnitJob } from "@flotilla/scheduler";
+import { podNameOf } from "@flotilla/units";
 import { clusterState, jobOf, machineOf } from "./cluster-state.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { RestartGrace } from "./restart-grace.js";
@@ -68,9 +69,15 @@ export class ClusterPlanner {
     for (const [name, { value }] of machines.size > 0 ? view.schedule : []) {
       if (machines.has(value.machine)) names.add(name);
     }
-    if (!volumes) return names;
-    const moved = [...view.records.volumeMove.values()].flatMap(({ value }) => value.units);
-    return new Set([...names, ...this.#withData, ...moved]);
+    if (volumes) {
+      const moved = [...view.records.volumeMove.values()].flatMap(({ value }) => value.units);
+      for (const name of [...this.#withData, ...moved]) names.add(name);
+    }
+    for (const name of [...names].filter((one) => podNameOf(one) !== undefined)) {
+      const containers = modelOf(name, view, this.#models)?.pod?.containers ?? [];
+      for (const { model } of containers) names.add(model.name.name);
+    }
+    return names;
   }
 
   #changesOf(names: ReadonlySet<string>, changed: UnseenChanges): Changes {
@@ -114,7 +121,11 @@ export class ClusterPlanner {
     const view = this.#view;
     const machine = view.schedule.get(name)?.value.machine;
     if (machine === undefined || view.machines.has(machine)) return machine;
-    const model = modelOf(name, view, this.#models);
+    const own = modelOf(name, view, this.#models);
+    // A container waits where its pod does.
+    const pod =
+      view.desired.get(name)?.value.state === "inactive" ? undefined : own?.container?.pod;
+    const model = pod ? modelOf(pod.unit, view, this.#models) : own;
     return this.#inGrace.has(name) || (model && waitsFor(model, machine, view))
       ? undefined
       : machine;

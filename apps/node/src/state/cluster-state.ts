@@ -53,8 +53,12 @@ export function jobOf(name: string, view: ClusterView, models: UnitModels): Unit
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
   const finished = parsed.model !== undefined && isBatch(parsed.model) && isFinished(view, name);
+  const pod = parsed.model?.container?.pod?.unit;
+  const podFile = pod && view.units.get(pod)?.value;
+  const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
   return {
     ...job,
+    ...(priority === undefined ? {} : { priority }),
     ...(failedOn.length === 0 ? {} : { failedOn }),
     ...(finished ? { finished } : {}),
   };
@@ -68,7 +72,8 @@ export function jobFrom(
   view?: ClusterView,
 ): UnitJob | undefined {
   if (model === undefined || isClusterTimer(model)) return undefined;
-  const requests = requestsOf(model, placement);
+  // A pod makes the requests of its containers.
+  const requests = model.container?.pod ? {} : requestsOf(model, placement);
   const ports = portClaimsOf(model);
   const tie = view && tieOf(model, view);
   const fleet = onNamedMachines(besideTriggered(model), model.flotilla.machines);

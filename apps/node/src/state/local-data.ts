@@ -17,7 +17,7 @@ export function hostDataOf(model: UnitModel, content: string): string[] {
     ? parseUnitFile(content).values("Service", "StateDirectory")
     : [];
   const state = given.slice(given.lastIndexOf("") + 1).map((value) => `StateDirectory=${value}`);
-  const binds = (model.container?.binds ?? [])
+  const binds = ((model.pod ?? model.container)?.binds ?? [])
     .filter(({ source, readOnly }) => !readOnly && !NOT_DATA.test(source))
     .map(({ source }) => source);
   return [...state, ...binds];
@@ -33,7 +33,9 @@ export function dataLossWarning(
   imageVolumes: readonly string[] = [],
 ): string | undefined {
   if (model.flotilla.sticky !== undefined || staysPut(model)) return undefined;
-  const declared = (model.container?.volumes ?? []).map(({ destination }) => destination);
+  const declared = ((model.pod ?? model.container)?.volumes ?? []).map(
+    ({ destination }) => destination,
+  );
   const anonymous = [...new Set([...declared, ...imageVolumes])];
   const places = [
     ...hostDataOf(model, content),

@@ -1,11 +1,14 @@
 import type { PortClaim } from "@flotilla/scheduler";
-import { fixedHostPorts, type Listener, type UnitModel } from "@flotilla/units";
+import { attachmentOf, fixedHostPorts, type Listener, type UnitModel } from "@flotilla/units";
+import { withContainers } from "./pods.js";
 
 /** `PORT`, `IPV4:PORT` or `[IPV6]:PORT`, each with an optional interface. */
 const INTERNET_ADDRESS = /^(?:(?:([\d.]+)|\[([^\]]+)\]):)?(\d+)(?:%.+)?$/;
 
 /** Returns the ports of its machine that a unit declares. */
-export function portClaimsOf({ container, flotilla, socket }: UnitModel): PortClaim[] {
+export function portClaimsOf(model: UnitModel): PortClaim[] {
+  const { socket } = model;
+  const container = attachmentOf(model);
   if (container !== undefined && container.network !== "host") {
     return container.publishedPorts.flatMap((mapping) => {
       const [host, { ip, protocol }] = [fixedHostPorts(mapping), mapping];
@@ -14,8 +17,9 @@ export function portClaimsOf({ container, flotilla, socket }: UnitModel): PortCl
         : { ...host, protocol, ...addressOf(ip) };
     });
   }
-  const { port, protocol } = flotilla;
-  const own = port === undefined ? [] : [{ first: port, last: port, protocol }];
+  const own = withContainers(model).flatMap(({ flotilla: { port, protocol } }) =>
+    port === undefined ? [] : { first: port, last: port, protocol },
+  );
   return [...own, ...(socket?.listeners.flatMap(claimOf) ?? [])];
 }
 

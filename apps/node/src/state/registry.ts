@@ -5,6 +5,7 @@ import { deletionsMax } from "../store/txn-limit.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { RegistryKeys } from "./keys.js";
 import { isDown } from "./launch.js";
+import { checkPodChange, refusePodContainer } from "./pods.js";
 import {
   type Availability,
   type Desired,
@@ -112,6 +113,7 @@ export class Registry {
       }
       created = known === undefined;
       if (known?.value.hash === hash) return [];
+      checkPodChange(name, content, this.#view);
       return [
         putOp(this.#keys.unit(name), encodeRecord("unit", { ...known?.value, content, hash })),
       ];
@@ -144,7 +146,7 @@ export class Registry {
           unchanged(this.#keys.unit(name), known?.modRevision ?? 0),
           unchanged(this.#keys.desired(name), wanted?.modRevision ?? 0),
         ],
-        success: [...also(known), this.#desire(name, desired)],
+        success: [...also(known), desireOp({ keys: this.#keys, view: this.#view }, name, desired)],
       });
       await this.#view.reaches(result.revision);
       if (result.succeeded) return;
@@ -152,14 +154,6 @@ export class Registry {
     throw new NodeError("unit-differs", `unit ${name} is being changed by another client`, {
       hint: "check its state and try again",
     });
-  }
-
-  /** Launching what is not launched, or is down since, is another run; asking for it again is not. */
-  #desire(name: string, state: Desired): RequestOp {
-    const known = this.#view.desired.get(name)?.value;
-    const again = state === "launched" && (known?.state !== "launched" || isDown(this.#view, name));
-    const record = again ? { ...known, state, run: randomUUID() } : { ...known, state };
-    return putOp(this.#keys.desired(name), encodeRecord("desired", record));
   }
 
   /** All changes in one transaction. */
@@ -247,9 +241,22 @@ export class Registry {
   async destroy(name: string): Promise<void> {
     const exists = this.#view.units.has(name) || this.#view.unreadable.has(`units/${name}`);
     if (!exists) throw unknownUnit(name);
+    refusePodContainer(name, this.#view);
     const result = await this.#store.txn({ compare: [], success: destroyOps(this.#keys, name) });
     await this.#view.reaches(result.revision);
   }
+}
+
+/** Launching what is not launched, or is down since, is another run; asking for it again is not. */
+export function desireOp(
+  { keys, view }: Omit<RegistryOptions, "store">,
+  name: string,
+  state: Desired,
+): RequestOp {
+  const known = view.desired.get(name)?.value;
+  const again = state === "launched" && (known?.state !== "launched" || isDown(view, name));
+  const record = again ? { ...known, state, run: randomUUID() } : { ...known, state };
+  return putOp(keys.desired(name), encodeRecord("desired", record));
 }
 
 /** Returns the operations that delete all records of a unit or template. */

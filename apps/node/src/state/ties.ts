@@ -15,8 +15,12 @@ export interface DataGroup {
   readonly volumes: readonly string[];
 }
 
-/** Returns the names of a unit's named volumes, each once. */
-export function volumesOf({ container }: UnitModel): readonly string[] {
+/** Returns the names of a unit's named volumes, each once. A pod's include those of its containers. */
+export function volumesOf({ container, pod }: UnitModel): readonly string[] {
+  if (pod !== undefined) {
+    const theirs = pod.containers.flatMap(({ model }) => volumesOf(model));
+    return [...new Set([...pod.volumes.flatMap(({ name }) => name ?? []), ...theirs])];
+  }
   if (container === undefined || container.volumes.length === 0) return [];
   return [...new Set(container.volumes.flatMap(({ name }) => name ?? []))];
 }

@@ -1,5 +1,5 @@
-import { type Placement, readPlacement } from "@flotilla/scheduler";
-import type { Diagnostic, HealthSettings, UnitModel } from "@flotilla/units";
+import { type Placement, readPlacement, requestsOf } from "@flotilla/scheduler";
+import type { Diagnostic, HealthSettings, PodSection, UnitModel } from "@flotilla/units";
 import {
   isValidUnitName,
   loadUnit,
@@ -65,7 +65,7 @@ export function parseUnit(name: string, content: string): ParsedUnit {
   const { unit, diagnostics } = loadUnit(name, file);
   const own = [...read.diagnostics, ...checks.diagnostics];
   const model = own.length > 0 ? undefined : unit;
-  const { placement } = read;
+  const placement = model?.pod ? podPlacement(read.placement, model.pod) : read.placement;
   const [project, service] = ["Project", "Service"].map((key) =>
     file.values("X-Compose", key).at(-1),
   );
@@ -76,4 +76,16 @@ export function parseUnit(name: string, content: string): ParsedUnit {
     diagnostics: [...diagnostics, ...own],
     ...(project && service ? { compose: { project, service } } : {}),
   };
+}
+
+/** A pod requests what all of its containers need, unless its own file gives the amount. */
+function podPlacement(own: Placement, { containers }: PodSection): Placement {
+  const sum: { cpu?: number; memory?: number; tasks?: number } = {};
+  for (const { model, content } of containers) {
+    const requests = requestsOf(model, readPlacement(model.name, parseUnitFile(content)).placement);
+    for (const key of ["cpu", "memory", "tasks"] as const) {
+      if (requests[key] !== undefined) sum[key] = (sum[key] ?? 0) + requests[key];
+    }
+  }
+  return { ...own, requests: { ...sum, ...own.requests } };
 }

@@ -1,5 +1,6 @@
 import { type Pins, splitPins, withPins } from "@flotilla/client";
-import type { UnitModel } from "@flotilla/units";
+import { attachmentOf, type UnitModel } from "@flotilla/units";
+import { NodeError } from "../errors.js";
 import { parseUnit } from "./unit-models.js";
 
 /** A unit or template that is being submitted or deployed. */
@@ -24,10 +25,31 @@ export async function resolveUnit(
   const { model } = parseUnit(name, content);
   if (model === undefined) return content;
   const { pins } = splitPins(content);
+  // A pod has the pins of all its containers, so it goes only where all of them can run.
+  const parts = [{ model, content }, ...(model.pod?.containers ?? [])];
   const resolved = await Promise.all(
-    resolvers.map((resolve) => resolve({ name, model, content, pins })),
+    parts.flatMap(({ model, content }) =>
+      resolvers.map((resolve) => resolve({ name: model.name.name, model, content, pins })),
+    ),
   );
-  const network = model.container?.requiresNetwork ? { "network:container": "required" } : {};
-  const waitFor = model.flotilla.waitFor && { "wait-for:units": "required" };
-  return withPins(content, Object.assign(network, waitFor, ...resolved));
+  const network = attachmentOf(model)?.requiresNetwork ? { "network:container": "required" } : {};
+  const waitFor = parts.some((part) => part.model.flotilla.waitFor) && {
+    "wait-for:units": "required",
+  };
+  const all: Pins = Object.assign(network, waitFor, ...resolved);
+  return withPins(content, model.pod ? podPins(name, all) : all);
+}
+
+/** A unit may run on any architecture that one of its pins lists, so a pod's list only the common ones. */
+function podPins(name: string, pins: Pins): Pins {
+  const keys = Object.keys(pins).filter((key) => key.startsWith("architectures:"));
+  const [first = [], ...others] = keys.map((key) => pins[key]!.split(","));
+  const common = first.filter((one) => others.every((list) => list.includes(one))).join(",");
+  if (keys.length > 0 && common === "") {
+    throw new NodeError("bad-unit", `${name}: its images have no architecture in common`, {
+      hint: "a pod runs on one machine; flotilla image ls lists the platforms of images",
+    });
+  }
+  const narrowed = Object.fromEntries(keys.map((key) => [key, common]));
+  return { ...pins, ...narrowed, "pods:namespaces": "required" };
 }

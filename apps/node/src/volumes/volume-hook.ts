@@ -6,10 +6,10 @@ import type {
   Prepared,
   PreparedVolume,
 } from "@flotilla/supervisor";
-import type { ContainerVolume, UnitModel } from "@flotilla/units";
+import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
 import { messageOf } from "../errors.js";
 import { ONE_OFF_LABEL } from "../images/run-unit.js";
-import { activeMove, isSticky, tieOf, volumesOf } from "../state/ties.js";
+import { activeMove, isSticky, modelOf, tieOf, volumesOf } from "../state/ties.js";
 import {
   anonymousName,
   type CopyName,
@@ -39,12 +39,14 @@ export class VolumeHook implements PreparationHook {
   }
 
   applies(model: UnitModel): boolean {
-    return model.container !== undefined || isSticky(model);
+    return (model.pod ?? model.container) !== undefined || isSticky(model);
   }
 
   async prepare(request: PreparationRequest): Promise<Prepared | undefined> {
     const { name: unit, model, signal, progress } = request;
-    const wanted = wantedVolumes(request);
+    const pod = model.container?.pod?.unit;
+    const { view, models } = this.#context;
+    const wanted = wantedVolumes(request, pod ? modelOf(pod, view, models)?.pod : undefined);
     if (wanted.length === 0 && !isSticky(model)) return undefined;
     const names = wanted.map(({ name, destination }) => name ?? anonymousName(unit, destination));
     for (;;) {
@@ -80,7 +82,8 @@ export class VolumeHook implements PreparationHook {
       const [name = "", id = "", machine] = key.split(/[@/]/);
       if (machine !== machineId) return [];
       if (value.unit === unit) return [{ name, id }];
-      const mounted = model.container?.volumes.filter((volume) => volume.name === name) ?? [];
+      const mounted =
+        (model.pod ?? model.container)?.volumes.filter((volume) => volume.name === name) ?? [];
       return mounted.map((volume) => ({ ...volume, name, id }));
     });
     if (uses.length > 0 && !this.#local.uses.has(unit)) this.#local.uses.set(unit, uses);
@@ -190,11 +193,15 @@ export class VolumeHook implements PreparationHook {
 }
 
 /** Returns the unit's volumes, and an anonymous one for each VOLUME of its image that has no mount. */
-function wantedVolumes({ model: { container }, image }: PreparationRequest): ContainerVolume[] {
-  if (container === undefined) return [];
+function wantedVolumes({ model, image }: PreparationRequest, pod?: PodSection): ContainerVolume[] {
+  const { container } = model;
+  if (container === undefined) return [...(model.pod?.volumes ?? [])];
   const normal = (path: string): string => resolve("/", path);
   const { volumes, binds, tmpfs, labels } = container;
-  const taken = new Set([...volumes, ...binds, ...tmpfs].map((one) => normal(one.destination)));
+  const shared = pod ? [...pod.volumes, ...pod.binds] : [];
+  const taken = new Set(
+    [...volumes, ...binds, ...tmpfs, ...shared].map((one) => normal(one.destination)),
+  );
   // The data of `flotilla run` stays in its writable layer, and is deleted with it.
   const declared = ONE_OFF_LABEL in labels ? [] : Object.keys(image?.config.Volumes ?? {});
   const implicit = [...new Set(declared.map(normal))].filter(

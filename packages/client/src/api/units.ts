@@ -24,6 +24,8 @@ export interface UnitInfo {
   readonly finished?: boolean;
   /** The Compose project and service that the unit belongs to. */
   readonly compose?: { readonly project: string; readonly service: string };
+  /** The pod that the unit is a container of, such as `web-pod@1.service`. */
+  readonly pod?: string;
 }
 
 /** A unit with its file and its states on machines. */

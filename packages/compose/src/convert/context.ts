@@ -1,6 +1,7 @@
 import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import type { Extension } from "./extension.js";
+import type { PodWriter } from "./pods.js";
 import type { Report } from "./report.js";
 import type { BindPlan, ConvertedService, External, StoredFile } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
@@ -14,6 +15,8 @@ export interface ServiceContext {
   readonly extension: Extension;
   readonly mode: ConvertedService["mode"];
   readonly replicas: number;
+  /** The pod that the service shares with others. */
+  readonly pod: PodWriter | undefined;
   /** By absolute local path. */
   readonly binds: ReadonlyMap<string, BindPlan>;
   readonly uploads: Uploads;

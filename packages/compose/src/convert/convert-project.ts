@@ -12,6 +12,7 @@ import { writeMounts } from "./mounts.js";
 import { unitStem } from "./names.js";
 import { writeNetworks } from "./networks.js";
 import { needsOwnMachine, writePlacement, writeResources } from "./placement.js";
+import { PodWriter } from "./pods.js";
 import { writeProcess, writeSecurity } from "./process.js";
 import { Report } from "./report.js";
 import { writeSecrets } from "./secrets.js";
@@ -22,7 +23,7 @@ import { Uploads } from "./uploads.js";
 const REPLICAS_MAX = 1_000;
 
 /**
- * Converts a project to `.container` units. It changes nothing, and reads only through
+ * Converts a project to `.container` and `.pod` units. It changes nothing, and reads only through
  * `options.files`.
  *
  * @throws ComposeError `unsupported`, with the file and line of every key that cannot be honoured.
@@ -41,15 +42,24 @@ export async function convertProject(
   checkProjectKeys(project, report);
   const binds = await planBinds(project, options, report);
   const uploads = new Uploads(project, options, report);
+  const pods = PodWriter.plan(project, report);
   const services: ConvertedService[] = [];
   for (const name of dependencyOrder(project)) {
     const service = project.services[name]!;
-    const unit = new UnitWriter(report, name);
+    const pod = pods.get(name);
+    const unit = new UnitWriter(report, name, pod && ((...line) => pod.take(name, ...line)));
     const extension = readExtension(service, unit);
     const mode = modeOf(project, name, service, extension.job);
     const needs = { files: [], externals: [], volumes: new Set<string>() };
-    const own = { name, service, extension, mode, replicas: replicasOf(service), unit, needs };
+    const replicas = pod?.replicas ?? replicasOf(service);
+    const own = { name, service, extension, mode, replicas, pod, unit, needs };
     services.push(await convertService({ project, binds, uploads, report, ...own }));
+  }
+  for (const writer of new Set(pods.values())) {
+    const pod = writer.finish(Math.min(writer.replicas, REPLICAS_MAX));
+    for (const [index, one] of services.entries()) {
+      if (pods.get(one.service) === writer) services[index] = { ...one, pod };
+    }
   }
   report.check();
   return { project: project.name, services, binds: [...binds.values()], notices: report.notices };

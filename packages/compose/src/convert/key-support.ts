@@ -51,7 +51,10 @@ const SERVICE: Rules<Service> = {
   domainname: { refused: "put the full name in hostname" },
   external_links: { refused: "join the other project's network with external: true" },
   cgroup: { ...REMOVE, except: /^private$/ },
-  ipc: { refused: "each container has its own IPC namespace", except: /^(private|shareable)$/ },
+  ipc: {
+    refused: "services share it only together with network_mode: service:NAME",
+    except: /^(private|shareable)$/,
+  },
   pid: { refused: "each container has its own PID namespace" },
   uts: { refused: "set hostname instead" },
   runtime: { refused: "containers run under crun or runc", except: /^(crun|runc)$/ },
@@ -107,9 +110,12 @@ const VOLUME: Rules<Volume> = {
 };
 
 /** Reports the keys of a service that are not converted. */
-export function checkServiceKeys({ name, service, report }: ServiceContext): void {
+export function checkServiceKeys({ name, service, pod, report }: ServiceContext): void {
   const path = ["services", name];
-  apply(SERVICE, service, path, report);
+  // The services of a pod share their IPC namespace anyway.
+  const isShared =
+    pod !== undefined && [service.network_mode, `service:${pod.owner}`].includes(service.ipc);
+  apply(SERVICE, isShared ? { ...service, ipc: undefined } : service, path, report);
   apply(BUILD, service.build, [...path, "build"], report);
   apply(DEPLOY, service.deploy, [...path, "deploy"], report);
   for (const [network, settings] of Object.entries(service.networks ?? {})) {

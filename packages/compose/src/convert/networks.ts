@@ -7,12 +7,14 @@ const NAME = /^\w[\w.-]*$/;
 
 /** Converts networks, names, published ports and DNS settings. */
 export function writeNetworks(context: ServiceContext): void {
-  const { service, unit } = context;
+  const { name, service, unit, pod } = context;
+  pod?.add(context);
+  if (pod !== undefined && pod.owner !== name) return;
   const mode = networkMode(context);
   if (mode === undefined) writeAttachments(context);
   else if (MODES.includes(mode)) unit.raw("Container.Network", mode);
   else {
-    const hint = "put both services on one network, and address the other by its name";
+    const hint = "use service:NAME with a service of this project, or a shared network";
     unit.refuse(["network_mode"], `${JSON.stringify(mode)} is not supported`, hint);
   }
   unit.plain("Container.HostName", service.hostname, ["hostname"]);

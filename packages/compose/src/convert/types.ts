@@ -70,6 +70,21 @@ export interface ConvertedService {
   readonly externals: readonly External[];
   /** The named volumes that belong to the project. */
   readonly volumes: readonly string[];
+  /** Present if the service shares a network through `network_mode`. Only the pod is submitted then. */
+  readonly pod?: ConvertedPod;
+}
+
+/** The pod of the services that share one service's network. */
+export interface ConvertedPod {
+  /** The service that owns the network. */
+  readonly service: string;
+  /** `shop-web@.pod`. */
+  readonly file: string;
+  /** The cluster's name for `file`. */
+  readonly unit: string;
+  /** The pod's own file, without its containers. */
+  readonly content: string;
+  readonly instances: readonly string[];
 }
 
 /** The source of a service's image. */

@@ -3,10 +3,21 @@ import type { KeyPath } from "../model/project.js";
 import { isPassable, plainValue, quoteArgument, quoteJson, quoteWord } from "./quoting.js";
 import type { Report } from "./report.js";
 
-const SECTIONS = ["Unit", "Container", "Service", "X-Fleet", "X-Flotilla", "X-Compose"] as const;
+const SECTIONS = [
+  "Unit",
+  "Pod",
+  "Container",
+  "Service",
+  "X-Fleet",
+  "X-Flotilla",
+  "X-Compose",
+] as const;
 
 /** A section and a key, such as `Container.Image`. */
 export type UnitKey = `${(typeof SECTIONS)[number]}.${string}`;
+
+/** Takes a line that belongs in another file, and returns whether it did. */
+type Divert = (key: UnitKey, value: string, from: KeyPath) => boolean;
 
 interface Line {
   readonly text: string;
@@ -19,23 +30,26 @@ export class UnitWriter {
   readonly #report: Report;
   readonly #service: KeyPath;
   readonly #sections = new Map<string, Line[]>(SECTIONS.map((name) => [name, []]));
+  readonly #divert: Divert | undefined;
 
-  constructor(report: Report, service: string) {
+  constructor(report: Report, service: string, divert?: Divert) {
+    this.#divert = divert;
     this.#report = report;
     this.#service = ["services", service];
   }
 
   /** Adds a value that is already in unit syntax. */
   raw(key: UnitKey, value: string | number, from: KeyPath = []): void {
+    if (this.#divert?.(key, `${value}`, from)) return;
     const [section = "", name] = key.split(".");
     this.#sections.get(section)?.push({ text: `${name}=${value}`, from });
   }
 
   /** Like {@link raw}, but leaves out a repetition. */
-  once(key: UnitKey, value: string): void {
+  once(key: UnitKey, value: string, from: KeyPath = []): void {
     const [section = "", name] = key.split(".");
     const lines = this.#sections.get(section) ?? [];
-    if (!lines.some(({ text }) => text === `${name}=${value}`)) this.raw(key, value);
+    if (!lines.some(({ text }) => text === `${name}=${value}`)) this.raw(key, value, from);
   }
 
   /** Tells whether a key has been added. */

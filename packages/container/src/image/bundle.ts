@@ -15,6 +15,8 @@ export interface ContainerState {
   readonly hostname: string;
   /** It is in a network namespace that the container runtime does not know of. */
   readonly hasJoinedNetwork?: boolean;
+  /** It is in the IPC and UTS namespaces of a pod, which also owns the range of `firstId`. */
+  readonly isInPod?: boolean;
   readonly workingDirectory: string;
   readonly capabilities: Capabilities;
   readonly noNewPrivileges: boolean;

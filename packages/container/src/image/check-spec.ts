@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import { resolve } from "node:path";
 import { ContainerError } from "../errors.js";
 import { isWithin } from "../oci/root.js";
-import type { ContainerMount, ContainerRoot, ContainerSpec } from "../runtime.js";
+import type { ContainerMount, ContainerRoot, ContainerSpec, PodSpec } from "../runtime.js";
 
 /** Overlayfs allows 500 lower directories, and the runtime adds one. */
 const LAYERS_MAX = 499;
@@ -16,8 +16,18 @@ const WORD = /^[!-~]+$/;
 
 /** Throws "invalid-argument" for a specification that no machine can run. */
 export function checkContainerSpec(spec: ContainerSpec): void {
-  const { hostname, hosts = [], dns = {}, mounts = [], devices = [], shmSizeBytes } = spec;
   checkRoot(spec.root);
+  checkPodSpec(spec);
+  for (const name of Object.keys(spec.sysctls ?? {})) checkSysctl(name, spec);
+  for (const { source, path = source } of spec.devices ?? []) {
+    checkPath("device", source);
+    checkPath("device", path);
+  }
+}
+
+/** As {@link checkContainerSpec}, for the settings that containers can share. */
+export function checkPodSpec(spec: PodSpec): void {
+  const { hostname, hosts = [], dns = {}, mounts = [], shmSizeBytes } = spec;
   if (typeof spec.network === "object") {
     checkPath("network namespace", spec.network.namespacePath);
     checkAddress(spec.network.address);
@@ -40,12 +50,7 @@ export function checkContainerSpec(spec: ContainerSpec): void {
   if (shmSizeBytes !== undefined && !(Number.isSafeInteger(shmSizeBytes) && shmSizeBytes > 0)) {
     refuse(`the size of /dev/shm must be a positive number of bytes, not ${shmSizeBytes}`);
   }
-  for (const name of Object.keys(spec.sysctls ?? {})) checkSysctl(name, spec);
   for (const mount of mounts) checkMount(mount);
-  for (const { source, path = source } of devices) {
-    checkPath("device", source);
-    checkPath("device", path);
-  }
   const targets = mounts.map(({ path }) => resolve(path));
   const twice = targets.find((path, index) => targets.indexOf(path) !== index);
   if (twice !== undefined) refuse(`more than one mount has the target ${twice}`);

@@ -55,7 +55,7 @@ export function containerConfig(input: ConfigInput): object {
   const { container, state, mounts } = input;
   // A prepared network namespace is inherited from the set-up steps.
   const isPrivate = container.network === "none";
-  const namespaces = ["pid", "mount", "ipc", "uts", "cgroup"];
+  const namespaces = ["pid", "mount", ...(state.isInPod ? [] : ["ipc", "uts"]), "cgroup"];
   if (isPrivate) namespaces.push("network");
   if (state.firstId > 0) namespaces.push("user");
   const mappings = [{ containerID: 0, hostID: state.firstId, size: ID_COUNT }];
@@ -68,7 +68,7 @@ export function containerConfig(input: ConfigInput): object {
     ociVersion: "1.0.2",
     process: input.process,
     root: { path: join(input.stage, "root") },
-    hostname: state.hostname,
+    ...(!state.isInPod && { hostname: state.hostname }),
     mounts: [
       ...kernelMounts(container).filter((mount) => !isProvided(mount.destination)),
       ...mounts,
@@ -77,7 +77,7 @@ export function containerConfig(input: ConfigInput): object {
     linux: {
       namespaces: namespaces.map((type) => ({ type })),
       ...(state.firstId > 0 && { uidMappings: mappings, gidMappings: mappings }),
-      sysctl: runtimeSysctls(container),
+      sysctl: state.isInPod ? {} : runtimeSysctls(container),
       seccomp: filter?.seccomp,
       maskedPaths: MASKED_PATHS.filter((path) => !isProvided(path)),
       readonlyPaths: READONLY_PATHS,

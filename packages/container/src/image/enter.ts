@@ -47,6 +47,7 @@ export async function enterContainer(
     bundle,
     steps: [
       ...(inherited.hasJoinedNetwork ? [["network", `/proc/${container.pid}/ns/net`]] : []),
+      ...(inherited.isInPod ? [["join", String(container.pid)]] : []),
       // runc changes to the path that the container's root had when it started.
       ["link", ".", "root"],
     ],

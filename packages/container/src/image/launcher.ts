@@ -12,12 +12,15 @@ import { capabilitiesOf } from "./capabilities.js";
 import { checkContainerSpec } from "./check-spec.js";
 import { enterContainer } from "./enter.js";
 import type { ImageHost } from "./host.js";
+import { inPod } from "./pod.js";
 import { type ImageSandbox, prepareContainer } from "./start.js";
 import { StartFailure } from "./start-failure.js";
 
 /** The sandbox's container, from the beginning of its start until its PID 1 has exited. */
 interface Container {
   readonly firstId: number;
+  /** The range of `firstId` belongs to the pod. */
+  readonly isInPod: boolean;
   prepared?: { readonly bundle: Bundle; readonly state: ContainerState };
 }
 
@@ -70,9 +73,13 @@ export class ImageLauncher {
         await bundle.remove();
         continue;
       }
-      const container = state && { firstId: state.firstId, prepared: { bundle, state } };
+      const container = state && {
+        firstId: state.firstId,
+        isInPod: state.isInPod === true,
+        prepared: { bundle, state },
+      };
       if (container) {
-        this.#host.ids.reserve(container.firstId);
+        if (!container.isInPod) this.#host.ids.reserve(container.firstId);
         this.#container = container;
       }
       this.#bundles.add(bundle);
@@ -88,20 +95,25 @@ export class ImageLauncher {
     await Promise.all([...this.#bundles].map((bundle) => this.#finish(bundle, this.#container)));
   }
 
-  async #start(spec: ProcessSpec, wanted: ContainerSpec): Promise<Launch> {
+  async #start(spec: ProcessSpec, given: ContainerSpec): Promise<Launch> {
     const [host, sandbox] = [this.#host, this.#sandbox];
+    const pod = given.pod === undefined ? undefined : await inPod(host, given.pod, given);
+    const wanted = pod?.container ?? given;
     checkContainerSpec(wanted);
     capabilitiesOf(wanted);
     if (this.#container !== undefined) {
       throw new ContainerError("exists", `${sandbox.id} already runs a container`);
     }
-    const container: Container = { firstId: host.ids.allocate(wanted.root.upper) };
+    const container: Container = {
+      firstId: pod?.firstId ?? host.ids.allocate(wanted.root.upper),
+      isInPod: pod !== undefined,
+    };
     this.#container = container;
     return this.#withBundle(container, async (bundle) => {
       const { firstId } = container;
       const { signal } = this.#deleted;
       const start = { host, sandbox, bundle, spec, container: wanted, firstId, signal };
-      const { launch, state } = await prepareContainer(start);
+      const { launch, state } = await prepareContainer({ ...start, podPid: pod?.pid });
       container.prepared = { bundle, state };
       return launch;
     });
@@ -140,7 +152,7 @@ export class ImageLauncher {
 
   async #finish(bundle: Bundle | undefined, container: Container | undefined): Promise<void> {
     if (container !== undefined && container === this.#container) {
-      this.#host.ids.release(container.firstId);
+      if (!container.isInPod) this.#host.ids.release(container.firstId);
       this.#container = undefined;
     }
     if (bundle === undefined) return;

@@ -104,6 +104,15 @@ export class MountPlan {
     this.#addStaged(name, "/sys", "rd");
   }
 
+  /** Adds the shared memory and message queues of the pod whose idle process has this PID. */
+  addPodMounts(pid: number): void {
+    for (const directory of ["shm", "mqueue"].filter((one) => !this.covers(`/dev/${one}`))) {
+      const name = this.#name();
+      this.steps.push(["borrow", String(pid), `/${directory}`, name]);
+      this.#addStaged(name, `/dev/${directory}`, "d");
+    }
+  }
+
   /** Adds a mount that the container runtime makes by itself. */
   add(mount: OciMount): void {
     this.#mounts.push(mount);

@@ -22,6 +22,7 @@ import { MountPlan } from "./mount-plan.js";
 import { createInRoot, createKernelDirectories } from "./mount-points.js";
 import { joinSteps, warnOfIdleCapabilities } from "./network.js";
 import { overlaySteps } from "./overlay.js";
+import { podSteps } from "./pod.js";
 import { populateVolume } from "./populate.js";
 import { identityIn, limitsOf, runtimeLaunch, terminalOf, withTerminal } from "./process.js";
 import { failing, StartFailure } from "./start-failure.js";
@@ -52,6 +53,8 @@ export interface Start {
   readonly container: ContainerSpec;
   /** The range of host IDs that the container gets if it has a user namespace. */
   readonly firstId: number;
+  /** The idle process of the container's pod. */
+  readonly podPid?: number | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -88,6 +91,7 @@ export async function prepareContainer(
     const steps = [
       // First, because sysfs shows the interfaces of the namespace in which it is mounted.
       ...joinSteps(container),
+      ...(start.podPid === undefined ? [] : podSteps(start.podPid, container)),
       ...(isMapped ? [["users", String(state.firstId), String(ID_COUNT)]] : []),
       ...overlaySteps(containerOverlay(container.root, isMapped)),
       // Not left to the container runtime, which would clear `nodev` when it remounts the root.
@@ -146,6 +150,7 @@ async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {
     environment: spec.environment,
     hostname: container.hostname ?? defaultHostname(sandbox.id),
     hasJoinedNetwork: typeof container.network === "object",
+    ...(start.podPid !== undefined && { isInPod: true }),
     workingDirectory: resolve("/", spec.workingDirectory ?? "/"),
     capabilities: capabilitiesOf(container),
     noNewPrivileges: container.noNewPrivileges ?? true,
@@ -166,6 +171,7 @@ async function planMounts(
   ]);
   const plan = new MountPlan(bundle, view, state.firstId);
   await plan.addAll(container.mounts ?? [], state.identity);
+  if (start.podPid !== undefined) plan.addPodMounts(start.podPid);
   for (const device of container.devices ?? []) {
     await plan.addDevice(device).catch(failing(`cannot add device ${device.source}`));
   }

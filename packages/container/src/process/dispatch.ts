@@ -2,6 +2,7 @@ import { ContainerError } from "../errors.js";
 import type { KeptProcess } from "../helper/kept.js";
 import type { ImageHost } from "../image/host.js";
 import { ImageLauncher } from "../image/launcher.js";
+import { PodLauncher } from "../image/pod.js";
 import { type ImageSandbox, NOTIFY_SOCKET } from "../image/start.js";
 import type { ProcessSpec } from "../runtime.js";
 import type { Launch, Launcher } from "./sandbox.js";
@@ -13,6 +14,7 @@ export class DispatchingLauncher implements Launcher {
   readonly #host: ImageHost | undefined;
   readonly #sandbox: ImageSandbox;
   #images: ImageLauncher | undefined;
+  #pod: PodLauncher | undefined;
 
   constructor(fallback: Launcher, host: ImageHost | undefined, sandbox: ImageSandbox) {
     this.makesCgroups = fallback.makesCgroups;
@@ -30,27 +32,42 @@ export class DispatchingLauncher implements Launcher {
   }
 
   async launch(spec: ProcessSpec): Promise<Launch> {
+    if (spec.pod !== undefined) return this.#podLauncher().launch(spec, spec.pod);
     if (spec.container === undefined) return this.#default.launch(spec);
     return this.#imageLauncher().launch(this.#withContainerSocket(spec), spec.container);
   }
 
   async adopt(processes: readonly KeptProcess[]): Promise<void> {
     await this.#default.adopt(processes);
-    if (await this.#host?.bundles.existing()) await this.#imageLauncher().adopt(processes);
+    if (!(await this.#host?.bundles.existing())) return;
+    await Promise.all([
+      this.#imageLauncher().adopt(processes),
+      this.#podLauncher().adopt(processes),
+    ]);
   }
 
   async delete(): Promise<void> {
     await this.#images?.delete();
+    await this.#pod?.delete();
     await this.#default.delete();
   }
 
   #imageLauncher(): ImageLauncher {
+    this.#images ??= new ImageLauncher(this.#imageHost(), this.#sandbox);
+    return this.#images;
+  }
+
+  #podLauncher(): PodLauncher {
+    this.#pod ??= new PodLauncher(this.#imageHost(), this.#sandbox.id);
+    return this.#pod;
+  }
+
+  #imageHost(): ImageHost {
     if (this.#host === undefined) {
       const message = `cannot run the container of ${this.#sandbox.id}: install crun or runc`;
       throw new ContainerError("no-oci-runtime", message);
     }
-    this.#images ??= new ImageLauncher(this.#host, this.#sandbox);
-    return this.#images;
+    return this.#host;
   }
 
   /** Points NOTIFY_SOCKET to the path at which a container finds the sandbox's socket. */

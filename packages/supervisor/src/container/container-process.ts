@@ -89,7 +89,8 @@ export async function enteringProcess(
   return { path: command.path, argv, environment: {}, container: "enter", untilExecuted: true };
 }
 
-function volumeMount({ destination: path, ...volume }: PreparedVolume): ContainerMount {
+/** Describes a prepared volume for the runtime. */
+export function volumeMount({ destination: path, ...volume }: PreparedVolume): ContainerMount {
   return { kind: "bind", path, ...volume };
 }
 

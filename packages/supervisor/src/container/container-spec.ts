@@ -23,6 +23,7 @@ export function containerSpec(
       upper: join(image.writableDirectory, "upper"),
       work: join(image.writableDirectory, "work"),
     },
+    ...(container.pod && { pod: container.pod.unit }),
     hostname: containerHostName(name, container),
     ...networkSpec(container, network),
     ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),

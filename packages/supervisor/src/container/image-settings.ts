@@ -20,6 +20,7 @@ export const CONTAINER_COMMAND: ExecCommand = {
 
 /** The settings of a run that come from its preparation. They are part of the handover state. */
 export interface ImageSettings {
+  /** Empty for a pod. */
   readonly digest: string;
   /** The address on the container network, if the container has one. */
   readonly address?: string;

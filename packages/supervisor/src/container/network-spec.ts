@@ -1,10 +1,10 @@
-import type { ContainerSection } from "@flotilla/units";
+import type { NetworkAttachment } from "@flotilla/units";
 import type { PreparedNetwork } from "../preparation/hook.js";
 import type { ContainerSpec } from "../runtime.js";
 
-/** Describes a container's network namespace, /etc/hosts and /etc/resolv.conf for the runtime. */
+/** Describes a container's or pod's network namespace, /etc/hosts and /etc/resolv.conf for the runtime. */
 export function networkSpec(
-  container: ContainerSection,
+  container: NetworkAttachment,
   prepared: PreparedNetwork | undefined,
 ): Pick<ContainerSpec, "network" | "hosts" | "dns"> {
   const joined = container.networks.length > 0 ? prepared : undefined;

@@ -17,7 +17,7 @@ export class Preparer {
 
   /** Tells whether a service has a preparation phase. */
   isNeeded(model: UnitModel): boolean {
-    return model.container !== undefined || this.#hooksOf(model).length > 0;
+    return (model.container ?? model.pod) !== undefined || this.#hooksOf(model).length > 0;
   }
 
   /** Starts the hooks once the unit's previous preparation has been released. */

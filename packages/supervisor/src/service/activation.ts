@@ -1,11 +1,12 @@
 import { strict as assert } from "node:assert";
 import { rm } from "node:fs/promises";
-import type { ContainerSection, ExecCommand, ServiceSection } from "@flotilla/units";
+import type { ContainerSection, ExecCommand, PodSection, ServiceSection } from "@flotilla/units";
 import type { Clock } from "../clock.js";
 import { containerProcess, enteringProcess } from "../container/container-process.js";
 import { stemOf } from "../container/container-spec.js";
 import { CONTAINER_COMMAND } from "../container/image-settings.js";
 import { imageLimits } from "../container/isolation.js";
+import { POD_COMMAND, podProcess } from "../container/pod-process.js";
 import { WrittenFiles } from "../preparation/files.js";
 import type { Prepared } from "../preparation/hook.js";
 import type {
@@ -76,6 +77,8 @@ export interface ActivationOptions {
   readonly slices: readonly SliceControl[];
   /** Of a container unit. Only its main process and `exec` run in the container. */
   readonly container?: ContainerSection | undefined;
+  /** Of a pod. Its main process holds the namespaces. */
+  readonly pod?: PodSection | undefined;
   /** The results of the preparation hooks. */
   readonly prepared?: () => Prepared | undefined;
 }
@@ -232,10 +235,12 @@ export class Activation {
     const adopted = this.#adopted.get(tag);
     if (adopted) return adopted.pid;
     const isContainer = command === CONTAINER_COMMAND;
+    const { container, pod, settings, prepared } = this.#options;
     const spec = isContainer
       ? await this.#containerSpec(sandbox)
-      : await this.#specOf(sandbox, section, command, snapshot);
-    const { container, settings } = this.#options;
+      : pod && command === POD_COMMAND
+        ? await podProcess(pod, settings, prepared?.())
+        : await this.#specOf(sandbox, section, command, snapshot);
     // The entrypoint is often a script with a generic name.
     const named = isContainer
       ? { ...command, path: container?.name ?? stemOf(settings.name) }

@@ -1,4 +1,5 @@
 import { type ImageSettings, imageSettings } from "../container/image-settings.js";
+import { podSettings } from "../container/pod-process.js";
 import { orAborted } from "../or-aborted.js";
 import type { Prepared } from "../preparation/hook.js";
 import { describeFailure, type Preparation } from "../preparation/preparation.js";
@@ -44,9 +45,10 @@ export class ServicePreparation {
     const isBatch = model.service?.type === "oneshot";
     void preparation.result
       .then(({ image, network, volumes }): PreparationNews => {
+        if (model.pod) return { type: "prepared", image: podSettings(model.pod, network, volumes) };
         if (model.container === undefined) return { type: "prepared", image: undefined };
         if (image === undefined) throw new Error("this machine cannot provide container images");
-        if (network === undefined && model.container.requiresNetwork) {
+        if (network === undefined && model.container.requiresNetwork && !model.container.pod) {
           throw new Error("the unit needs container networking, which is off on this machine");
         }
         if (volumes === undefined && model.container.volumes.length > 0) {

@@ -4,6 +4,7 @@ import type { ExecCommand, UnitModel } from "@flotilla/units";
 import { type BusName, systemBusAddress, watchBusName } from "../bus/bus-name.js";
 import { momentOf } from "../clock.js";
 import { type ImageSettings, withContainer } from "../container/image-settings.js";
+import { POD_COMMAND } from "../container/pod-process.js";
 import { untilHealthy } from "../container/until-healthy.js";
 import { isDown } from "../jobs/job-type.js";
 import type { ProcessExit, ResourceUsage, Sandbox } from "../runtime.js";
@@ -210,6 +211,7 @@ export class ServiceUnit implements ManagedUnit {
     assert(model.service, "a service unit has a [Service] section");
     const prepares = this.#options.preparer.isNeeded(model);
     const service = { ...readServiceSettings(model.service, settings), prepares };
+    if (model.pod) return { ...service, execStart: [POD_COMMAND] };
     return model.container ? withContainer(service, model.container, this.#container) : service;
   }
 
@@ -454,6 +456,7 @@ export class ServiceUnit implements ManagedUnit {
       listeners: () => [...this.#options.triggering.listenersOf(this.name), ...this.#store.handed],
       slices: this.#options.slicesAround(this.#definition),
       container: this.#definition.model.container,
+      pod: this.#definition.model.pod,
       prepared: () => this.#preparation.value,
     });
     return activation;

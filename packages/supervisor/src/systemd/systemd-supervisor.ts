@@ -115,7 +115,8 @@ class SystemdSupervisor implements LocalSupervisor {
 
   async load(name: string, content: string): Promise<UnitStatus> {
     assertUnitName(name);
-    if (readDefinition(name.replace("@.", "@1."), content, {}).model?.container) {
+    const { model: read } = readDefinition(name.replace("@.", "@1."), content, {});
+    if (read?.container ?? read?.pod) {
       const message = `${name} is a container unit, which systemd cannot run; use a cluster or Podman's Quadlet`;
       throw new SupervisorError("unsupported", message);
     }

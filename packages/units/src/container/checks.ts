@@ -1,13 +1,14 @@
 import type { ValueProblem } from "../keys/value-type.js";
 import { readFleetSection } from "../model/fleet-section.js";
 import type { Settings } from "../model/settings.js";
+import { checkMembership } from "../pod/membership.js";
 import type { ContainerSettings } from "../quadlet/types.js";
 import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
 import type { UnitName } from "../types.js";
 import { parseBoolean } from "../values/scalars.js";
 import { isNetworkMode, namesPort } from "./network.js";
 import { dependsOnInstance } from "./read.js";
-import { hostOnlyHint, type Refusal, SUPPORTED, unsupportedHint } from "./support.js";
+import { type Checks, hostOnlyHint, type Refusal, SUPPORTED, unsupportedHint } from "./support.js";
 import { readVolumes } from "./volumes.js";
 
 /** Keys in which `${NAME}` is replaced when the container starts, or is plain text. */
@@ -33,26 +34,36 @@ export function checkContainer(
   refuseDroppedValues(settings, name, files);
   const all = settings.all();
   const own: ContainerSettings = all["Container"] ?? {};
-  checkCombinations(settings, own, dependsOnInstance(name, files, "Image"));
+  checkImage(settings, own, dependsOnInstance(name, files, "Image"));
+  checkCombinations(settings, own);
+  checkMembership(settings, own, files);
   checkVolumes(settings, own);
   checkService(settings, all["Service"] ?? {});
   checkNetwork(settings, own, files);
 }
 
-function checkLine(
+/** The keys that a section supports, and the advice for the others. */
+export interface SectionSupport {
+  readonly supported: Checks;
+  readonly hintOf: (key: string) => string;
+}
+
+/** Checks one line of [Container] or [Pod]. */
+export function checkLine(
   settings: Settings,
   name: UnitName,
   line: AssignmentNode,
+  { supported, hintOf }: SectionSupport = { supported: SUPPORTED, hintOf: unsupportedHint },
 ): ValueProblem | undefined {
   const { key, value } = line;
   // The key table has reported it.
   if (!settings.knows(line)) return undefined;
-  const check = SUPPORTED[key as keyof ContainerSettings] as
+  const check = supported[key as keyof ContainerSettings] as
     | ((value: unknown) => Refusal | undefined)
     | undefined;
   if (check === undefined) {
     const message = `${key}= is not supported.`;
-    return { code: "unsupported-key", message, hint: unsupportedHint(key) };
+    return { code: "unsupported-key", message, hint: hintOf(key) };
   }
   if (name.isTemplate && /%[iIf]/.test(value)) return undefined;
   const read = settings.valueAt(line);
@@ -81,7 +92,12 @@ function checkServiceLine({ section, key, value }: AssignmentNode): ValueProblem
 }
 
 /** systemd ignores a bad value. A container must not start without a mount or a limit. */
-function refuseDroppedValues(settings: Settings, name: UnitName, files: readonly UnitFile[]): void {
+export function refuseDroppedValues(
+  settings: Settings,
+  name: UnitName,
+  files: readonly UnitFile[],
+  own = "Container",
+): void {
   for (const [index, diagnostic] of settings.diagnostics.entries()) {
     if (!DROPPED.test(diagnostic.code)) continue;
     const { offset } = diagnostic.span.start;
@@ -89,7 +105,7 @@ function refuseDroppedValues(settings: Settings, name: UnitName, files: readonly
       ({ file, assignments }) =>
         (file || name.name) === diagnostic.file &&
         assignments.some(
-          ({ section, start, end }) => section === "Container" && start <= offset && offset < end,
+          ({ section, start, end }) => section === own && start <= offset && offset < end,
         ),
     );
     if (isInContainer) settings.diagnostics[index] = { ...diagnostic, severity: "error" };
@@ -100,13 +116,21 @@ function refuse(settings: Settings, at: string, code: string, message: string, h
   settings.complain({ code, severity: "error", message, hint }, [at]);
 }
 
-function checkCombinations(settings: Settings, own: ContainerSettings, imageIsOpen: boolean): void {
-  const conflict = (key: string, message: string, hint: string): void =>
-    refuse(settings, `Container.${key}`, "conflicting-settings", message, hint);
+function checkImage(settings: Settings, own: ContainerSettings, imageIsOpen: boolean): void {
   if (!own.Image && !own.Rootfs && !imageIsOpen && !settings.isBroken("Container", "Image")) {
     const hint = "Add Image=, as in Image=docker.io/library/nginx:1.27.";
     refuse(settings, "Container.Image", "missing-setting", "[Container] has no Image=.", hint);
   }
+}
+
+/** Reports keys of [Container] or [Pod] that exclude each other. */
+export function checkCombinations(
+  settings: Settings,
+  own: ContainerSettings,
+  section = "Container",
+): void {
+  const conflict = (key: string, message: string, hint: string): void =>
+    refuse(settings, `${section}.${key}`, "conflicting-settings", message, hint);
   if (own.Group && !own.User) {
     conflict("Group", "Group= needs a User=.", "Add User=, even if it is the image's own.");
   }
@@ -154,16 +178,17 @@ function checkService(settings: Settings, service: Readonly<Record<string, unkno
 }
 
 /** The host connects to the ports of probes, service records and ingress routes. */
-function checkNetwork(
+export function checkNetwork(
   settings: Settings,
   { Network }: ContainerSettings,
   files: readonly UnitFile[],
+  section = "Container",
 ): void {
   if (!Network?.includes("none")) return;
-  const hint = "Remove Network=none from [Container].";
+  const hint = `Remove Network=none from [${section}].`;
   for (const file of files) {
     for (const line of file.assignments.filter((one) => !one.isEmpty && namesPort(one))) {
-      const message = `${line.key}= names a port that cannot be reached: the container has no network.`;
+      const message = `${line.key}= names a port that cannot be reached: the ${section.toLowerCase()} has no network.`;
       settings.complainAt({ code: "no-network", severity: "error", message, hint }, file, line);
     }
   }

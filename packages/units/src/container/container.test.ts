@@ -94,7 +94,6 @@ Pin=image:localhost/web:1 sha256:00
 
   it.each([
     "PublishPort=8080:80",
-    "Pod=web.pod",
     "PodmanArgs=--privileged",
     "Imag=x",
     "Volume=da+ta:/data",

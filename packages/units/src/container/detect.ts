@@ -9,7 +9,15 @@ import type { Diagnostic, Span, UnitName } from "../types.js";
  * therefore refuses every container unit, and never runs a part of one on the host.
  */
 export function isContainer(name: UnitName, files: readonly UnitFile[]): boolean {
-  if (name.type !== "service" || !files.some(containerHeader)) return false;
+  return name.type === "service" && files.some(containerHeader) && runsNothing(name, files);
+}
+
+/** As {@link isContainer}, for a [Pod] section. */
+export function isPod(name: UnitName, files: readonly UnitFile[]): boolean {
+  return name.type === "service" && files.some(podHeader) && runsNothing(name, files);
+}
+
+function runsNothing(name: UnitName, files: readonly UnitFile[]): boolean {
   if (files.some((file) => assignment(file, "Service", "ExecStart"))) return false;
   return !loadsWithoutExecStart(new Settings(files, name, undefined));
 }
@@ -32,6 +40,11 @@ export function checkContainerIntent(name: UnitName, file: UnitFile): readonly D
   if (image) {
     const hint = "Put Image= in a [Container] section, and write the command there as Exec=.";
     return error(image.keySpan, "Image= has no effect in [Service].", hint);
+  }
+  const pod = podHeader(file);
+  if (pod !== undefined && !isPod(name, [file])) {
+    const hint = "Put it in a .pod file without ExecStart= or SuccessAction=.";
+    return error(pod.span, "[Pod] cannot be used in a unit that runs on the host.", hint);
   }
   const header = containerHeader(file);
   if (header === undefined || isContainer(name, [file])) return [];
@@ -56,9 +69,14 @@ export function checkContainerIntent(name: UnitName, file: UnitFile): readonly D
   );
 }
 
-function containerHeader(file: UnitFile): { readonly span: Span } | undefined {
+const containerHeader = (file: UnitFile): Header => headerOf(file, "Container");
+const podHeader = (file: UnitFile): Header => headerOf(file, "Pod");
+
+type Header = { readonly span: Span } | undefined;
+
+function headerOf(file: UnitFile, name: string): Header {
   for (const node of file.nodes) {
-    if (node.kind === "section" && node.name === "Container") return node;
+    if (node.kind === "section" && node.name === name) return node;
   }
   return undefined;
 }

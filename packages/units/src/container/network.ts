@@ -16,7 +16,7 @@ const NETWORK_NAME = /^[\w%][\w.%-]{0,127}$/;
 const DNS_NAME = /^(?=.{1,253}$)[\w%][\w%-]{0,62}(?:\.[\w%-]{1,63})*$/;
 
 /** Podman's modes other than `host`, `none` and `bridge`. */
-const OTHER_MODES = /^(?:(?:container|ns|slirp4netns|pasta|private)(?::|$)|[^:]*\.container$)/;
+const OTHER_MODES = /^(?:container|ns|slirp4netns|pasta|private)(?::|$)/;
 
 /** The keys of [Container] that Quadlet does not have. */
 export interface NetworkExtensions {
@@ -40,6 +40,9 @@ function splitNetwork(value: string): { name: string; options: [string, string][
 /** Checks one value of Network=. */
 export function checkNetworkValue(value: string): Refusal | undefined {
   if (isNetworkMode(value)) return undefined;
+  if (/^container:|^[^:]*\.container$/.test(value)) {
+    return ["this mode is not supported", "Put both containers in a pod, with Pod=."];
+  }
   if (OTHER_MODES.test(value)) {
     return ["this mode is not supported", "Use the name of a network, host or none."];
   }
@@ -147,7 +150,7 @@ export function readAttachment(
     files.some((file) => file.assignments.some((line) => !line.isEmpty && namesPort(line)));
   return {
     network: mode ?? (Network.length > 0 ? "bridge" : "default"),
-    networks: mode ? [] : networksOf(Network, NetworkAlias),
+    networks: mode || own.Pod ? [] : networksOf(Network, NetworkAlias),
     publishedPorts: PublishPort,
     links: NetworkLink.map(linkOf),
     instanceNames: lowerCased([hostName, own.ContainerName ?? hostName]),

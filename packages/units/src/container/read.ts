@@ -1,6 +1,7 @@
 import type { ResourceLimit } from "../keys/resource-limit.js";
 import { defined } from "../model/defined.js";
 import type { Settings } from "../model/settings.js";
+import { readMembership } from "../pod/membership.js";
 import type { ContainerSettings, Mount, TmpfsMount } from "../quadlet/types.js";
 import type { UnitFile } from "../syntax/tree.js";
 import type { ServiceSection, UnitName } from "../types.js";
@@ -41,6 +42,7 @@ export function readContainer(
     ...defined("pull", own.Pull),
     secrets: own.Secret ?? [],
     ...defined("name", own.ContainerName),
+    ...defined("pod", readMembership(own, name)),
     ...readProcess(own),
     ...readNetwork(own),
     ...readAttachment(own, name, files),
@@ -81,7 +83,10 @@ function readProcess(own: ContainerSettings) {
   };
 }
 
-function readNetwork(own: ContainerSettings) {
+/** Reads the host name, /etc/hosts and the resolver. */
+export function readNetwork(
+  own: ContainerSettings,
+): Pick<ContainerSection, "hostName" | "hosts" | "dns"> {
   return {
     ...defined("hostName", own.HostName),
     hosts: own.AddHost ?? [],
@@ -89,7 +94,10 @@ function readNetwork(own: ContainerSettings) {
   };
 }
 
-function readMounts(own: ContainerSettings) {
+type Mounts = "binds" | "volumes" | "tmpfs" | "devices" | "readOnly" | "readOnlyTmpfs" | "shmBytes";
+
+/** Reads mounts and devices. */
+export function readMounts(own: ContainerSettings): Pick<ContainerSection, Mounts> {
   const paths = (own.Volume ?? [])
     .filter(({ source }) => isHostPath(source))
     .map(

@@ -1,4 +1,5 @@
 import { RESOURCE_LIMITS } from "../keys/resource-limit.js";
+import { checkPodName } from "../pod/membership.js";
 import type { ContainerSettings, Mount } from "../quadlet/types.js";
 import { parseBoolean } from "../values/scalars.js";
 import { isJsonArray, parseJsonWords } from "./commands.js";
@@ -22,7 +23,8 @@ export type Refusal = readonly [reason: string, hint: string];
 
 type Check<T> = (value: T) => Refusal | undefined;
 type Keys = ContainerSettings & NetworkExtensions;
-type Checks = { readonly [Key in keyof Keys]?: Check<NonNullable<Keys[Key]>> };
+/** The supported keys of a section. Each function checks the value of one line. */
+export type Checks = { readonly [Key in keyof Keys]?: Check<NonNullable<Keys[Key]>> };
 
 const any = (): undefined => undefined;
 
@@ -161,6 +163,7 @@ export const SUPPORTED: Checks = {
   NoNewPrivileges: any,
   Notify: any,
   PidsLimit: any,
+  Pod: checkPodName,
   PublishPort: each(checkPublishedPort),
   Pull: any,
   ReadOnly: any,
@@ -170,6 +173,7 @@ export const SUPPORTED: Checks = {
   Secret: any,
   SecurityLabelDisable: any,
   ShmSize: any,
+  StartWithPod: any,
   StopSignal: any,
   StopTimeout: any,
   Sysctl: valued,
@@ -192,7 +196,6 @@ export const SUPPORTED: Checks = {
 const HINTS: readonly (readonly [keys: RegExp, hint: string])[] = [
   [/^ExposeHostPort$/, "Remove it: containers on the same network can reach all ports."],
   [/^IP6?$/, "Use NetworkAlias=: the name resolves to an address that does not change."],
-  [/^(Pod|StartWithPod)$/, "Use MachineOf= in [X-Fleet] and Network=host to run units together."],
   [/^(PodmanArgs|GlobalArgs|ContainersConfModule)$/, "Podman is not used; set the matching key."],
   [/^AutoUpdate$/, "Run `flotilla deploy` to roll out a tag that has moved."],
   [/^Rootfs$/, "Use Image=, or RootDirectory= in a .service file."],
@@ -206,9 +209,9 @@ const HINTS: readonly (readonly [keys: RegExp, hint: string])[] = [
 ];
 
 /** Returns the advice for a key of [Container] that is not in {@link SUPPORTED}. */
-export function unsupportedHint(key: string): string {
+export function unsupportedHint(key: string, page = "docs/containers.md"): string {
   const [, hint] = HINTS.find(([keys]) => keys.test(key)) ?? [];
-  return hint ?? "Remove it. docs/containers.md lists the supported keys.";
+  return hint ?? `Remove it. ${page} lists the supported keys.`;
 }
 
 /** Keys of [Service] that seem to confine the container, but would only affect commands on the host. */

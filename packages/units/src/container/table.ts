@@ -5,36 +5,39 @@ import { SECTIONS } from "../keys/sections.js";
 import { type KeyTable, keys } from "../keys/value-type.js";
 import { publishedPortChoices } from "../quadlet/network-types.js";
 import { QUADLET_KEYS } from "../quadlet/sections.js";
+import { serviceNameOf } from "./names.js";
 
-/** As in Quadlet, a dependency may name a `.container` file. */
+/** As in Quadlet, a dependency may name a `.container` or `.pod` file. */
 const dependencies: typeof unitList = {
   name: unitList.name,
   empty: unitList.empty,
   list: true,
-  read: (value, context) =>
-    unitList.read(value.replace(/\.container(?=\s|$)/g, ".service"), context),
+  read: (value, context) => unitList.read(value.replace(/\S+/g, serviceNameOf), context),
 };
 
-let table: SectionTable | undefined;
+const tables: { Container?: SectionTable; Pod?: SectionTable } = {};
 
-/** The sections of a container unit: those of any service, plus [Container] and [Quadlet]. */
-export function containerTable(): SectionTable {
-  table ??= new SectionTable({
+/** The sections of a container or pod: those of any service, plus its own and [Quadlet]. */
+export function containerTable(section: "Container" | "Pod" = "Container"): SectionTable {
+  tables[section] ??= new SectionTable({
     ...SECTIONS,
     Unit: { keys: withContainerNames(SECTIONS["Unit"]?.keys ?? {}) },
-    Container: { keys: containerKeys(), isClosed: true },
+    [section]: {
+      keys: withAdditions(QUADLET_KEYS[section === "Pod" ? "pod" : "container"]),
+      isClosed: true,
+    },
     Quadlet: { keys: keys(boolean, "DefaultDependencies"), isClosed: true },
   });
-  return table;
+  return tables[section];
 }
 
 /** Quadlet's keys, with the additions that Compose files need. */
-function containerKeys(): KeyTable {
-  const { NetworkAlias, PublishPort } = QUADLET_KEYS.container;
+function withAdditions(quadlet: KeyTable): KeyTable {
+  const { NetworkAlias, PublishPort } = quadlet;
   return {
-    ...QUADLET_KEYS.container,
+    ...quadlet,
     NetworkLink: NetworkAlias!,
-    PublishPort: { ...PublishPort, type: publishedPortChoices },
+    PublishPort: { ...PublishPort!, type: publishedPortChoices },
   };
 }
 

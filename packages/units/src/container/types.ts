@@ -1,3 +1,4 @@
+import type { PodMembership } from "../pod/types.js";
 import type {
   HostMapping,
   PortMapping,
@@ -65,6 +66,8 @@ export interface ContainerSection {
   /** Secret=, in order. The options are `type` (`mount` or `env`), `target`, `uid`, `gid` and `mode`. */
   readonly secrets: readonly SecretUse[];
   readonly name?: string;
+  /** Present with Pod=. The pod then provides the network, the host name and /dev/shm. */
+  readonly pod?: PodMembership;
   /** Replaces the image's entrypoint and discards its command. */
   readonly entrypoint?: readonly string[];
   /** Exec=. Replaces the image's command. */
@@ -80,7 +83,7 @@ export interface ContainerSection {
   readonly hostName?: string;
   /** `bridge` if Network= names a network, and `default` if there is no Network=. */
   readonly network: "default" | "bridge" | "host" | "none";
-  /** Empty for `host` and `none`. Without Network=, it holds the network `default`. */
+  /** Empty for `host` and `none`, and in a pod. Without Network=, it holds the network `default`. */
   readonly networks: readonly ContainerNetwork[];
   /** PublishPort=, for TCP and UDP over IPv4. The machine chooses a free port unless `fixedHostPorts` has a result. */
   readonly publishedPorts: readonly PortMapping[];

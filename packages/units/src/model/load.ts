@@ -1,10 +1,15 @@
 import { checkContainer } from "../container/checks.js";
-import { isContainer } from "../container/detect.js";
+import { isContainer, isPod } from "../container/detect.js";
 import { serviceNameOf } from "../container/names.js";
 import { readContainer } from "../container/read.js";
 import { containerTable } from "../container/table.js";
 import { UnitsError } from "../errors.js";
 import { canBeTemplate, parseUnitName } from "../names/unit-name.js";
+import { checkPod } from "../pod/checks.js";
+import { loadPodContainers } from "../pod/containers.js";
+import { boundToPod } from "../pod/membership.js";
+import { readPod } from "../pod/read.js";
+import type { PodContainer } from "../pod/types.js";
 import type { UnitFile } from "../syntax/tree.js";
 import type {
   Diagnostic,
@@ -64,10 +69,13 @@ export function loadUnit(name: string, file: UnitFile, options: LoadOptions = {}
     flotilla: readFlotillaSection(settings),
     ...readTypeSection(settings, parsed, options.machine ?? {}),
   };
-  const { containerFiles } = checked;
-  if (containerFiles === undefined || unit.service === undefined) return { unit, diagnostics };
-  const sections = readContainer(settings, parsed, containerFiles, unit.service);
-  return { unit: { ...unit, ...sections }, diagnostics };
+  const { containerFiles: files, containers } = checked;
+  const { service } = unit;
+  if (files === undefined || service === undefined) return { unit, diagnostics };
+  const sections = containers
+    ? readPod(settings, parsed, files, { service, containers })
+    : readContainer(settings, parsed, files, service);
+  return { unit: boundToPod({ ...unit, ...sections }), diagnostics };
 }
 
 /** Placement may name a container unit by its file. */
@@ -139,8 +147,10 @@ type Checked =
   | {
       readonly settings: Settings;
       readonly parsed: UnitName;
-      /** Present for a container unit. */
+      /** Present for a container or a pod. */
       readonly containerFiles?: readonly UnitFile[];
+      /** Present for a pod. */
+      readonly containers?: readonly PodContainer[];
       readonly diagnostics: readonly Diagnostic[];
     };
 
@@ -155,6 +165,16 @@ function check(name: string, file: UnitFile, options: LoadOptions): Checked {
     checkContainerService(settings, options.machine ?? {});
     checkContainer(settings, parsed, files);
     return { settings, parsed, containerFiles: files, diagnostics: settings.sorted() };
+  }
+  if (isPod(parsed, files)) {
+    const settings = new Settings(files, parsed, options.specifiers, containerTable("Pod"));
+    checkFleetSection(settings);
+    checkPod(settings, parsed, files);
+    const load = (name: string, own: UnitFile): LoadResult =>
+      loadUnit(name, own, { ...options, dropIns: [] });
+    const { containers, diagnostics: theirs } = loadPodContainers(parsed, file, load);
+    const diagnostics = [...settings.sorted(), ...theirs];
+    return { settings, parsed, containerFiles: files, containers, diagnostics };
   }
   const settings = new Settings(files, parsed, options.specifiers);
   checkFleetSection(settings);

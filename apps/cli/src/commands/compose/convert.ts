@@ -11,6 +11,7 @@ export async function convert(invocation: Invocation, names: readonly string[]):
   printNotices(context, notices);
   const units = services
     .filter(({ service }) => selected.has(service))
+    .flatMap((one) => (one.pod?.service === one.service ? [one.pod, one] : one))
     .map(({ service, file, instances, content }) => ({ service, file, instances, content }));
   await context.output.show(units, () =>
     units

@@ -4,9 +4,9 @@ import { CliError } from "../../errors.js";
 /** The units of one service in the cluster. */
 export interface DeployedService {
   readonly service: string;
-  /** Templates and instances. */
+  /** Templates and instances, and those of the pod that the service owns. */
   readonly units: readonly UnitInfo[];
-  /** The units that can run, by replica number. */
+  /** The containers that can run, by replica number. */
   readonly instances: readonly UnitInfo[];
 }
 
@@ -23,7 +23,9 @@ export function deployedServices(
   return new Map(
     [...byService].map(([service, own]) => {
       const instances = own
-        .filter(({ name }) => !name.includes("@."))
+        .filter(
+          ({ name }) => !name.includes("@.") && !name.startsWith(`${project}-${service}-pod@`),
+        )
         .sort((a, b) => (replicaOf(a.name) ?? 0) - (replicaOf(b.name) ?? 0));
       return [service, { service, units: own, instances }];
     }),
@@ -47,6 +49,11 @@ export function selectDeployed(
       hint: known === "" ? "flotilla compose up deploys it" : `its services are ${known}`,
     });
   });
+}
+
+/** Tells whether a service exists only as containers in the pod of another service. */
+export function isInOthersPod({ units }: DeployedService): boolean {
+  return units.every(({ pod }) => pod !== undefined);
 }
 
 /** Returns the number of an instance. */

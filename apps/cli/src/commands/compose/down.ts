@@ -1,8 +1,9 @@
+import type { UnitInfo } from "@flotilla/client";
 import { parseUnitFile } from "@flotilla/units";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { type DeployedService, destroyUnits, selectDeployed } from "./deployed.js";
+import { type DeployedService, destroyUnits, isInOthersPod, selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { loadComposeProject } from "./project.js";
 import { removeUnusedFiles } from "./stored-files.js";
@@ -36,6 +37,7 @@ export async function down(
   const project = file?.name ?? (await projectNameOf(invocation));
   const units = await api.units();
   const services = selectDeployed(units, project, names);
+  refusePartsOfPods(services, units);
   const volumes = file ? await projectVolumes(api, file, services) : [];
   const result = { project, services: services.map(({ service }) => service), volumes };
   if (dryRun) {
@@ -66,8 +68,9 @@ export async function removeServices(
   poller: ClusterPoller,
 ): Promise<void> {
   const awaited = new Map<DeployedService, readonly string[]>();
-  for (const service of services) {
-    const { content = "" } = (await api.findUnit(service.units[0]?.name ?? "")) ?? {};
+  for (const service of services.filter((one) => !isInOthersPod(one))) {
+    const [first] = [...service.instances, ...service.units];
+    const { content = "" } = (await api.findUnit(first?.name ?? "")) ?? {};
     const values = parseUnitFile(content).values("X-Flotilla", "WaitFor");
     awaited.set(
       service,
@@ -78,11 +81,18 @@ export async function removeServices(
   while (awaited.size > 0) {
     const needed = new Set([...awaited.values()].flat());
     const left = [...awaited.keys()];
-    const free = left.filter(({ units }) => !units.some(({ name }) => needed.has(name)));
+    const free = left.filter(
+      ({ units }) => !units.some(({ name }) => needed.has(name.replace(/@\d+\./, "@."))),
+    );
     // Files from different runs of `up` can form a cycle.
     const batch = free.length > 0 ? free : left;
     const names = batch.flatMap(({ units }) => units.map(({ name }) => name));
-    await destroyUnits(api, names);
+    // Containers go with their pod.
+    const destroyed = batch.flatMap(({ units }) => units.filter(({ pod }) => pod === undefined));
+    await destroyUnits(
+      api,
+      destroyed.map(({ name }) => name),
+    );
     while ((await poller.next()).states.some(({ name }) => names.includes(name))) {
       if (performance.now() < deadline) continue;
       throw new CliError(`timed out waiting for ${batch.map(({ service }) => service)} to stop`, {
@@ -94,5 +104,18 @@ export async function removeServices(
       awaited.delete(service);
       await output.say(`  ${printable(service.service)}: removed\n`);
     }
+  }
+  for (const { service } of services.filter(isInOthersPod)) {
+    await output.say(`  ${printable(service)}: removed\n`);
+  }
+}
+
+function refusePartsOfPods(services: readonly DeployedService[], all: readonly UnitInfo[]): void {
+  for (const { service, units } of services.filter(isInOthersPod)) {
+    const owner = all.find(({ name }) => name === units[0]?.pod)?.compose?.service;
+    if (owner === undefined || services.some((one) => one.service === owner)) continue;
+    throw new CliError(`cannot remove ${service} alone: it runs in the pod of ${owner}`, {
+      hint: `remove ${owner} too, or delete ${service} from the Compose file and run up`,
+    });
   }
 }

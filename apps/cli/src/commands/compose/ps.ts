@@ -42,7 +42,10 @@ export async function ps(
         reason: state?.progress ?? reason,
         restarts: state?.restarts ?? 0,
         image: /^Image=(.*)$/m.exec(content)?.[1] ?? "",
-        endpoints: [...ingressUrls(unit.name, content), ...portsOf(unit.name, state?.machine)],
+        endpoints: [
+          ...ingressUrls(unit.name, content),
+          ...portsOf(unit.pod ?? unit.name, state?.machine),
+        ],
       }));
     }),
   );

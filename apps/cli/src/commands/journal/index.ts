@@ -10,6 +10,7 @@ import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { hostNames } from "../../output/machine-names.js";
 import { spanOption } from "../../span-option.js";
+import { withContainerArguments } from "../../units/pod-arguments.js";
 import { Selection } from "../../units/selection.js";
 import { followUnits } from "./follow.js";
 import { type JournalFormat, journalText } from "./line-text.js";
@@ -37,7 +38,7 @@ export async function journal(
   const { follow, output: format } = options;
   const { api, output } = context;
   const query = queryOf(options);
-  const selection = new Selection(args);
+  const selection = new Selection(await withContainerArguments(context.api, args));
   const known = selection.isOpen ? await api.units() : [];
   const instances = selection.among(known);
   const serving = instances.length === 0 ? servingTemplates(selection, known) : [];

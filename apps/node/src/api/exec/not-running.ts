@@ -1,6 +1,18 @@
-import type { UnitName } from "@flotilla/units";
+import { podNameOf, type UnitName } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { parseUnit } from "../../state/unit-models.js";
+
+/** A pod has no file system of its own, so a command would run on the host. */
+export function refusePod({ name }: UnitName, { units }: Pick<ClusterView, "units">): void {
+  const content = podNameOf(name) && units.get(name)?.value.content;
+  const pod = content ? parseUnit(name, content).model?.pod : undefined;
+  if (pod === undefined) return;
+  const names = pod.containers.map(({ model }) => model.name.name).join(", ");
+  throw new NodeError("not-found", `cannot run a command in ${name}: it is a pod`, {
+    hint: `give one of its containers: ${names}`,
+  });
+}
 
 /** Of a command that was to run beside a unit that is no running service. */
 export function notRunning(

@@ -7,7 +7,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { Call } from "../router.js";
 import { unitName } from "../unit-routes.js";
 import type { Asked, CommandInput } from "./asked.js";
-import { notRunning } from "./not-running.js";
+import { notRunning, refusePod } from "./not-running.js";
 import { type CommandStreams, openStreams } from "./streams.js";
 
 /** What runs commands, and where their pipes lie; nobody else may write there. */
@@ -34,6 +34,7 @@ export async function runHere(
 ): Promise<void> {
   const { response, parameters, signal } = call;
   const unit = unitName(parameters);
+  refusePod(unit, view);
   let send = (_signal: string): void => {};
   using streams = await openStreams(command, input !== undefined, directory, (signal) =>
     send(signal),

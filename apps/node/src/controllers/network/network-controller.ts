@@ -1,4 +1,5 @@
 import type { KeyValue, RequestOp } from "@flotilla/kv";
+import { attachmentOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { ClusterView, Versioned } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
@@ -64,7 +65,7 @@ export class NetworkController implements LeaderDuty {
     if (everything || units.size > 0) this.#settled = undefined;
     for (const name of everything ? view.units.keys() : units) {
       const file = view.units.get(name)?.value;
-      const networks = (file && models.get(name, file).model?.container?.networks) ?? [];
+      const networks = (file && attachmentOf(models.get(name, file).model)?.networks) ?? [];
       if (networks.length === 0) this.#servicesOf.delete(name);
       else this.#servicesOf.set(name, servicesIn(networks));
     }

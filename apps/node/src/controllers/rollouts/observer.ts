@@ -112,7 +112,9 @@ export class Observer {
     const sight = this.#see(unit, place, hash, state === "nowhere" ? state : current, now);
     const serving = current?.launched === true && this.#isWell(unit, file, current);
     const problem = current && problemOf(current, sight.restarts);
-    if (problem !== undefined) return { hash, condition: "bad", serving, reason: problem };
+    if (problem !== undefined) {
+      return { hash, condition: "bad", serving, reason: problem + this.#culprit(unit, file) };
+    }
     if (state === "nowhere" && now - sight.sinceMs > PLACEMENT_MS && !mustRecover(rollout, unit)) {
       return { hash, condition: "bad", serving, reason: "has no machine" };
     }
@@ -128,6 +130,18 @@ export class Observer {
     }
     const reason = `did not become healthy within ${Math.round(strategy.deadlineMs / 1_000)} s`;
     return { hash, condition: "bad", serving, reason };
+  }
+
+  /** Names the container that makes a pod unhealthy. */
+  #culprit(unit: string, file: UnitRecord): string {
+    const { view, models } = this.#options;
+    for (const { model } of models.get(unit, file).model?.pod?.containers ?? []) {
+      const { name } = model.name;
+      const [state] = view.states.get(name)?.values() ?? [];
+      const problem = state && problemOf(state.value, 0);
+      if (problem !== undefined) return `: ${name} ${problem}`;
+    }
+    return "";
   }
 
   #stateOf(unit: string, file: UnitRecord, place: string): StateRecord | "nowhere" | undefined {

@@ -7,6 +7,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { instancesOf } from "../../state/instances.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { newRollout } from "../../state/new-rollout.js";
+import { podOf } from "../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged, unitHash } from "../../state/registry.js";
 import { deletionsMax } from "../../store/txn-limit.js";
@@ -42,7 +43,9 @@ export class SecretController implements LeaderDuty {
     for (const [reference, uses] of usesOf(view)) {
       const current = currentVersion(view, reference);
       for (const { by, name, version } of uses) {
-        if (by === "unit" && version !== current && isValidUnitName(name)) {
+        // A pod has the pins of its containers, and is updated in their place.
+        const isDue = by === "unit" && version !== current && isValidUnitName(name);
+        if (isDue && podOf(view.units.get(name)?.value.content) === undefined) {
           groups.add(parseUnitName(name).template ?? name);
         }
       }

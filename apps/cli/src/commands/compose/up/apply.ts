@@ -2,6 +2,7 @@ import type { Client } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { errorText } from "../../../errors.js";
 import type { ServicePlan } from "./plan.js";
+import type { Deployment } from "./pods.js";
 import { type RunnerOptions, ServiceRunner } from "./service-runner.js";
 
 /** Submits new services without starting them, so that volumes are placed knowing all their users. */
@@ -28,7 +29,7 @@ interface Task {
  * failure holds back only the services that require the failed one.
  */
 export async function applyPlans(
-  services: readonly ConvertedService[],
+  services: readonly Deployment[],
   plans: readonly ServicePlan[],
   options: RunnerOptions,
 ): Promise<void> {
@@ -59,8 +60,13 @@ export async function applyPlans(
       if (plan.action !== "none") skipped.push(service.service);
       return false;
     });
-    const ready = launched.then((isLaunched) => isLaunched && attempt(runner.untilReady(plan)));
-    tasks.set(service.service, { launched, ready });
+    // A pod is ready when its containers are, and they have the reasons if it is not.
+    for (const member of service.members ?? [service]) {
+      const own = member === service ? runner : runner.forMember(member);
+      const ready = launched.then((isLaunched) => isLaunched && attempt(own.untilReady(plan)));
+      void ready.then((isReady) => isReady || abandoned.abort());
+      tasks.set(member.service, { launched, ready });
+    }
   }
   await Promise.all([...tasks.values()].map(({ ready }) => ready));
   if (failures.length === 0) return;

@@ -6,7 +6,7 @@ import { numberOption } from "../../../number-option.js";
 import { hostNames } from "../../../output/machine-names.js";
 import { spanOption } from "../../../span-option.js";
 import { autoscalersOf } from "../../autoscale/lookup.js";
-import { deployedServices } from "../deployed.js";
+import { deployedServices, isInOthersPod } from "../deployed.js";
 import { removeServices } from "../down.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { localFiles } from "../local-files.js";
@@ -19,6 +19,7 @@ import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js"
 import { digestOf, fetchImage, type ImageOptions, planImages } from "./images.js";
 import { planService, type ServicePlan } from "./plan.js";
 import { type ProjectPlan, planText } from "./plan-text.js";
+import { type Deployment, deploymentsOf, regroupedUnits, withPodMates } from "./pods.js";
 import { checkCluster } from "./preflight.js";
 import { printSummary } from "./summary.js";
 
@@ -58,7 +59,7 @@ export async function up(
     existingVolumes: volumes,
   });
   const isNamed = (service: string): boolean => names.length === 0 || names.includes(service);
-  const selected = conversion.services.filter(({ service }) =>
+  const selected = withPodMates(conversion.services, (service) =>
     options.deps ? loaded.selected.has(service) : isNamed(service),
   );
   const servicesAt = ({ units }: Snapshot): ConvertedService[] =>
@@ -68,16 +69,26 @@ export async function up(
       return withLiveCount(service, { units, autoscalers, asked });
     });
   let services = servicesAt(snapshot);
+  const regrouped = regroupedUnits(snapshot.units, project.name, services);
+  const withoutRegrouped = (now: Snapshot): Snapshot => ({
+    ...now,
+    units: now.units.filter(({ name }) => !regrouped.some((one) => one.name === name)),
+  });
   const restarts = (service: string): boolean => options.forceRecreate === true && isNamed(service);
   const planAll = (now: Snapshot, known: readonly ImageInfo[]): Promise<ServicePlan[]> =>
-    planServices(api, project.name, services, { snapshot: now, images: known, restarts });
+    planServices(api, project.name, deploymentsOf(services), {
+      snapshot: withoutRegrouped(now),
+      images: known,
+      restarts,
+    });
 
   printNotices(context, conversion.notices);
   const files = services.flatMap((service) => service.files);
   const missing = files.filter(({ kind, name }) => !stored.has(kind, name));
   const defined = [...Object.keys(project.services), ...project.disabledServices];
   const orphans = [...deployedServices(snapshot.units, project.name).values()].filter(
-    ({ service }) => !defined.includes(service),
+    // The update of a pod removes the containers that its file no longer has.
+    (one) => !defined.includes(one.service) && !isInOthersPod(one),
   );
   let plan: ProjectPlan = {
     project: project.name,
@@ -89,7 +100,7 @@ export async function up(
     services: await planAll(snapshot, images),
     orphans: orphans.map(({ service }) => ({ service, remove: options.removeOrphans === true })),
   };
-  checkCluster(project, services, plan.services, {
+  checkCluster(project, deploymentsOf(services), plan.services, {
     machines,
     units: snapshot.units,
     has: ({ kind, name }) => (kind === "volume" ? volumes.has(name) : stored.has(kind, name)),
@@ -98,7 +109,7 @@ export async function up(
     const list = orphans.map(({ service }) => service).join(", ");
     context.warn(`warning: not in the Compose file: ${list}; --remove-orphans removes them`);
   }
-  await output.say(planText(plan, services));
+  await output.say(planText(plan, deploymentsOf(services)));
   if (options.dryRun) return output.show(plan, () => "Dry run: nothing was changed.\n");
 
   let initial = snapshot;
@@ -111,11 +122,12 @@ export async function up(
   const poller = new ClusterPoller(api);
   await stored.store(missing);
   if (options.removeOrphans) await removeServices(context, orphans, poller);
-  await submitNew(api, services, plan.services);
+  await removeServices(context, [...deployedServices(regrouped, project.name).values()], poller);
+  await submitNew(api, deploymentsOf(services), plan.services);
   for (const bind of plan.binds.filter(({ isNew, hasContent }) => isNew && hasContent)) {
     await seedVolume(context, bind);
   }
-  await applyPlans(services, plan.services, {
+  await applyPlans(deploymentsOf(services), plan.services, {
     ...{ context, poller, initial, machineName: hostNames(context) },
     timeoutMs: timeoutMs || undefined,
   });
@@ -142,7 +154,7 @@ function scaled(project: Project, assignments: readonly string[]): Project {
 async function planServices(
   api: Client,
   project: string,
-  services: readonly ConvertedService[],
+  services: readonly Deployment[],
   known: {
     readonly snapshot: Snapshot;
     readonly images: readonly ImageInfo[];
@@ -159,18 +171,26 @@ async function planServices(
   );
   const plans: ServicePlan[] = [];
   for (const [index, converted] of services.entries()) {
-    const { service, image, dependencies } = converted;
+    const { service, dependencies, members = [converted] } = converted;
     const current = {
-      units: deployed.get(service)?.units ?? [],
+      units: deployed.get(service)?.units.filter(({ pod }) => pod === undefined) ?? [],
       states: snapshot.states,
       content: contents[index],
-      digest: digestOf(image.reference, images),
+      containers: members
+        .flatMap((one) => deployed.get(one.service)?.units ?? [])
+        .filter(({ pod }) => pod),
+      digest: members.flatMap(({ image }) => digestOf(image.reference, images) ?? []),
     };
     const follows = dependencies.some(({ service: other, restart }) => {
-      const action = plans.find((plan) => plan.service === other)?.action;
+      const owner = services.find((one) => one.members?.some((each) => each.service === other));
+      const action = plans.find((plan) => plan.service === (owner?.service ?? other))?.action;
       return restart && (action === "update" || action === "replace" || action === "restart");
     });
-    plans.push(planService(converted, current, { restart: follows || restarts(service) }));
+    plans.push(
+      planService(converted, current, {
+        restart: follows || members.some((one) => restarts(one.service)),
+      }),
+    );
   }
   return plans;
 }

@@ -10,8 +10,10 @@ export interface Current {
   readonly states: readonly UnitStateInfo[];
   /** The stored file of its template or global unit. */
   readonly content: string | undefined;
-  /** The digest that the service's image reference names now. */
-  readonly digest: string | undefined;
+  /** The containers in its pods. */
+  readonly containers?: readonly UnitInfo[];
+  /** The digests that the service's image references name now. A pod has several. */
+  readonly digest: string | readonly string[] | undefined;
 }
 
 /** The changes that bring one service to its Compose definition. */
@@ -44,8 +46,13 @@ export function planService(
     .map(({ name }) => name)
     .filter((name) => name !== unit && !instances.includes(name));
   const statusesOf = (one: UnitInfo) => statesOf(one, states).map((state) => statusOf(one, state));
+  const isDown = (one: UnitInfo): boolean =>
+    statusesOf(one).some((status) => /^(stopped|exited|failed)$/.test(status));
   const start = kept
-    .filter((one) => statusesOf(one).some((status) => /^(stopped|exited|failed)$/.test(status)))
+    .filter(
+      (one) =>
+        isDown(one) || current.containers?.some((each) => each.pod === one.name && isDown(each)),
+    )
     .map(({ name }) => name);
   const changed = current.content === undefined ? [] : changedKeys(content, current);
   if (changed.length === 0 && kept.some(({ hash }) => hash !== own?.hash)) changed.push("replicas");
@@ -65,8 +72,8 @@ export function planService(
 
 function changedKeys(wanted: string, { content = "", digest }: Current): string[] {
   const { source, pins } = splitPins(content);
-  const pinned = Object.entries(pins).find(([reference]) => reference.startsWith("image:"))?.[1];
-  const keys = new Set(digest !== undefined && pinned !== digest ? ["Image"] : []);
+  const hasMoved = [digest ?? []].flat().some((one) => !Object.values(pins).includes(one));
+  const keys = new Set(hasMoved ? ["Image"] : []);
   if (source === wanted) return [...keys];
   const [before, after] = [valuesByKey(source), valuesByKey(wanted)];
   for (const key of [...after.keys(), ...before.keys()]) {

@@ -1,5 +1,4 @@
 import { ClientError, type RolloutInfo } from "@flotilla/client";
-import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
@@ -8,6 +7,7 @@ import { statesOf, statusOf } from "../status.js";
 import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller.js";
 import { lastLines } from "./last-lines.js";
 import type { ServicePlan } from "./plan.js";
+import type { Deployment } from "./pods.js";
 import { Readiness } from "./readiness.js";
 
 /** The parts that all services of one `up` share. */
@@ -28,18 +28,25 @@ const isActive = ({ phase }: RolloutInfo): boolean => phase === "running" || pha
 
 /** Carries out the plan of one service, and reports its containers' progress. */
 export class ServiceRunner {
-  readonly #service: ConvertedService;
+  readonly #service: Deployment;
   readonly #options: RunnerOptions;
   /** The last status that was printed for each container. */
-  readonly #printed = new Map<string, string>();
+  #printed = new Map<string, string>();
 
   readonly #abandoned: AbortSignal;
 
   /** `abandoned` ends the wait for readiness, because a dependency has failed. */
-  constructor(service: ConvertedService, options: RunnerOptions, abandoned: AbortSignal) {
+  constructor(service: Deployment, options: RunnerOptions, abandoned: AbortSignal) {
     this.#service = service;
     this.#options = options;
     this.#abandoned = abandoned;
+  }
+
+  /** Returns a runner for one service of this pod. Together they print each status once. */
+  forMember(member: Deployment): ServiceRunner {
+    const runner = new ServiceRunner(member, this.#options, this.#abandoned);
+    runner.#printed = this.#printed;
+    return runner;
   }
 
   get #api(): Context["api"] {
@@ -143,7 +150,9 @@ export class ServiceRunner {
     const blame = async (reason: string): Promise<typeof culprit> => {
       const name = rollout.units.find((one) => reason.startsWith(`${one.name} `))?.name;
       if (name === undefined) return { reason, lines: [] };
-      const lines = await lastLines(this.#api, name, { replaced: rollout.phase !== "failed" });
+      // A pod's reason ends with the container that failed.
+      const failed = /: (\S+\.service) /.exec(reason)?.[1] ?? name;
+      const lines = await lastLines(this.#api, failed, { replaced: rollout.phase !== "failed" });
       return { reason: reason.replace(name, containerName(service, name)), lines };
     };
     while (isActive(rollout)) {
@@ -257,8 +266,11 @@ export class ServiceRunner {
 
   /** Prints each container whose status or machine has changed. */
   async #report({ units, states }: Snapshot, { silently = false } = {}): Promise<void> {
-    const { service, instances } = this.#service;
-    for (const unit of units.filter(({ name }) => instances.includes(name))) {
+    const { members = [this.#service] } = this.#service;
+    for (const unit of units.filter(({ name }) =>
+      members.some((one) => one.instances.includes(name)),
+    )) {
+      const service = unit.compose?.service ?? this.#service.service;
       for (const state of statesOf(unit, states)) {
         const status = statusOf(unit, state);
         const key = `${unit.name} ${unit.global ? state?.machine : ""}`;

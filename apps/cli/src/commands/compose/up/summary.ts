@@ -20,8 +20,9 @@ export async function printSummary(
   const served = services.filter(({ unit, content }) => ingressUrls(unit, content).length > 0);
   if (served.length > 0) await untilServed(context, served, isChanged ? poller : undefined);
   const [portsOf, states] = await Promise.all([publishedPorts(context.api), context.api.states()]);
-  const lines = services.flatMap(({ service, unit, content, instances }) => {
-    const own = states.filter(({ name }) => instances.includes(name));
+  const lines = services.flatMap(({ service, unit, content, instances, pod }) => {
+    const attached = pod?.service === service ? pod.instances : instances;
+    const own = states.filter(({ name }) => attached.includes(name));
     const ports = own.flatMap(({ name, machine }) => portsOf(name, machine));
     const all = [...ingressUrls(unit, content), ...ports];
     return all.length === 0 ? [] : `  ${service}: ${all.join(", ")}\n`;

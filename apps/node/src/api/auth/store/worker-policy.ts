@@ -1,5 +1,6 @@
 import { instanceKey, instanceLabel, servicePrefix } from "@flotilla/discovery";
 import type { AccessPolicy, AppliedState } from "@flotilla/kv";
+import { attachmentOf } from "@flotilla/units";
 import { fileOn } from "../../../state/file-on.js";
 import { splitKey } from "../../../state/keys.js";
 import { decodeRecord, RECORD_KINDS, type Records } from "../../../state/records.js";
@@ -101,7 +102,9 @@ class WorkerWrites {
     const [record, stored] = [value, this.#state.get(key)].map(
       (bytes) => bytes && decodeRecord("attachment", bytes),
     );
-    return record !== undefined && mayAttach(record, stored, isHere ? model?.container : undefined);
+    return (
+      record !== undefined && mayAttach(record, stored, isHere ? attachmentOf(model) : undefined)
+    );
   }
 
   #runs(unit: string): boolean {

@@ -1,0 +1,126 @@
+import type { KeyPath, Project } from "../model/project.js";
+import { replicasOf, type ServiceContext } from "./context.js";
+import type { Report } from "./report.js";
+import type { ConvertedPod } from "./types.js";
+import { type UnitKey, UnitWriter } from "./unit-writer.js";
+
+/** The keys that a pod has in place of its containers. */
+const OF_POD =
+  /^(?:Container\.(?:Network\w*|PublishPort|HostName|AddHost|DNS\w*|ShmSize|UserNS)|X-Fleet\.\w+|X-Flotilla\.(?:Machine|Sticky|Spread))$/;
+
+/** As in Docker, only the service that owns the network can set these. */
+const OF_OWNER = [
+  "ports",
+  "hostname",
+  "extra_hosts",
+  "dns",
+  "dns_opt",
+  "dns_search",
+  "links",
+] as const;
+
+/** Returns the service whose network a service uses: itself, unless it has `network_mode: service:…`. */
+function networkOwner({ services }: Project, name: string): string {
+  const seen = new Set([name]);
+  for (let owner = name; ; seen.add(owner)) {
+    const next = /^service:(.+)/.exec(services[owner]?.network_mode ?? "")?.[1];
+    if (next === undefined || seen.has(next) || !Object.hasOwn(services, next)) return owner;
+    owner = next;
+  }
+}
+
+/** Builds the pod of the services that share one service's network. */
+export class PodWriter {
+  /** The service that owns the network. */
+  readonly owner: string;
+  /** `shop-web` for the service `web`. */
+  readonly #stem: string;
+  readonly #project: Project;
+  readonly #unit: UnitWriter;
+  #shmBytes = 0;
+
+  private constructor(project: Project, owner: string, report: Report) {
+    this.owner = owner;
+    this.#project = project;
+    this.#stem = `${project.name}-${owner}`;
+    this.#unit = new UnitWriter(report, owner);
+  }
+
+  /** Returns the pod of each service that has one. */
+  static plan(project: Project, report: Report): ReadonlyMap<string, PodWriter> {
+    const pods = new Map<string, PodWriter>();
+    for (const name of Object.keys(project.services)) {
+      const owner = networkOwner(project, name);
+      if (owner === name) continue;
+      const pod = pods.get(owner) ?? new PodWriter(project, owner, report);
+      pods.set(owner, pod).set(name, pod);
+    }
+    return pods;
+  }
+
+  /** A pod's services have as many replicas as its owner. */
+  get replicas(): number {
+    return replicasOf(this.#project.services[this.owner]!);
+  }
+
+  /** Takes a line of a service if it belongs in the pod's file. */
+  take(service: string, key: UnitKey, value: string, from: KeyPath): boolean {
+    if (!OF_POD.test(key)) return false;
+    const own = key.replace("Container.", "Pod.") as UnitKey;
+    if (own === "Pod.ShmSize") this.#shmBytes = Math.max(this.#shmBytes, Number(value));
+    else if (own === "X-Fleet.Conflicts") this.#unit.once(own, `${this.#stem}-pod@*.service`);
+    else if (own !== "X-Flotilla.Spread" || service === this.owner)
+      this.#unit.once(own, value, service === this.owner ? from : []);
+    return true;
+  }
+
+  /** Makes a service a container of the pod, and refuses what a pod cannot do. */
+  add({ name, service, mode, unit }: ServiceContext): void {
+    const { owner } = this;
+    unit.raw("Container.Pod", `${this.#stem}@.pod`);
+    if (mode !== "replicated") {
+      const subject = mode === "job" ? "a job" : "a global service";
+      const hint = "put the services on one network, and address each by its name";
+      unit.refuse([], `${subject} cannot share a network through network_mode`, hint);
+    }
+    if (name === owner) return;
+    const given = service.scale ?? service.deploy?.replicas;
+    if (given !== undefined && given !== this.replicas) {
+      const path = service.scale === undefined ? ["deploy", "replicas"] : ["scale"];
+      unit.refuse(path, `it runs once with each replica of ${owner}`, `scale ${owner} instead`);
+    }
+    for (const key of OF_OWNER.filter((one) => service[one]?.length)) {
+      unit.refuse([key], `it uses the network of ${owner}`, `move ${key} to ${owner}`);
+    }
+  }
+
+  /** Call it after all of its services are converted. */
+  finish(replicas: number): ConvertedPod {
+    const { owner } = this;
+    const [unit, project, stem] = [this.#unit, this.#project, this.#stem];
+    if (Object.hasOwn(project.services, `${owner}-pod`)) {
+      unit.refuse(
+        [],
+        `its pod would have the name of the service ${owner}-pod`,
+        "rename one of them",
+      );
+    }
+    unit.plain(
+      "Unit.Description",
+      `Pod of Compose service ${owner} of project ${project.name}`,
+      [],
+    );
+    if (this.#shmBytes > 0) unit.raw("Pod.ShmSize", this.#shmBytes);
+    // Compose restarts only what has a restart policy, and reports the rest as exited.
+    unit.raw("Pod.ExitPolicy", "continue");
+    unit.plain("X-Compose.Project", project.name, []);
+    unit.plain("X-Compose.Service", owner, []);
+    return {
+      service: owner,
+      file: `${stem}@.pod`,
+      unit: `${stem}-pod@.service`,
+      content: unit.finish(`${stem}-pod@.service`),
+      instances: Array.from({ length: replicas }, (_, i) => `${stem}-pod@${i + 1}.service`),
+    };
+  }
+}

@@ -1,0 +1,43 @@
+import { loadUnit, parseUnitFile, withPodContainers } from "@flotilla/units";
+import { expect, it } from "vitest";
+import { convert } from "./support.js";
+
+const project = (vpn: string, app: string, more = "") => `services:
+  vpn: { image: localhost/vpn, ${vpn} }
+  app: { image: localhost/app, network_mode: "service:vpn", ${app} }
+${more}`;
+
+it("makes one pod of the services that share a network, directly or through another", async () => {
+  const { services, of } = await convert(
+    project(
+      'ports: ["8080:80"], scale: 2, cap_add: [NET_ADMIN], shm_size: 2m',
+      'ipc: "service:vpn", shm_size: 1m, x-flotilla: { machine: n1 }',
+      '  log: { image: localhost/log, network_mode: "service:app" }\n  other: { image: localhost/other }',
+    ),
+  );
+  const { pod } = of("vpn");
+  const members = services.filter((one) => one.pod === pod);
+  expect(members.map(({ service }) => service)).toEqual(["vpn", "app", "log"]);
+  expect(pod.instances).toEqual(["shop-vpn-pod@1.service", "shop-vpn-pod@2.service"]);
+  expect(of("log").instances).toHaveLength(2);
+  const file = parseUnitFile(withPodContainers(pod.content, members));
+  const { unit, diagnostics } = loadUnit(pod.instances[1], file);
+  expect(diagnostics).toEqual([]);
+  expect(unit.flotilla.machines).toEqual(["n1"]);
+  expect(unit.pod).toMatchObject({
+    networks: [{ name: "shop_default", aliases: ["vpn"] }],
+    publishedPorts: [{ host: { first: 8080 } }],
+    ...{ userNamespace: "host", shmBytes: 2 * 2 ** 20 },
+  });
+  expect(unit.pod.containers.map(({ model }) => model.name.name)).toContain("shop-log@2.service");
+});
+
+it.each([
+  ["", 'ports: ["80"]', "move ports to vpn"],
+  ["", "scale: 3", "scale vpn instead"],
+  ["deploy: { mode: global }", "", "a global service cannot share a network"],
+  ["", "x-flotilla: { job: true }", "a job cannot share a network"],
+])("refuses a pod with %j and %j", async (vpn, app, message) => {
+  const error = await convert(project(vpn, app)).catch((thrown) => thrown);
+  expect(JSON.stringify({ ...error, message: error.message })).toContain(message);
+});

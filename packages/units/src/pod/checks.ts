@@ -1,0 +1,74 @@
+import {
+  checkCombinations,
+  checkLine,
+  checkNetwork,
+  refuseDroppedValues,
+} from "../container/checks.js";
+import { podNameOf } from "../container/names.js";
+import { type Checks, SUPPORTED, unsupportedHint } from "../container/support.js";
+import { subpathOf } from "../container/volumes.js";
+import type { ValueProblem } from "../keys/value-type.js";
+import { readFleetSection } from "../model/fleet-section.js";
+import type { Settings } from "../model/settings.js";
+import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
+import type { UnitName } from "../types.js";
+import { checkAutoscaleLine } from "./membership.js";
+
+const AS_IN_CONTAINERS = [
+  ...["AddHost", "DNS", "DNSOption", "DNSSearch", "HostName", "Label", "Network"],
+  ...["NetworkAlias", "NetworkLink", "PublishPort", "ShmSize", "UserNS"],
+] as const;
+
+const POD_KEYS: Checks = {
+  ...Object.fromEntries(AS_IN_CONTAINERS.map((key) => [key, SUPPORTED[key as keyof Checks]])),
+  ...{ ExitPolicy: () => undefined, PodName: SUPPORTED.HostName },
+  // One container could replace the subpath with a link before another one mounts it.
+  Volume: (volumes) =>
+    volumes.some(({ options }) => subpathOf(options) !== undefined)
+      ? ["subpath is not supported in a pod", "Mount the subpath in a container."]
+      : SUPPORTED.Volume?.(volumes),
+};
+
+/** The other keys of [Service] would affect only the pod's idle process. */
+const SERVICE_KEYS =
+  /^(?:Restart\w*|Timeout\w*|StartLimit\w*|Exec(?:Condition|StartPre|StartPost|Stop|StopPost)|Environment(?:File)?|(?:State|Runtime|Cache|Logs)Directory\w*|SyslogIdentifier)$/;
+
+const IN_CONTAINERS = "Set it in the pod's .container files.";
+
+/** Reports everything in a pod's own sections that cannot be honoured. */
+export function checkPod(settings: Settings, name: UnitName, files: readonly UnitFile[]): void {
+  const hintOf = (key: string): string =>
+    key === "StopTimeout" ? IN_CONTAINERS : unsupportedHint(key, "docs/pods.md");
+  for (const file of files) {
+    for (const line of file.assignments.filter(({ isEmpty }) => !isEmpty)) {
+      const problem =
+        line.section === "Pod"
+          ? checkLine(settings, name, line, { supported: POD_KEYS, hintOf })
+          : (checkOtherLine(line) ?? checkAutoscaleLine(line));
+      if (problem) settings.complainAt({ severity: "error", ...problem }, file, line);
+    }
+  }
+  refuseDroppedValues(settings, name, files, "Pod");
+  const own = settings.all()["Pod"] ?? {};
+  checkCombinations(settings, own, "Pod");
+  checkNetwork(settings, own, files, "Pod");
+  const refuse = (at: string, message: string, hint: string): void =>
+    settings.complain({ code: "unsupported-value", severity: "error", message, hint }, [at]);
+  if (podNameOf(name.name) === undefined) {
+    refuse("Pod.", `${name.name} is not the name of a pod.`, "End the file's name in .pod.");
+  }
+  if (readFleetSection(settings).global) {
+    const hint = "Use a template, and Conflicts= to keep its instances on separate machines.";
+    refuse("X-Fleet.Global", "A pod cannot be global.", hint);
+  }
+}
+
+function checkOtherLine({ section, key }: AssignmentNode): ValueProblem | undefined {
+  const isForContainers =
+    section === "X-Health" ||
+    (section === "X-Flotilla" && /^(?:Secret|Config)$/.test(key)) ||
+    (section === "Service" && !SERVICE_KEYS.test(key));
+  if (!isForContainers) return undefined;
+  const message = `${key}= in [${section}] does not apply to a pod.`;
+  return { code: "unsupported-key", message, hint: IN_CONTAINERS };
+}
