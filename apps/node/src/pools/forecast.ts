@@ -1,4 +1,4 @@
-import type { Machine, Plan, Scheduler } from "@flotilla/scheduler";
+import type { Action, Machine, Plan, Scheduler } from "@flotilla/scheduler";
 
 /** The scheduler's answers to a pool's questions. */
 export interface Forecast {
@@ -62,14 +62,12 @@ export function forecastOf(options: ForecastOptions): Forecast {
       return { machines: count, units: before.filter((unit) => !after.has(unit)) };
     },
     canEmpty(id) {
-      const isOwn = (machine: string): boolean =>
-        machine === id || machines.get(machine)?.availability === "draining";
-      const { actions, waiting } = planWithout(id);
-      const evicted = actions.filter(({ type }) => type === "unschedule");
-      if (evicted.some(({ machine }) => !isOwn(machine))) return false;
-      const homeless = new Set(waiting);
-      if (evicted.some(({ machine, unit }) => machine === id && homeless.has(unit))) return false;
-      return waiting.length <= planWithout(undefined).waiting.length;
+      const [before, after] = [planWithout(undefined), planWithout(id)];
+      const anyway = new Set(evictionsOf(before).map(({ unit }) => unit));
+      const waiting = new Set(after.waiting);
+      const isHarmless = ({ unit, machine }: Action): boolean =>
+        machine === id ? !waiting.has(unit) : anyway.has(unit);
+      return evictionsOf(after).every(isHarmless) && waiting.size <= before.waiting.length;
     },
     canDrain: memoize(
       (id: string) =>
@@ -92,6 +90,10 @@ export function withMachines<T>(
   } finally {
     scheduler.apply({ machines: new Map(changed.map(({ id }) => [id, live.get(id)])) });
   }
+}
+
+function evictionsOf({ actions }: Plan): Action[] {
+  return actions.filter(({ type }) => type === "unschedule");
 }
 
 function memoize<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {

@@ -1,7 +1,7 @@
 import { requestsOf } from "@flotilla/scheduler";
 import { imageUsers } from "../images/pins.js";
 import type { ClusterView } from "../state/cluster-view.js";
-import { isBatch, isFinished } from "../state/launch.js";
+import { isBatch, isFinished, launchOf } from "../state/launch.js";
 import { MANAGER_CAPABILITY } from "../state/member-table.js";
 import type { MachineRecord } from "../state/records.js";
 import { isSticky, modelOf } from "../state/ties.js";
@@ -25,6 +25,8 @@ export interface ObservedMachine {
   readonly protection?: string | undefined;
   /** Why it is not idle, even if its units fit elsewhere. */
   readonly busy?: string | undefined;
+  /** A batch unit that has not finished. It delays a removal, but the machine still counts as idle. */
+  readonly job?: string | undefined;
   /** The number of units that a drain has to move. */
   readonly placed: number;
   /** The number of units that it has loaded, including global ones. */
@@ -41,6 +43,10 @@ export function observeMachines(
 ): ObservedMachine[] {
   const ids = new Map([...view.records.member].map(([id, { value }]) => [value.poolMachine, id]));
   const usage = new Usage(view, models);
+  const isJob = (unit: string): boolean => {
+    const model = modelOf(unit, view, models);
+    return model !== undefined && isBatch(model) && launchOf(view, unit) !== undefined;
+  };
   return machinesOfPool(pool, view).map(([name, record]) => {
     const id = ids.get(name);
     const unused = { name, record, id, placed: 0, loaded: 0, hasLastImageCopy: false };
@@ -53,7 +59,13 @@ export function observeMachines(
       isRemoved: view.records.member.get(id)?.value.removed === true,
       live,
       protection: protectionOf(id, units, view, models),
-      busy: live && usage.whyBusy(live, units),
+      busy:
+        live &&
+        usage.whyBusy(
+          live,
+          units.filter((unit) => !isJob(unit)),
+        ),
+      job: units.find(isJob),
       placed: units.length,
       loaded: usage.loaded.get(id) ?? 0,
       hasLastImageCopy: isLeaving && hasLastImageCopy(id, view),
@@ -146,7 +158,6 @@ class Usage {
       requested.cpu += cpu;
       requested.memory += memory;
       if (view.desired.get(unit)?.value.state !== "launched") continue;
-      if (isBatch(model)) return `the job ${unit} has not finished`;
       const others =
         (this.#instances.get(model.name.template ?? "") ?? 0) -
         Number(this.#isActive(unit, machine.id));

@@ -55,10 +55,11 @@ function machineInfo(machine: ObservedMachine, forecast: Forecast): PoolMachineI
 }
 
 function whyKept(machine: ObservedMachine, forecast: Forecast): string | undefined {
-  const { protection, busy, live, placed } = machine;
+  const { protection, busy, job, live, placed } = machine;
   if (protection !== undefined || live === undefined) return protection;
   const { availability = "active" } = live;
   if (availability !== "active") return `it is ${availability}`;
+  if (job !== undefined) return `the job ${job} has not finished`;
   if (busy !== undefined || placed === 0) return busy;
   return forecast.canEmpty(live.id) ? undefined : "its units do not fit on the other machines";
 }

@@ -22,6 +22,9 @@ const STOP_MS = 120_000;
 /** A server that is still there this long after a request to delete it gets another. */
 const DELETE_AGAIN_MS = 60_000;
 
+/** A machine that is needed within this many idle times of a removal shows that it was premature. */
+const SOON_IDLE_TIMES = 3;
+
 const BOOT_HINT =
   "check the server's console log, and that it can reach the managers' API and store ports";
 
@@ -67,7 +70,8 @@ function awaitServer(machine: ObservedMachine, { pool, listing }: PoolState): St
     const isOver = missingMs >= (pool.removing ? limitMs : ABANDONED_MS);
     return isOver ? { type: "forget", machine } : undefined;
   }
-  if (missingMs < limitMs || machine.id !== undefined) return undefined;
+  if (missingMs < limitMs) return undefined;
+  if (machine.id !== undefined) return move(machine, "joining", "its token was used");
   return move(machine, "abandoned", `no server appeared within ${duration(limitMs)}`);
 }
 
@@ -93,8 +97,9 @@ function awaitJoin(machine: ObservedMachine, state: PoolState): Step | undefined
 
 function statusAfterJoin({ live, record }: ObservedMachine, state: PoolState): PoolStatus {
   const { createProblem, ...status } = state.status;
-  const { generation } = state.pool;
+  const { generation, idleMs } = state.pool;
   const isUnsolved = createProblem !== undefined && record.requestedAt < createProblem.at;
+  const sinceShrunkMs = record.requestedAt - (status.shrunkAt ?? -Infinity);
   const model = live && {
     generation,
     ...(live.architecture !== undefined && { architecture: live.architecture }),
@@ -104,6 +109,7 @@ function statusAfterJoin({ live, record }: ObservedMachine, state: PoolState): P
   return {
     ...status,
     ...(isUnsolved && { createProblem }),
+    ...(sinceShrunkMs < SOON_IDLE_TIMES * idleMs && { regrownAt: state.now }),
     ...(model && record.generation === generation && { model }),
   };
 }

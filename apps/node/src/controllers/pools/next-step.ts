@@ -1,4 +1,5 @@
 import type { ObservedMachine } from "../../pools/observe.js";
+import { isPending } from "../../pools/records.js";
 import { machineStep, move } from "./machine-step.js";
 import {
   duration,
@@ -15,6 +16,8 @@ import { BATCH_MAX, hasLasted, type Timers } from "./timers.js";
 const LIST_BUSY_MS = 5_000;
 const LIST_QUIET_MS = 60_000;
 const UNKNOWN_SERVERS_MAX = 20;
+/** A pool that had to grow soon after it shrank waits this many idle times before it shrinks again. */
+const REGROWN_IDLE_TIMES = 6;
 
 /**
  * Decides a pool's next step. Returns undefined if there is nothing to do now. With `hasListed`, the
@@ -57,7 +60,7 @@ function whyGrow(state: PoolState, timers: Timers): string | undefined {
   const { pool, forecast, now } = state;
   const { min } = limitsOf(pool);
   const count = usable(state, timers).length;
-  if (count < min) return `the pool has ${count} of at least ${min} machines`;
+  if (count < min) return `the pool is below its minimum of ${min}`;
   if (!hasLasted(timers, "demand", pool.addDelayMs, now)) return undefined;
   const room = limitsOf(pool).max - count;
   const [first, ...others] = forecast.demand(Math.min(room, BATCH_MAX)).units;
@@ -96,28 +99,44 @@ function removeSurplus(state: PoolState): Step | undefined {
   if (machine === undefined || machine.record.state === "creating") return undefined;
   const reason = state.pool.removing
     ? "the pool is being removed"
-    : `the pool has ${staying.length} machines, and its maximum is ${max}`;
+    : `the pool is above its maximum of ${max}`;
   return { ...move(machine, machine.live ? "draining" : "deleting", reason), surplus: true };
 }
 
 function removeIdle(state: PoolState, timers: Timers): Step | undefined {
-  const { pool, status, machines, now } = state;
-  const ready = inState(state, "ready");
-  const up = ready.filter(({ live }) => live !== undefined);
-  if (up.length <= limitsOf(pool).min || timers.has("demand") || status.callProblem) {
+  const { pool, status, now } = state;
+  const up = inState(state, "ready").filter(({ live }) => live !== undefined);
+  if (up.length <= limitsOf(pool).min || timers.has("demand") || !isSettled(state))
     return undefined;
-  }
-  // A pool does not shrink soon after it has grown, or has cancelled a drain.
-  const isSettling = ready.some(({ record }) => now - record.since < pool.idleMs);
-  if (isSettling || inState(state, "creating", "joining").length > 0) return undefined;
-  const isMoving = machines.some(({ record, placed }) => record.state === "draining" && placed > 0);
-  const [machine] = up
-    .filter(({ name }) => hasLasted(timers, `idle ${name}`, pool.idleMs, now))
+  const has = (condition: "empty" | "idle", { name }: ObservedMachine): boolean =>
+    hasLasted(timers, `${condition} ${name}`, pool.idleMs, now);
+  const emptySince = ({ name }: ObservedMachine): number => timers.get(`empty ${name}`) ?? Infinity;
+  const [empty] = up
     .reverse()
-    .sort((a, b) => a.placed - b.placed);
-  if (machine === undefined || isMoving) return undefined;
-  const idle = machine.placed === 0 ? "it has had no units" : "its units have fitted elsewhere";
-  return move(machine, "draining", `${idle} for ${duration(pool.idleMs)}`);
+    .filter((each) => emptySince(each) < Infinity)
+    .sort((a, b) => emptySince(a) - emptySince(b));
+  // The machine that has been empty longest goes first: a drain would only move units to it.
+  const machine = (empty ? [empty] : up.sort((a, b) => a.placed - b.placed)).find(
+    (each) => has("empty", each) || (has("idle", each) && each.job === undefined),
+  );
+  if (machine === undefined) return undefined;
+  const idle = machine.placed === 0 ? "it has been idle" : "its units have fitted elsewhere";
+  const reason = `${idle} for ${duration(pool.idleMs)}`;
+  return { ...move(machine, "draining", reason), status: { ...status, shrunkAt: now } };
+}
+
+/** A pool does not shrink during another change, or soon after it has grown or cancelled a drain. */
+function isSettled({ pool, status, machines, now }: PoolState): boolean {
+  if (
+    status.callProblem ||
+    now < (status.regrownAt ?? -Infinity) + REGROWN_IDLE_TIMES * pool.idleMs
+  ) {
+    return false;
+  }
+  return machines.every(({ record, placed }) => {
+    if (record.state === "ready") return now - record.since >= pool.idleMs;
+    return record.state === "draining" ? placed === 0 : !isPending(record);
+  });
 }
 
 function updateStatus(state: PoolState, timers: Timers): Step | undefined {

@@ -71,6 +71,8 @@ export class PoolWriter {
       writes.push(this.#put("member", machine.id, { ...member, removed: true, removedAt: now }));
     }
     const guards = to === "joining" ? [] : PROTECTING.map((kind) => this.#noneWritten(kind));
+    // A unit that was just placed there may be one that must not be interrupted.
+    if (to === "draining" && !surplus) guards.push(this.#noneWritten("schedule"));
     const availability = this.#availability(machine, to);
     return this.#commit([...writes, ...availability.writes], [...guards, ...availability.guards]);
   }

@@ -136,6 +136,51 @@ describe("shrinking", () => {
     expect(world.workers).toHaveLength(2);
   });
 
+  it("lets a job finish, but is not kept by jobs that would fit elsewhere", async () => {
+    const world = await settled(0, { min: 2 });
+    const job = "CPU=0.1\n[Service]\nType=oneshot";
+    await world.startUnit("a.service", "CPU=0.1");
+    await world.setPool({ min: 0 });
+    await world.run(MINUTE);
+    await world.startUnit("job.service", job);
+    await world.run(30 * MINUTE);
+    expect(world.states).toEqual(["ready", "ready"]);
+    await world.destroyUnit("job.service");
+    await world.run(MINUTE);
+    expect(world.states).toEqual(["ready"]);
+  });
+
+  it("keeps a lightly used machine whose units fit nowhere else", async () => {
+    const world = await settled(2, {}, "CPU=0.1\n[X-Fleet]\nConflicts=web@*");
+    for (let step = 0; step < 30; step++) {
+      await world.run(MINUTE, MINUTE);
+      expect(world.view.overrides.size).toBe(0);
+    }
+    expect(world.workers).toHaveLength(2);
+  });
+
+  it("keeps its machines through a load that comes and goes every few minutes", async () => {
+    const world = await settled(6);
+    for (let round = 0; round < 12; round++) {
+      await world.scale(round % 2 === 0 ? 0 : 6);
+      await world.run(8 * MINUTE, MINUTE);
+    }
+    expect([world.created.length, world.deleted.length]).toEqual([3, 0]);
+  });
+
+  it("waits an hour before it shrinks again if it had to grow right after shrinking", async () => {
+    const world = await settled(1);
+    await world.scale(0);
+    await world.run(15 * MINUTE, MINUTE);
+    await world.scale(1);
+    await world.run(5 * MINUTE, MINUTE);
+    await world.scale(0);
+    await world.run(50 * MINUTE, MINUTE);
+    expect(world.deleted).toHaveLength(1);
+    await world.run(15 * MINUTE, MINUTE);
+    expect(world.deleted).toHaveLength(2);
+  });
+
   it("leaves a machine alone that an operator has cordoned", async () => {
     const world = await settled(0, { min: 1 });
     await world.put("override", world.workers[0], { metadata: {}, availability: "cordoned" });

@@ -51,6 +51,9 @@ const poolStatus = fields({
       capacity: v.record(v.string(), v.number()),
     }),
   ),
+  /** When it last began to remove an idle machine, and when it last had to grow soon after that. */
+  shrunkAt: v.exactOptional(v.number()),
+  regrownAt: v.exactOptional(v.number()),
   /** IDs of servers that have the pool's tags but no record. They are never deleted. */
   unknownServers: v.exactOptional(v.array(v.string())),
 });
