@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { ActionButtons } from "../actions/dialog.js";
 import { machineActions } from "../actions/machines.js";
 import { Badge, MachineLink, PageHead } from "../components/basics.js";
+import { PoolList } from "../components/pool-list.js";
 import { Table } from "../components/table.js";
 import { machinesOf } from "../components/unit-table.js";
 import { UpdateProgress } from "../components/update-progress.js";
@@ -53,6 +54,7 @@ export function MachinesPage(): VNode {
           }),
         }}
       />
+      <PoolList />
       <UpdateProgress />
     </>
   );

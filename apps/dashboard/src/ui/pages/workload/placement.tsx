@@ -12,13 +12,18 @@ export function Placement({ name }: { readonly name: string }): VNode {
   return (
     <Section title="Placement">
       <Loaded query={query}>
-        {({ reason, machines, target, departures = [], stays }) => (
+        {({ reason, machines, target, departures = [], pools = [], stays }) => (
           <>
             <p>
               <span class="muted">Scheduler: </span>
               {reason}
             </p>
             {stays && <p class="note idle">It stays on its machine: {stays}</p>}
+            {pools.map((each) => (
+              <p key={each.pool} class="note idle">
+                Pool {each.pool}: {each.reason}
+              </p>
+            ))}
             {departures.map((left) => (
               <p key={left.at} class="note idle">
                 Left {left.name} <Ago time={left.at} />: {left.reason}
