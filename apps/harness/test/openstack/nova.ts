@@ -54,8 +54,6 @@ region_name = ${region}
 [neutron]
 region_name = ${region}
 ${admin}
-[placement]
-${admin}
 `,
   );
   const env = { ...ISOLATED, PYTHONPATH: `${UNPACKED}/usr/lib/python3/dist-packages` };

@@ -14,7 +14,7 @@ vi.setConfig({ testTimeout: LONG_MS });
 const CREATE = /^POST \/compute\/v2.1\/servers$/;
 const POOL = [
   ...["pool", "create", "web", "--provider=openstack", "--image=flotilla", "--flavor=m1.medium"],
-  ...["--network=private", "--security-group=flotilla", "--key-name=operator", "--config-drive"],
+  ...["--network=private", "--security-group=flotilla", "--key-name=operator"],
 ];
 
 interface Tenant {
@@ -131,17 +131,17 @@ describe("two tenants with a pool of the same name", () => {
       const machines = await tenant.manager.api.machines();
       expect(machines.map(({ name }) => name).sort()).toEqual([tenant.account.name, ...names]);
     }
-    const { certFile, keyFile } = blue.manager.tls;
-    const read = (cert: string, key: string) =>
-      blue.manager.flotilla(
-        ...[
-          `--endpoint=https://${green.manager.addresses.api}`,
-          `--ca-file=${green.manager.tls.caFile}`,
-        ],
-        ...[`--cert-file=${cert}`, `--key-file=${key}`, "list-machines"],
+    const readGreenAs = ({ manager }: Tenant) => {
+      const certificates = join(manager.home, "config/flotilla/certificates");
+      const admin = join(certificates, readdirSync(certificates)[0], "client.pem");
+      const { addresses, tls } = green.manager;
+      return manager.flotilla(
+        ...[`--endpoint=${addresses.api}`, `--ca-file=${tls.caFile}`],
+        ...[`--cert-file=${admin}`, `--key-file=${admin}`, "list-machines"],
       );
-    expect((await read(green.manager.tls.certFile, green.manager.tls.keyFile)).code).toBe(0);
-    expect(await read(certFile, keyFile)).toMatchObject({ code: 1, stdout: "" });
+    };
+    expect(await readGreenAs(green)).toMatchObject({ code: 0, stderr: "" });
+    expect(await readGreenAs(blue)).toMatchObject({ code: 1, stdout: "" });
   });
 
   it("cannot join or delete each other's machines", async () => {
@@ -150,12 +150,15 @@ describe("two tenants with a pool of the same name", () => {
     const token = /flj1_[\w-]+/.exec(server.userData)![0];
     const intruder = await site.local("intruder");
     expect(await intruder.setUp("join", token)).toMatchObject({
-      stderr: expect.stringMatching(/already used|not valid|unknown|revoked/),
+      stderr: expect.stringMatching(/the join token (was already used|is unknown)/),
     });
     await expect(
       mustRun("openstack", ["server", "delete", server.id], blue.account.variables),
     ).rejects.toThrow(/No server with a name or ID/);
-    expect((await blue.manager.flotilla("machine", "remove", server.name)).code).toBe(1);
+    expect(await blue.manager.flotilla("machine", "remove", server.name)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/no machine/),
+    });
     await green.manager.sees("voter up", "worker up");
     expect(serversOf(green)).toMatchObject([{ id: server.id, status: "ACTIVE" }]);
   });
@@ -199,7 +202,7 @@ describe("two tenants with a pool of the same name", () => {
         .map((entry) => readFileSync(join(entry.parentPath, entry.name), "latin1"));
       // The pool's record is in these files, so they would show its secret too.
       expect(files.some((text) => text.includes("m1.medium"))).toBe(true);
-      const shown = [await manager.ok("pool", "ls", "--format=json"), manager.daemon!.output()];
+      const shown = [await manager.ok("pool", "ls", "--output=json"), manager.daemon!.output()];
       const userData = cloud.standIn.compute.servers.map((server) => server.userData);
       expect([...files, ...shown, ...userData].some((text) => text.includes(secret))).toBe(false);
     }

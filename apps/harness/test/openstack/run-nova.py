@@ -1,15 +1,16 @@
 """Runs Nova's API and conductor in one process, so that they need no message broker.
 
-There is no compute host, so every server ends in ERROR, as in a cloud that is full.
+The scheduler and Placement are replaced: every server ends in ERROR, as in a cloud that is full.
 """
 
 import nova.monkey_patch  # It must precede the other imports.
 
 import sys
+from unittest import mock
 
 from nova import config, exception, objects, service
 from nova.conductor import rpcapi
-from nova.scheduler.client import query
+from nova.scheduler.client import query, report
 from oslo_log import log
 
 
@@ -21,6 +22,7 @@ config.parse_args(sys.argv)
 log.setup(config.CONF, "nova")
 objects.register_all()
 query.SchedulerQueryClient.select_destinations = no_valid_host
+report.report_client_singleton = mock.Mock()
 service.Service.create(binary="nova-conductor", topic=rpcapi.RPC_TOPIC).start()
 api = service.WSGIService("osapi_compute")
 api.start()
