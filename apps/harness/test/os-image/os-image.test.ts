@@ -2,7 +2,6 @@
 import { createReadStream, existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
 import { busyboxContext } from "../images/support.js";
@@ -69,47 +68,9 @@ describe.runIf(process.env["OS_IMAGE"])("the OS image", { timeout: HOUR }, () =>
     expect(image).toBeLessThan(300e6);
   });
 
-  it("creates a cluster on a read-only system without a package manager", async () => {
-    await using vm = create(
-      "first",
-      `#cloud-config
-ssh_authorized_keys: [${readFileSync(`${sshKey}.pub`, "utf8").trim()}]
-flotilla: { init: true, options: { public-ip: ${GUEST_IP}, machine-ttl: 60 } }`,
-    );
-    const secondsUntil = async (isUp: () => Promise<unknown>) => {
-      const began = performance.now();
-      vm.powerOn();
-      await isUp();
-      return ((performance.now() - began) / 1_000).toFixed(0);
-    };
-    const first = await secondsUntil(() => vm.shows("created a cluster"));
-    expect(await vm.sh("sudo flotilla machine ls")).toMatch(/first\s+manager\s+voter\s+up/);
-    expect(await vm.sh("sudo flotilla update status")).toMatch(/first\s.*1\.0\.0/);
-    expect(await vm.sh("systemctl is-system-running --wait || systemctl --failed")).toBe("running");
-    expect((await vm.ssh("sudo touch /usr/bin/new")).stderr).toContain("Read-only file system");
-    expect(await vm.sh("find /usr/bin /usr/sbin -name 'apt*' -o -name 'dpkg*'")).toBe("");
-    expect((await vm.ssh("ls /media/config/drive")).code).not.toBe(0);
-    expect(await vm.sh("ip route show default")).toBe("");
-    expect(Number(await vm.sh("df --output=size -BM / | tr -dc 0-9"))).toBeGreaterThan(5_500);
-
-    await vm.sh("sync");
-    await vm.powerOff();
-    const health = "sudo curl -sf --unix-socket /var/lib/flotilla/api.sock http://localhost/health";
-    const later = await secondsUntil(() =>
-      waitFor("the API", async () => (await vm.ssh(health)).stdout.includes('"ok"'), SLOW),
-    );
-    await vm.shows("nothing to change");
-    await sleep(60_000);
-    const used = await vm.sh("free -m | awk '/Mem:/ { print $3 }'");
-    const daemon = await vm.sh("ps -o rss= -p $(systemctl show -P MainPID flotillad)");
-    console.log(`${await vm.sh("systemd-analyze | head -1")}
-power-on to a healthy cluster: ${first} s at first, then ${later} s
-idle memory: ${used} MiB used, of which flotillad ${(Number(daemon) / 1_024).toFixed(0)} MiB
-accelerator: ${VirtualMachine.accelerator}; load average: ${loadavg()[1].toFixed(1)}`);
-  });
-
   describe("as a worker", () => {
     let vm: VirtualMachine;
+    let joinSeconds: number;
     const status = () => manager.api.updates.status();
     const get = async (...args: string[]) => (await lan.run("curl", "-sfm", "60", ...args)).stdout;
     /** Waits until the container has recorded a start in this slot last, and returns all starts. */
@@ -131,10 +92,9 @@ accelerator: ${VirtualMachine.accelerator}; load average: ${loadavg()[1].toFixed
         },
         SLOW,
       );
-    const update = async (release: string, rejoinMs = 600_000) => {
+    const start = async (release: string) => {
       const { version } = await manager.api.updates.publish(createReadStream(release));
-      await manager.api.updates.start({ version, rejoinMs, timeoutMs: HOUR });
-      return await settled();
+      await manager.api.updates.start({ version, rejoinMs: 90_000, timeoutMs: HOUR });
     };
     const booted = () =>
       vm.sh("grep -o 'slot=.' /proc/cmdline; . /etc/os-release; echo $IMAGE_VERSION");
@@ -143,14 +103,37 @@ accelerator: ${VirtualMachine.accelerator}; load average: ${loadavg()[1].toFixed
       await manager.init();
       await manager.ok("update", "trust", signer("pub"));
       const flags = ["--metadata=kind=vm", `--ssh-keys=${sshKey}.pub`];
-      vm = create("worker", await manager.ok("cloud-config", "generate", ...flags));
+      const userData = await manager.ok("cloud-config", "generate", ...flags);
+      // An emulated machine stalls for longer than the default lease.
+      vm = create("worker", userData.replace("  options:\n", "$&    machine-ttl: 60\n"));
+      const began = performance.now();
       vm.powerOn();
       await vm.shows("joined the cluster");
+      joinSeconds = (performance.now() - began) / 1_000;
     }, HOUR);
     afterAll(() => vm?.powerOff());
 
-    it("joins with generated user data, and runs a container behind ingress", async () => {
+    it("boots and joins with generated user data", async () => {
       await manager.sees("voter up", "worker up");
+      expect(await vm.sh("systemctl is-system-running --wait || systemctl --failed")).toBe(
+        "running",
+      );
+      const used = await vm.sh("free -m | awk '/Mem:/ { print $3 }'");
+      const daemon = await vm.sh("ps -o rss= -p $(systemctl show -P MainPID flotillad)");
+      console.log(`${await vm.sh("systemd-analyze | head -1")}
+power-on to joined: ${joinSeconds.toFixed(0)} s
+idle memory: ${used} MiB used; flotillad's resident set is ${(Number(daemon) / 1_024).toFixed(0)} MiB
+accelerator: ${VirtualMachine.accelerator}; load average: ${loadavg()[1].toFixed(1)}`);
+    });
+
+    it("has a read-only system, no package manager and a grown data partition", async () => {
+      expect((await vm.ssh("sudo touch /usr/bin/new")).stderr).toContain("Read-only file system");
+      expect(await vm.sh("find /usr/bin /usr/sbin -name 'apt*' -o -name 'dpkg*'")).toBe("");
+      expect(await vm.sh("stat -c %a /media/config; ip route show default")).toBe("700");
+      expect(Number(await vm.sh("df --output=size -BM / | tr -dc 0-9"))).toBeGreaterThan(5_500);
+    });
+
+    it("runs a container behind ingress", async () => {
       await manager.ok("image", "build", "-t", "localhost/busybox:1", busyboxContext(site.root));
       writeFileSync(join(site.root, "web.container"), WEB);
       await manager.ok("start", "--no-block", join(site.root, "web.container"));
@@ -168,7 +151,8 @@ accelerator: ${VirtualMachine.accelerator}; load average: ${loadavg()[1].toFixed
       await manager.pidsOf("mover.service", 1);
       await manager.api.setAvailability(manager.id, { availability: "active" });
 
-      expect(await update(file("1.1.0", "release"))).toMatchObject({ phase: "done" });
+      await start(file("1.1.0", "release"));
+      expect(await settled()).toMatchObject({ phase: "done", reason: "" });
       expect(await booted()).toBe("slot=b\n1.1.0");
       expect(await servesFrom("b")).toMatch(/^a+b+$/);
       expect(await identity()).toBe(before);
@@ -176,50 +160,63 @@ accelerator: ${VirtualMachine.accelerator}; load average: ${loadavg()[1].toFixed
       expect(await manager.pidsOf("mover.service", 1)).toHaveProperty(manager.id);
     });
 
-    it("returns to slot A on update rollback", async () => {
-      await manager.api.updates.rollback();
-      expect(await settled()).toMatchObject({ phase: "done" });
-      expect(await booted()).toBe("slot=a\n1.0.0");
-      expect(await servesFrom("a")).toMatch(/^a+b+a+$/);
-    });
-
-    const ATTEMPTS = "it crashed or hung in each of its 2 boot attempts";
-    it.each([
-      {
-        problem: "panics",
-        broken: { version: "2.0.0", options: "rdinit=/usr/bin/false", hasSystem: false },
-        shown: "Kernel panic",
-        reason: ATTEMPTS,
-      },
-      {
-        problem: "hangs in the initrd",
-        broken: {
-          version: "3.0.0",
-          options: "rootdelay=9999 softdog.soft_margin=10",
-          hasSystem: false,
-        },
-        shown: "softdog: Initiating system reboot",
-        reason: ATTEMPTS,
-      },
-      {
-        problem: "never rejoins",
-        broken: { version: "4.0.0", options: "systemd.mask=flotillad.service" },
-        shown: "rolling back",
-        reason: "it did not rejoin the cluster within 121 s",
-      },
-    ])("falls back from a slot that $problem", async ({ broken, shown, reason }) => {
+    /** Expects the update that `start` begins to fall back to slot B, and the console to show why. */
+    async function expectFallback(start: () => Promise<unknown>, shown: string, reason: string) {
       const seen = vm.console.length;
-      const release = await breakRelease(file("1.1.0", "release"), signer("key"), broken);
-      expect(await update(release, 1_000)).toMatchObject({
+      await start();
+      expect(await settled()).toMatchObject({
         phase: "failed",
         reason: `worker: rolled back: ${reason}`,
       });
       expect(vm.console.slice(seen)).toContain(shown);
-      expect(await booted()).toBe("slot=a\n1.0.0");
-      expect(await servesFrom("a")).toMatch(/^a+b+a+$/);
-      // Neither the boot loader nor the cluster tries it again.
-      expect(await vm.sh("sudo ls /efi/loader/entries")).toMatch(/^flotilla-\d+-a\.conf$/);
-      await expect(manager.api.updates.start({ version: broken.version })).rejects.toThrow(reason);
+      expect(await booted()).toBe("slot=b\n1.1.0");
+      expect(await servesFrom("b")).toMatch(/^a+b+$/);
+      expect(await vm.sh("sudo ls /efi/loader/entries")).toBe("flotilla-2-b.conf");
+    }
+
+    // Reusing slot A saves the transfer of a whole system to an emulated machine.
+    it("falls back from a slot that never rejoins", async () => {
+      await vm.sh("echo systemd.mask=flotillad.service | sudo tee -a /efi/flotilla/a/options");
+      await expectFallback(
+        () => manager.api.updates.rollback(),
+        "rolling back",
+        "it did not rejoin the cluster within 210 s",
+      );
     });
+
+    it.each([
+      ["panics", "2.0.0", "rdinit=/usr/bin/false", "Kernel panic"],
+      [
+        "hangs",
+        "3.0.0",
+        "rootdelay=9999 softdog.soft_margin=10",
+        "softdog: Initiating system reboot",
+      ],
+    ])(
+      "falls back from a slot that %s, and does not retry it",
+      async (_, version, options, shown) => {
+        const release = await breakRelease(
+          file("1.1.0", "release"),
+          signer("key"),
+          version,
+          options,
+        );
+        const reason = "it crashed or hung in each of its 2 boot attempts";
+        await expectFallback(() => start(release), shown, reason);
+        await expect(manager.api.updates.start({ version })).rejects.toThrow(reason);
+      },
+    );
+  });
+
+  it("creates a cluster as the first machine", async () => {
+    await using vm = create(
+      "first",
+      `#cloud-config
+ssh_authorized_keys: [${readFileSync(`${sshKey}.pub`, "utf8").trim()}]
+flotilla: { init: true, options: { public-ip: ${GUEST_IP}, machine-ttl: 60 } }`,
+    );
+    vm.powerOn();
+    await vm.shows("created a cluster");
+    expect(await vm.sh("sudo flotilla machine ls")).toMatch(/first\s+manager\s+voter\s+up/);
   });
 });

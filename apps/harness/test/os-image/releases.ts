@@ -22,18 +22,19 @@ export async function build(out: string, signingKey: string, version: string, ..
   expect(code, stdout + stderr).toBe(0);
 }
 
-/** Signs a copy of a release with more kernel options, and optionally with an unusable system. */
+/** Signs a copy of a release with more kernel options, and without a usable system. */
 export async function breakRelease(
   release: string,
   signingKey: string,
-  { version, options = "", hasSystem = true },
+  version: string,
+  options: string,
 ): Promise<string> {
   const directory = mkdtempSync(`${release}-`);
   const [payload, output] = [join(directory, "payload.tar.gz"), join(directory, version)];
   const sh = (script) => execFileSync("sh", ["-ec", script, release], { cwd: directory });
-  sh('tail -n +2 "$0" | tar -xz');
+  sh('tail -n +2 "$0" | tar -xz --exclude=system');
   appendFileSync(join(directory, "payload/options"), options);
-  if (!hasSystem) writeFileSync(join(directory, "payload/system"), "no file system");
+  writeFileSync(join(directory, "payload/system"), "no file system");
   sh("tar -c payload | gzip -1 >payload.tar.gz; rm -r payload");
   const privateKey = readFileSync(signingKey, "utf8");
   const system = { architecture: "amd64", kind: "os", format: 1 };

@@ -27,6 +27,8 @@ import { healthyUnits, type LocalUnits, unitProblem } from "./unit-health.js";
 
 /** The time that units get to recover during a trial, in addition to `healthyMs`. */
 const RECOVERY_MS = 60_000;
+/** The same after a reboot, when all units have to start again. */
+const REBOOT_RECOVERY_MS = 180_000;
 const TRIAL_POLL_MS = 100;
 
 type Turn = Update["turns"][string];
@@ -125,7 +127,7 @@ export class UpdateAgent implements AsyncDisposable {
 
   async #switch({ policy }: Update, turn: Turn): Promise<void> {
     const { slots, view, machineId, log } = this.#options;
-    const limitMs = policy.healthyMs + RECOVERY_MS;
+    const limitMs = policy.healthyMs + (slots.kind === "os" ? REBOOT_RECOVERY_MS : RECOVERY_MS);
     const trial = { units: healthyUnits(this.#units()), healthyMs: policy.healthyMs, limitMs };
     // The write succeeds only while the turn is valid. From then on, the leader sees a busy machine.
     for (let isAnnounced = false; !isAnnounced; ) {
