@@ -45,6 +45,8 @@ export interface MachineUnitsOptions {
   readonly presence: MachinePresence;
   /** Prepare what units need before they start, in this order. */
   readonly hooks?: readonly PreparationHook[];
+  /** Replaces the runtime and the supervisor, as the scale benchmark does. */
+  readonly startHost?: typeof startUnitHost;
   readonly log: Logger;
 }
 
@@ -76,7 +78,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     onAnswer: () => wakeAgent(),
     log,
   });
-  const host = await startUnitHost({
+  const host = await (options.startHost ?? startUnitHost)({
     config,
     directory,
     presence,

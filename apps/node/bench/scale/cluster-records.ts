@@ -1,0 +1,82 @@
+import type { KeyValue } from "@flotilla/kv";
+import { registryKeys, splitKey } from "../../src/state/keys.js";
+import { decodeRecord, encodeRecord } from "../../src/state/records.js";
+import { putOp, unitHash } from "../../src/state/registry.js";
+
+const keys = registryKeys("/flotilla/");
+
+/** Two puts per unit fit etcd's default --max-txn-ops. */
+const UNITS_PER_TXN = 50;
+/** The instances of one service. */
+const INSTANCES = 100;
+
+/** The metadata keeps the unit off the manager, which would really start it. */
+const CONTENT = `[Unit]
+Description=Simulated service %i
+
+[Service]
+ExecStart=/bin/sleep infinity
+Restart=always
+
+[X-Fleet]
+MachineMetadata=simulated=yes
+`;
+
+/** Tells whether a controller leader has been elected. */
+export async function hasLeader(store: KeyValue): Promise<boolean> {
+  return (await store.get(keys.engine)) !== null;
+}
+
+/** Writes the records of launched units, as the API does. */
+export async function submitUnits(store: KeyValue, count: number): Promise<void> {
+  const unit = encodeRecord("unit", { content: CONTENT, hash: unitHash(CONTENT) });
+  const desired = encodeRecord("desired", { state: "launched" });
+  for (let first = 0; first < count; first += UNITS_PER_TXN) {
+    const success = [];
+    for (let i = first; i < Math.min(count, first + UNITS_PER_TXN); i++) {
+      const name = `app${Math.floor(i / INSTANCES)}@${i % INSTANCES}.service`;
+      success.push(putOp(keys.unit(name), unit), putOp(keys.desired(name), desired));
+    }
+    await store.txn({ compare: [], success });
+  }
+}
+
+/** Reports each machine whose record is deleted, until the signal aborts. */
+export async function watchDeaths(
+  store: KeyValue,
+  signal: AbortSignal,
+  onDeath: (id: string) => void,
+): Promise<void> {
+  const options = { prefix: true, startRevision: 1, signal };
+  for await (const { events } of store.watch(keys.machine(""), options)) {
+    for (const { type, kv } of events) if (type === "delete") onDeath(partsOf(kv.key)[1]!);
+  }
+}
+
+/**
+ * Checks in the store that each of `count` units is active on exactly one machine, the live one that
+ * it is scheduled to. Returns the revision of the newest state.
+ */
+export async function verifyUnits(
+  store: KeyValue,
+  count: number,
+  live: ReadonlySet<string>,
+): Promise<number> {
+  const schedule = await store.range(keys.schedule(""), { prefix: true });
+  const places = new Map(
+    schedule.kvs.map(({ key, value }) => [partsOf(key)[1], decodeRecord("schedule", value)]),
+  );
+  const { kvs } = await store.range(`${keys.prefix}states/`, { prefix: true });
+  for (const { key, value } of kvs) {
+    const [, name, machine = ""] = partsOf(key);
+    const isPlaced = live.has(machine) && places.get(name)?.machine === machine;
+    if (isPlaced && decodeRecord("state", value)?.active === "active") continue;
+    throw new Error(`${name} is misplaced or inactive on machine ${machine}`);
+  }
+  if (kvs.length !== count) throw new Error(`the store has ${kvs.length} of ${count} unit states`);
+  return kvs.reduce((newest, { modRevision }) => Math.max(newest, modRevision), 0);
+}
+
+function partsOf(key: Uint8Array): readonly string[] {
+  return splitKey(keys, Buffer.from(key).toString("utf8"));
+}
