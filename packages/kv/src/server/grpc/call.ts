@@ -114,7 +114,9 @@ export abstract class GrpcCall implements RpcCall, StreamHandler {
 
   #watchDeadline(timeoutMs: number | null): void {
     if (timeoutMs === null) return;
-    const expired = new CallError("DeadlineExceeded", "context deadline exceeded");
-    this.#deadline = setTimeout(() => this.fail(expired), timeoutMs).unref();
+    // An error captures a stack, which is too costly for every call.
+    const expire = (): void =>
+      this.fail(new CallError("DeadlineExceeded", "context deadline exceeded"));
+    this.#deadline = setTimeout(expire, timeoutMs).unref();
   }
 }
