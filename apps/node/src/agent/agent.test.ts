@@ -29,7 +29,10 @@ async function startMachine(
     cgroups = "none",
     beforeStop = async () => undefined,
     hasClaimed = () => true,
-  }: Partial<Pick<AgentOptions, "beforeStop" | "hasClaimed">> & { cgroups?: "auto" | "none" } = {},
+    intervalMs = 100,
+  }: Partial<Pick<AgentOptions, "beforeStop" | "hasClaimed" | "intervalMs">> & {
+    cgroups?: "auto" | "none";
+  } = {},
 ) {
   const member = await startStore();
   onTestFinished(() => member.stop());
@@ -90,7 +93,7 @@ async function startMachine(
     beforeStop,
     onLoaded: () => undefined,
     ttlSeconds,
-    intervalMs: 100,
+    intervalMs,
     log,
   });
   onTestFinished(() => agent[Symbol.asyncDispose]());
@@ -133,10 +136,12 @@ it("starts again what it stopped while the machine was cut off, and what went do
 
 it("starts a unit when those that it needs, or comes after, are up on other machines", async () => {
   // The first is asked for before the cluster knows what it needs.
-  const { put, tell, active, loaded } = await startMachine({
+  const units = {
     "alone.service": "",
     "web.service": "[Unit]\nRequires=db.service\nAfter=cache.service",
-  });
+  };
+  // Without periodic passes, the changes on the other machine have to wake the agent.
+  const { put, tell, active, loaded } = await startMachine(units, { intervalMs: 3_600_000 });
   await expect.poll(active).toEqual(["alone.service"]);
   for (const name of ["db.service", "cache.service"]) await put(name, "", "other");
   await put("late.service", "[Unit]\nAfter=cache.service");
@@ -255,7 +260,6 @@ it("looks at its own units alone when something happens on another machine", asy
   for (const name of others) await put(name, "", "other");
   await put("late.service", "");
   await expect.poll(active).toHaveLength(3);
-  lookedAt.length = 0;
   await tell("other-1.service", "active");
   await tell("web.service", "inactive");
   await expect.poll(() => new Set(lookedAt)).toContain("web.service");

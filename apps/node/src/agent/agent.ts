@@ -18,7 +18,6 @@ import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../state
 import { isLeftOver } from "../state/pods.js";
 import { unitHash } from "../state/registry.js";
 import { unmetConditions } from "../state/start-conditions.js";
-import { TrackedNames } from "../state/tracked-names.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { unreadableOfUnit } from "../state/unreadable.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
@@ -71,8 +70,8 @@ export class Agent implements AsyncDisposable {
   readonly #templates: ConnectionTemplates;
   readonly #stopListening: readonly (() => void)[];
   readonly #loop: PassLoop;
-  /** Units that have their place on this machine. */
-  readonly #scheduled: TrackedNames;
+  /** The last pass left a start undone, so a change on any machine may matter. */
+  #isWaiting = true;
   /** The registration that the view was listed after. */
   #currentFor: bigint | undefined;
   /** When that was, by `performance.now()`. */
@@ -87,12 +86,11 @@ export class Agent implements AsyncDisposable {
   constructor(options: AgentOptions) {
     this.#options = options;
     const { intervalMs, log, view, machineId } = options;
-    this.#scheduled = new TrackedNames(view, "schedule", (name) => {
-      return view.schedule.get(name)?.value.machine === machineId;
-    });
     this.#loop = new PassLoop({ pass: () => this.#reconcile(), intervalMs, log, paced: true });
     this.#stopListening = [
-      options.view.onChange(() => this.#loop.wake()),
+      view.onChange((concerned) => {
+        if (this.#isWaiting || concerned.has(machineId)) this.#loop.wake();
+      }),
       options.presence.onBeat(() => this.#heard()),
     ];
     options.presence.onRegistered(() => this.#loop.wake());
@@ -232,6 +230,7 @@ export class Agent implements AsyncDisposable {
   async #reconcile(): Promise<void> {
     const { view, presence, ttlSeconds } = this.#options;
     const lease = presence.lease;
+    this.#isWaiting = true;
     if (lease === undefined) return;
     if (this.#currentFor !== lease) {
       await view.refresh({ signal: AbortSignal.timeout(ttlSeconds * 1_000) });
@@ -250,13 +249,17 @@ export class Agent implements AsyncDisposable {
     const unclaimed = this.#unclaimed();
     const knowsHost = this.#refreshHostUnits(targets);
     const loads = this.#loads + (this.#options.hostUnits?.activations ?? 0);
+    let isWaiting = false;
     for (const [name, worker] of socketsFirst(this.#workers)) {
       const target = targets.get(name);
       const isUnknown = worker.loaded?.launch === undefined && unclaimed.has(name);
       if (!knowsHost && startsNext(worker, target)) continue;
       const waits = paused.has(name) || isUnknown || this.#awaitsOthers(name, worker, targets);
       if (!waits) worker.launch(target, loads + this.#neededElsewhere(name, worker));
+      // A claim depends on no other unit, and wakes the agent itself.
+      isWaiting ||= !isUnknown && startsNext(worker, target);
     }
+    this.#isWaiting = isWaiting;
     for (const name of this.#heldSince.keys()) if (!targets.has(name)) this.#heldSince.delete(name);
     for (const [name, worker] of this.#workers) {
       if (worker.loaded === undefined && !targets.has(name)) this.#workers.delete(name);
@@ -380,12 +383,12 @@ export class Agent implements AsyncDisposable {
     return heard && view.machines.has(machineId);
   }
 
-  /** Looks at this machine's units alone: every change in the cluster asks for it. */
+  /** Looks only at this machine's units and the global ones. */
   #targets(): Map<string, UnitTarget> {
     const { view, models, planner, machineId } = this.#options;
-    const globals = new Set(planner.current().globalUnits(machineId));
+    const globals = new Set(planner.globalUnits(machineId));
     const targets = new Map<string, UnitTarget>();
-    for (const name of new Set([...this.#scheduled.current(), ...globals])) {
+    for (const name of new Set([...view.scheduledOn(machineId), ...globals])) {
       const job = jobOf(name, view, models);
       const file = fileOn(view, name, machineId);
       if (job === undefined || job.desired === "inactive" || file === undefined) continue;

@@ -22,8 +22,7 @@ export async function moveUnitsAway(options: {
     .update({ schedulable: false }, AbortSignal.timeout(TELL_MS))
     .catch(() => undefined);
   const start = performance.now();
-  const isScheduledHere = (): boolean =>
-    [...view.schedule.values()].some(({ value }) => value.machine === machineId);
+  const isScheduledHere = (): boolean => view.scheduledOn(machineId).size > 0;
   while (supervisor.list().length > 0) {
     const undecided = isScheduledHere() && performance.now() - start > MOVE_MS;
     if (undecided || !(await storeAnswers())) return;

@@ -48,8 +48,7 @@ export class Delivery {
   /** The values that a machine's units and consumers need. */
   neededOn(machine: string): Set<string> {
     const { view, planner, models } = this.#options;
-    const units = [...planner.current().globalUnits(machine)];
-    for (const [unit, { value }] of view.schedule) if (value.machine === machine) units.push(unit);
+    const units = [...planner.globalUnits(machine), ...view.scheduledOn(machine)];
     const needed = new Set(this.#consumers.flatMap((consumer) => consumer(machine)));
     for (const unit of units) {
       const file = fileOn(view, unit, machine);

@@ -2,6 +2,7 @@ import { type Changes, Scheduler, type Strategy, type UnitJob } from "@flotilla/
 import { podNameOf } from "@flotilla/units";
 import { clusterState, jobOf, machineOf } from "./cluster-state.js";
 import type { ClusterView } from "./cluster-view.js";
+import { GlobalUnits } from "./global-units.js";
 import type { RestartGrace } from "./restart-grace.js";
 import { hasHome, modelOf, waitsFor } from "./ties.js";
 import type { UnitModels } from "./unit-models.js";
@@ -10,7 +11,7 @@ import type { UnseenChanges, ViewChanges } from "./view-changes.js";
 /**
  * The scheduler of a node, kept as new as its view: what changed there since it was last asked is
  * told to it, and nothing else. The engine plans with it, and every node explains with it, whether
- * its engine leads or not.
+ * its engine leads or not. It is built on first use, so a node that does neither has none.
  */
 export class ClusterPlanner {
   readonly grace: RestartGrace | undefined;
@@ -18,6 +19,7 @@ export class ClusterPlanner {
   readonly #models: UnitModels;
   readonly #unseen: ViewChanges;
   readonly #strategy: Strategy;
+  readonly #globals: GlobalUnits;
   /** Units whose job depends on the records of volumes and moves. */
   readonly #withData = new Set<string>();
   /** Units that the restart grace keeps on an absent machine. */
@@ -35,6 +37,12 @@ export class ClusterPlanner {
     this.#view = view;
     this.#models = models;
     this.#unseen = view.follow();
+    this.#globals = new GlobalUnits(view, models);
+  }
+
+  /** Returns the global units that must run on a machine, without building the whole scheduler. */
+  globalUnits(machine: string): readonly string[] {
+    return this.#globals.on(machine);
   }
 
   /** The scheduler, with all that the view shows. */
@@ -66,9 +74,7 @@ export class ClusterPlanner {
     for (const name of this.#inGrace) {
       if (schedule.has(name) || this.grace?.tieOf(name) === undefined) names.add(name);
     }
-    for (const [name, { value }] of machines.size > 0 ? view.schedule : []) {
-      if (machines.has(value.machine)) names.add(name);
-    }
+    for (const id of machines) for (const name of view.scheduledOn(id)) names.add(name);
     if (volumes) {
       const moved = [...view.records.volumeMove.values()].flatMap(({ value }) => value.units);
       for (const name of [...this.#withData, ...moved]) names.add(name);

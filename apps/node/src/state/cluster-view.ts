@@ -1,5 +1,6 @@
 import type { KeyValue, KeyValuePair } from "@flotilla/kv";
 import { sleep } from "../sleep.js";
+import { ConcernedMachines } from "./concerned-machines.js";
 import { type RegistryKeys, splitKey } from "./keys.js";
 import { decodeRecord, RECORD_KINDS, type Records } from "./records.js";
 import { ViewChanges } from "./view-changes.js";
@@ -21,7 +22,9 @@ export interface ClusterViewOptions {
   readonly onError?: (error: unknown) => void;
 }
 
-type Listener = () => void;
+type Listener = (concerned: Pick<ConcernedMachines, "has">) => void;
+
+const NONE: ReadonlySet<string> = new Set();
 
 /** How far the watch may lag behind a write before its writer is told, milliseconds. */
 const REACH_MS = 5_000;
@@ -69,6 +72,12 @@ export class ClusterView implements AsyncDisposable {
   readonly #abort = new AbortController();
   #running: Promise<void> | undefined;
   #listedRevision = 0;
+  /** The number of keys below the prefix, readable or not. */
+  #keyCount = 0;
+  /** Machine ID → the names of the units that are scheduled to it. */
+  readonly #scheduledOn = new Map<string, Set<string>>();
+  readonly #changeCounts = new Map<keyof Records, number>();
+  #listings = 0;
   #asking: Promise<void> | undefined;
 
   constructor(options: ClusterViewOptions) {
@@ -92,9 +101,20 @@ export class ClusterView implements AsyncDisposable {
     return changes;
   }
 
-  /** Lists again, so that the view holds everything written before this call. */
+  /** Returns the names of the units that are scheduled to a machine. The set changes with the view. */
+  scheduledOn(machine: string): ReadonlySet<string> {
+    return this.#scheduledOn.get(machine) ?? NONE;
+  }
+
+  /** Returns a number that grows whenever a record of one of these kinds may have changed. */
+  versionOf(...kinds: readonly (keyof Records)[]): number {
+    return kinds.reduce((sum, kind) => sum + (this.#changeCounts.get(kind) ?? 0), this.#listings);
+  }
+
+  /** Asks the store, so that the view holds everything written before this call. */
   async refresh(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     const { store, keys } = this.#options;
+    if (this.connected && (await this.#catchUp(options))) return;
     const listing = await store.range(keys.prefix, { prefix: true, ...options });
     if (listing.revision >= this.revision) this.#reset(listing.kvs, listing.revision);
   }
@@ -128,6 +148,39 @@ export class ClusterView implements AsyncDisposable {
       if (signal.aborted) onAbort();
       else signal.addEventListener("abort", onAbort, { once: true });
     });
+  }
+
+  /**
+   * Fetches only the keys that are newer than the view. Such a listing shows no deletions, but its count
+   * covers all keys. Returns false, and changes nothing, if a key was deleted.
+   */
+  async #catchUp(options: { readonly signal?: AbortSignal }): Promise<boolean> {
+    const { store, keys } = this.#options;
+    const { watches } = this;
+    const minModRevision = this.#appliedRevision + 1;
+    const listing = await store.range(keys.prefix, { prefix: true, minModRevision, ...options });
+    if (!this.connected || this.watches !== watches) return false;
+    // The watch has continued meanwhile.
+    if (listing.revision < this.revision) return true;
+    const applied = this.#appliedRevision;
+    const newer = listing.kvs.filter(({ modRevision }) => modRevision > applied);
+    const created = newer.filter(({ createRevision }) => createRevision > applied).length;
+    if (listing.count !== this.#keyCount + created) return false;
+    const concerned = new ConcernedMachines();
+    for (const kv of newer) {
+      this.#set(kv.key, kv, concerned);
+      this.lastChange = Math.max(this.lastChange, kv.modRevision);
+    }
+    this.#keyCount = listing.count;
+    this.#listedRevision = listing.revision;
+    this.revision = listing.revision;
+    this.#tell(concerned);
+    return true;
+  }
+
+  /** Every change up to this revision is in the view, and no later one. */
+  get #appliedRevision(): number {
+    return Math.max(this.#listedRevision, this.lastChange);
   }
 
   /** The watch never tells of a revision that changed nothing here, such as that of a refused write. */
@@ -184,16 +237,18 @@ export class ClusterView implements AsyncDisposable {
       signal,
     });
     for await (const batch of batches) {
+      const concerned = this.connected ? new ConcernedMachines() : ConcernedMachines.all();
       for (const event of batch.events) {
         // A refresh may have run ahead of the watch: what it listed already is not taken twice.
         if (event.kv.modRevision <= this.#listedRevision) continue;
-        if (event.type === "put") this.#put(event.kv);
-        else this.#delete(event.kv.key);
+        this.#set(event.kv.key, event.type === "put" ? event.kv : undefined, concerned);
+        if (event.type !== "put") this.#keyCount--;
+        else if (event.kv.version === 1) this.#keyCount++;
         this.lastChange = event.kv.modRevision;
       }
       this.revision = Math.max(this.revision, batch.revision);
       this.connected = true;
-      this.#tell();
+      this.#tell(concerned);
     }
   }
 
@@ -203,9 +258,13 @@ export class ClusterView implements AsyncDisposable {
     this.machines.clear();
     this.states.clear();
     this.engine = undefined;
-    for (const kv of kvs) this.#put(kv);
-    this.lastChange = kvs.reduce((newest, kv) => Math.max(newest, kv.modRevision), 0);
+    this.#scheduledOn.clear();
     for (const follower of this.#followers) follower.reset();
+    const concerned = ConcernedMachines.all();
+    for (const kv of kvs) this.#set(kv.key, kv, concerned);
+    this.#keyCount = kvs.length;
+    this.#listings++;
+    this.lastChange = kvs.reduce((newest, kv) => Math.max(newest, kv.modRevision), 0);
     this.#listedRevision = revision;
     this.revision = revision;
     this.connected = true;
@@ -213,15 +272,7 @@ export class ClusterView implements AsyncDisposable {
     this.#tell();
   }
 
-  #put(kv: KeyValuePair): void {
-    this.#set(kv.key, kv);
-  }
-
-  #delete(key: Uint8Array): void {
-    this.#set(key, undefined);
-  }
-
-  #set(key: Uint8Array, kv: KeyValuePair | undefined): void {
+  #set(key: Uint8Array, kv: KeyValuePair | undefined, concerned: ConcernedMachines): void {
     const [folder = "", ...rest] = this.#split(key);
     const versioned = <T>(value: T | undefined): Versioned<T> | undefined =>
       kv === undefined || value === undefined
@@ -232,18 +283,33 @@ export class ClusterView implements AsyncDisposable {
     const kind = KIND_OF_FOLDER.get(folder);
     if (name === undefined || kind === undefined) return;
     for (const follower of this.#followers) follower.changed(folder, name);
+    this.#changeCounts.set(kind, (this.#changeCounts.get(kind) ?? 0) + 1);
+    concerned.note(this, kind, name, machine);
     const record = versioned(kv && decodeRecord(kind, kv.value));
     const id = rest.join("/");
     if (kv !== undefined && record === undefined) this.unreadable.add(`${folder}/${id}`);
     else this.unreadable.delete(`${folder}/${id}`);
     if (kind !== "state") {
+      if (kind === "schedule") this.#index(id, false);
       remember<unknown>(this.records[kind], id, record);
+      if (kind === "schedule") this.#index(id, true);
       if (kind === "machine" || kind === "override") this.#combine(id);
     } else if (machine !== undefined) {
       const byMachine = this.states.get(name) ?? new Map();
       remember(byMachine, machine, record);
       remember(this.states, name, byMachine.size === 0 ? undefined : byMachine);
     }
+    concerned.note(this, kind, name, machine);
+  }
+
+  /** Adds a unit to the set of the machine that it is scheduled to, or removes it. */
+  #index(unit: string, isThere: boolean): void {
+    const machine = this.schedule.get(unit)?.value.machine;
+    if (machine === undefined) return;
+    const units = this.#scheduledOn.get(machine) ?? new Set();
+    if (isThere) units.add(unit);
+    else units.delete(unit);
+    remember(this.#scheduledOn, machine, units.size === 0 ? undefined : units);
   }
 
   #combine(machine: string): void {
@@ -263,8 +329,8 @@ export class ClusterView implements AsyncDisposable {
     return splitKey(this.#options.keys, Buffer.from(key).toString("utf8"));
   }
 
-  #tell(): void {
-    for (const listener of this.#listeners) listener();
+  #tell(concerned = ConcernedMachines.all()): void {
+    for (const listener of this.#listeners) listener(concerned);
   }
 }
 

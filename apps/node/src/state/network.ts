@@ -36,16 +36,9 @@ export function serviceAddress(
 }
 
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
-export function networkRevision({ records }: NetworkView): string {
-  const { networkSettings, subnet, networkPeer, attachment, serviceAddress } = records;
-  const { machine, member } = records;
-  const kinds = [networkSettings, subnet, networkPeer, attachment, serviceAddress, machine, member];
-  const summaries = kinds.map((kind) => {
-    let newest = 0;
-    for (const { modRevision } of kind.values()) newest = Math.max(newest, modRevision);
-    return `${kind.size}:${newest}`;
-  });
-  return summaries.join();
+export function networkRevision(view: Pick<ClusterView, "versionOf">): string {
+  const leases = view.versionOf("networkSettings", "subnet", "serviceAddress");
+  return String(leases + view.versionOf("networkPeer", "attachment", "machine", "member"));
 }
 
 /** Subnets are always /24. */

@@ -16,9 +16,12 @@ export interface UnseenChanges {
 /** What tells of a unit itself, rather than of where it is. */
 const OF_UNITS: readonly string[] = ["units", "desired", "finished", "failures", "sticky"];
 
+/** A follower with more unseen names than this reads the whole view again. */
+const NAMES_MAX = 200_000;
+
 /**
  * Gathers what changes in a view until somebody takes it. A name is held once, however often it
- * changes, so the bound is the number of names in the cluster.
+ * changes. A follower that has to read everything, such as a controller that has never led, holds none.
  */
 export class ViewChanges {
   #everything = true;
@@ -49,6 +52,9 @@ export class ViewChanges {
 
   /** Told by the view: a record of this kind and name is not as it was. */
   changed(kind: string, name: string): void {
+    const held = this.#units.size + this.#machines.size + this.#schedule.size + this.#states.size;
+    if (held >= NAMES_MAX) this.reset();
+    if (this.#everything) return;
     if (OF_UNITS.includes(kind)) this.#units.add(name);
     else if (kind === "machines" || kind === "overrides") this.#machines.add(name);
     else if (kind === "schedule") this.#schedule.add(name);

@@ -41,6 +41,7 @@ async function underWayLater(
       }),
     ),
     rollouts: new Map(),
+    scheduledOn: () => new Set(["next.service"]),
   };
   const told: number[] = [];
   const scheduler = { drain: (_: number, count: number) => void told.push(count) };

@@ -33,10 +33,12 @@ export class DrainDuty implements LeaderDuty {
 
   async run(leadership: number): Promise<undefined> {
     const { view, planner, carryOut } = this.#options;
-    const limits = [...view.machines.values()]
-      .filter(({ value }) => value.availability === "draining")
-      .map(({ value }) => value.atOnce ?? 1);
-    if (limits.length === 0) {
+    const draining = [...view.machines].filter(
+      ([, { value }]) => value.availability === "draining",
+    );
+    const limits = draining.map(([, { value }]) => value.atOnce ?? 1);
+    // A machine may stay drained for long, and counting the moves reads every unit of the cluster.
+    if (draining.every(([id]) => view.scheduledOn(id).size === 0)) {
       this.#seen = new Map();
       return;
     }

@@ -63,6 +63,8 @@ export class RolloutDuty implements LeaderDuty {
     const rollout = view.rollouts.get(name);
     if (rollout === undefined) return;
     const { value: record, modRevision } = rollout;
+    // The records of past rollouts stay, and that of a global unit would be checked on every machine.
+    if (record.given && !isMoving(record)) return;
     const write = record.given ? this.#byMachine(name, record) : this.#byUnit(name, record);
     const due = this.#observer.takeDue();
     if (write.step.type === "wait") return due;
@@ -227,6 +229,10 @@ function noteService(
 }
 
 /** Whether all units have the file that is wanted in the end. */
+function isMoving({ phase }: RolloutRecord): boolean {
+  return phase === "running" || phase === "reverting";
+}
+
 function isOver({ phase }: RolloutRecord): boolean {
   return phase === "done" || phase === "reverted";
 }

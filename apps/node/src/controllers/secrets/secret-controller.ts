@@ -30,6 +30,7 @@ const STRATEGY = { atOnce: 1, healthyMs: 5_000, deadlineMs: 300_000 };
 export class SecretController implements LeaderDuty {
   readonly #options: SecretControllerOptions;
   readonly #attempts: Attempts;
+  #cached: { readonly version: number; readonly uses: Map<string, Use[]> } | undefined;
 
   constructor(options: SecretControllerOptions) {
     this.#options = options;
@@ -40,7 +41,7 @@ export class SecretController implements LeaderDuty {
     const { view } = this.#options;
     if (view.records.secret.size + view.records.config.size === 0) return undefined;
     const groups = new Set<string>();
-    for (const [reference, uses] of usesOf(view)) {
+    for (const [reference, uses] of this.#uses()) {
       const current = currentVersion(view, reference);
       for (const { by, name, version } of uses) {
         // A pod has the pins of its containers, and is updated in their place.
@@ -53,6 +54,14 @@ export class SecretController implements LeaderDuty {
     const wait = await this.#attempts.each(groups, (name) => this.#update(name, leadership));
     await this.#collect(leadership);
     return wait;
+  }
+
+  /** Finding the uses reads every unit file, so it is repeated only after one has changed. */
+  #uses(): Map<string, Use[]> {
+    const { view } = this.#options;
+    const version = view.versionOf("unit", "rollout");
+    if (this.#cached?.version !== version) this.#cached = { version, uses: usesOf(view) };
+    return this.#cached.uses;
   }
 
   #group(name: string): UnitGroup {
@@ -95,12 +104,11 @@ export class SecretController implements LeaderDuty {
   /** Deletes the unused versions of one secret. The write starts the next pass. */
   async #collect(leadership: number): Promise<void> {
     const { keys, view } = this.#options;
-    let uses: Map<string, Use[]> | undefined;
     for (const kind of ["secret", "config"] as const) {
       for (const [name, { value, modRevision }] of view.records[kind]) {
         // An unreadable unit or rollout may use any version.
         if (value.versions.length === 1 || hasUnreadableUsers(view)) continue;
-        uses ??= usesOf(view);
+        const uses = this.#uses();
         const reference = referenceOf(kind, name);
         const needed = new Set(uses.get(reference)?.map(({ version }) => version));
         const old = value.versions.slice(0, -1);
