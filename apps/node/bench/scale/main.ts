@@ -53,7 +53,8 @@ async function measure(views: keyof typeof VIEWS, store: keyof typeof TTL_SECOND
   const late = new Error(`the run took more than LIMIT_SECONDS=${limitSeconds}`);
   const timer = setTimeout(() => limit.abort(late), limitSeconds * 1_000);
   const signal = AbortSignal.any([limit.signal, interrupted.signal]);
-  const report = (what: string, result: string): void => console.log(`  ${what.padEnd(41)}${result}`);
+  const report = (what: string, result: string): void =>
+    console.log(`  ${what.padEnd(41)}${result}`);
   try {
     const isEmbedded = store === "embedded";
     await run({ ...size, views, isEmbedded, ttlSeconds, path, signal, report });

@@ -80,7 +80,12 @@ export class Processes {
   #node(name: string, script: string, args: readonly string[], ipc?: "ipc"): ChildProcess {
     const profiles = process.env["PROFILE"];
     const flags = profiles
-      ? ["--cpu-prof", `--cpu-prof-dir=${profiles}`, `--cpu-prof-name=${name}.cpuprofile`]
+      ? [
+          "--cpu-prof",
+          "--cpu-prof-interval=4000",
+          `--cpu-prof-dir=${profiles}`,
+          `--cpu-prof-name=${name}.cpuprofile`,
+        ]
       : [];
     const path = fileURLToPath(new URL(script, import.meta.url));
     return this.#spawn(name, process.execPath, [...flags, path, ...args], ipc);

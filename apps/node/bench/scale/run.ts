@@ -80,7 +80,9 @@ class Trial {
     });
     await this.#verify();
     const idle = await this.#measure(() => this.#sleep(idleSeconds * 1_000));
-    const load = idle.cpu.map(([role, cpu]) => `${role} ${Math.round((100 * cpu) / idle.seconds)}%`);
+    const load = idle.cpu.map(
+      ([role, cpu]) => `${role} ${Math.round((100 * cpu) / idle.seconds)}%`,
+    );
     report("Idle load, of one core", load.join(", "));
     const memory = this.#usage().map(([role, used]) => `${role} ${megabytes(used.memoryBytes)}`);
     report("Resident memory", memory.join(", "));
