@@ -92,6 +92,13 @@ describe("parseUnitFile", () => {
     expect(parseUnitFile("[S]\0\nA=1\n").assignments[0]?.keySpan.start.line).toBe(3);
   });
 
+  it("accepts a comment after a byte order mark, and warns if it swallows the next line", () => {
+    expect(parseUnitFile("\ufeff# web\r\n[S]\r\nA=1\r\n").diagnostics).toEqual([]);
+    expect(parseUnitFile("\ufeff# web \\\n[S]\n").diagnostics).toMatchObject([
+      { code: "no-section" },
+    ]);
+  });
+
   it("skips a byte order mark at the start only", () => {
     expect(parseUnitFile("\ufeff[S]\nA=1\n").values("S", "A")).toEqual(["1"]);
     expect(parseUnitFile("\ufeff[S]\nA=1\n").diagnostics).toEqual([]);

@@ -193,7 +193,7 @@ class Parser {
       }
     }
     const first = skipBlanks(codes, start, end);
-    if (first < end && isComment(codes[first]!)) {
+    if ((first < end && isComment(codes[first]!)) || this.#isMarkedComment(first, end)) {
       this.#nodes.push({ kind: "comment", start, end: this.#next });
     } else if (isContinued(codes, first, end)) {
       this.#joined = this.#join(end);
@@ -222,6 +222,13 @@ class Parser {
   /** systemd skips a byte order mark at the start of the file, and looks for comments before that. */
   #hasMark(first: number): boolean {
     return first === 0 && this.#codes[0] === BEYOND && this.#text.charCodeAt(0) === BYTE_ORDER_MARK;
+  }
+
+  /** systemd ignores a comment after the mark too, but a backslash continues it. */
+  #isMarkedComment(start: number, end: number): boolean {
+    if (!this.#hasMark(start)) return false;
+    const first = skipBlanks(this.#codes, 1, end);
+    return first < end && isComment(this.#codes[first]!) && !isContinued(this.#codes, first, end);
   }
 
   /** Joins the line that ends here with those that it goes on in, without the comments among them. */
