@@ -11,3 +11,14 @@ it.each([
   const model = loadUnit("web.service", parseUnitFile(content)).unit;
   expect(dataLossWarning(model, content) !== undefined).toBe(warns);
 });
+
+it.each([
+  ["/data", true],
+  ["/runner", true],
+  ["/run/app", false],
+  ["/var/tmp", false],
+])("warns about an anonymous volume at %s: %s", (path, warns) => {
+  const content = `[Container]\nImage=localhost/web\nVolume=${path}\n`;
+  const model = loadUnit("web.service", parseUnitFile(content)).unit;
+  expect(dataLossWarning(model, content) !== undefined).toBe(warns);
+});

@@ -7,6 +7,9 @@ import { staysPut } from "./ties.js";
  */
 const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTCEV])(?:\/|$)/;
 
+/** Containers share sockets and scratch files in volumes at these paths. */
+const TEMPORARY = /^(?:\/var)?\/(?:run|tmp)(?:\/|$)/;
+
 /** The advice for a unit that would leave its data behind. */
 export const STICKY_HINT =
   "add Sticky=yes to [X-Flotilla] to wait for the machine, or Sticky=no to accept this";
@@ -36,7 +39,9 @@ export function dataLossWarning(
   const declared = ((model.pod ?? model.container)?.volumes ?? []).map(
     ({ destination }) => destination,
   );
-  const anonymous = [...new Set([...declared, ...imageVolumes])];
+  const anonymous = [...new Set([...declared, ...imageVolumes])].filter(
+    (path) => !TEMPORARY.test(path),
+  );
   const places = [
     ...hostDataOf(model, content),
     ...anonymous.map((path) => `an anonymous volume at ${path}`),
