@@ -93,17 +93,22 @@ export class PolicyWriter {
   }
 }
 
-function select(keys: readonly TrustedKey[], query: TrustedKeyQuery): TrustedKey[] {
+/** Returns the keys that a query names. Throws if there are none, or if it is ambiguous. */
+export function select(keys: readonly TrustedKey[], query: TrustedKeyQuery): TrustedKey[] {
   const hint = "flotilla trust ls lists the prefixes and fingerprints";
   const prefix = query.prefix === undefined ? undefined : normalizePrefix(query.prefix);
   const digits = query.fingerprint?.toLowerCase();
   if (digits === undefined ? prefix === undefined : !/^[0-9a-f]{8,64}$/.test(digits)) {
     const message = "name a prefix, or at least 8 hexadecimal digits of a key's fingerprint";
-    throw new NodeError("bad-request", message, { hint });
+    throw new NodeError("bad-request", message, {
+      hint: `give a prefix with --prefix; ${hint}`,
+    });
   }
-  const found = keys.filter(
-    (key) => key.prefix === (prefix ?? key.prefix) && key.fingerprint.startsWith(digits ?? ""),
-  );
+  // gpg and signatures name an OpenPGP key by its ID, the last 16 digits of its fingerprint.
+  const matches = ({ type, fingerprint }: TrustedKey): boolean =>
+    fingerprint.startsWith(digits ?? "") ||
+    (type === "openpgp" && fingerprint.slice(-16) === digits);
+  const found = keys.filter((key) => key.prefix === (prefix ?? key.prefix) && matches(key));
   if (found.length === 0) {
     const message = `no key${digits ? ` ${digits}` : ""} is trusted${prefix ? ` for ${prefix}` : ""}`;
     throw new NodeError("not-found", message, { hint });

@@ -8,7 +8,7 @@ import { ClusterPlanner } from "../state/cluster-planner.js";
 import { keysFor } from "../state/trust-policy.js";
 import { resolveUnit } from "../state/unit-resolver.js";
 import { trustFindings } from "./findings.js";
-import { PolicyWriter } from "./policy-writer.js";
+import { PolicyWriter, select } from "./policy-writer.js";
 import { normalizePrefix } from "./prefix.js";
 import { SignatureStore } from "./signature-store.js";
 import { Verifier } from "./verifier.js";
@@ -94,6 +94,14 @@ it("rotates a key without a moment in which a signed unit cannot start", async (
   await expect(verifier.check(IMAGE)).rejects.toThrow("does not match a trusted key");
   await expect(remove(second)).rejects.toMatchObject({ code: "not-found" });
   await expect(policy.removeKeys({}, signal)).rejects.toThrow("name a prefix");
+});
+
+it("selects an OpenPGP key by its key ID", () => {
+  const fingerprint = "499aca8f8814a18a7f3b137631b03ca8157dfca0";
+  const key = { prefix: "r.test", type: "openpgp", fingerprint };
+  const query = { fingerprint: "31B03CA8157DFCA0" };
+  expect(select([key], query)).toEqual([key]);
+  expect(() => select([{ ...key, type: "cosign" }], query)).toThrow("no key");
 });
 
 it("applies a key only to its prefix, and stores no signature of other keys", async () => {
