@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdir, realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { Cgroups } from "./cgroup/cgroups.js";
+import type { DockerEngineOptions } from "./engine/types.js";
 import { ContainerError } from "./errors.js";
 import { HelperHost } from "./helper/host.js";
 import { helperScript } from "./helper/script.js";
@@ -32,6 +33,11 @@ export interface RuntimeOptions {
    * is installed), or `none`. Default `auto`.
    */
   readonly oci?: "auto" | "crun" | "runc" | "none" | (string & {});
+  /**
+   * Runs image containers in this Docker Engine. It needs cgroups, and the same PID and mount
+   * namespaces as this process.
+   */
+  readonly dockerEngine?: DockerEngineOptions | undefined;
   /** `none` disables cgroups. Default `auto`. */
   readonly cgroups?: "auto" | "none";
   /** The delay between SIGTERM and SIGKILL after the daemon exits. Default 0: immediate SIGKILL. */
@@ -108,7 +114,12 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
       layout: cgroups.layout,
     };
     const warn = (warning: Warning): void => options.onWarning?.(warning);
-    return new HelperRuntime({ cgroups, host, notify, containers, images, kept, warn });
+    const { dockerEngine } = options;
+    const engine =
+      dockerEngine &&
+      images &&
+      new (await import("./engine/host.js")).EngineHost(dockerEngine, images);
+    return new HelperRuntime({ cgroups, host, notify, containers, images, engine, kept, warn });
   } catch (error) {
     await host.close();
     throw error;

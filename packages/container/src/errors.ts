@@ -22,6 +22,10 @@ export type ContainerErrorCode =
   | "resources"
   /** A specification needs a container, and no OCI runtime is available. */
   | "no-oci-runtime"
+  /** The Docker Engine's socket does not answer. */
+  | "engine-unreachable"
+  /** The Docker Engine answered with an error, or cannot run units. */
+  | "engine-refused"
   /** The root directory is missing or is not a directory. */
   | "bad-root"
   /** The runtime was disposed of. */

@@ -1,5 +1,7 @@
 export type { CgroupMode } from "./cgroup/layout.js";
 export { createRuntime, type RuntimeOptions } from "./create-runtime.js";
+export { openDockerEngine } from "./engine/open.js";
+export type { DockerEngine, DockerEngineOptions, EngineImage } from "./engine/types.js";
 export { ContainerError, type ContainerErrorCode } from "./errors.js";
 export { checkContainerSupport } from "./image/support.js";
 export type { LocalRuntime, LocalSandbox } from "./local-runtime.js";

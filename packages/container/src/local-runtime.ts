@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import type { Cgroups } from "./cgroup/cgroups.js";
 import type { CgroupMode } from "./cgroup/layout.js";
 import { limitsOf } from "./cgroup/limits.js";
+import type { EngineHost } from "./engine/host.js";
 import { ContainerError } from "./errors.js";
 import type { HelperHost } from "./helper/host.js";
 import type { KeptThings } from "./helper/kept.js";
@@ -80,6 +81,7 @@ export interface RuntimeParts {
   readonly notify: NotifyDirectory;
   readonly containers: OciHost | undefined;
   readonly images: ImageHost | undefined;
+  readonly engine: EngineHost | undefined;
   /** What an earlier runtime of the same directory left. */
   readonly kept: KeptThings | undefined;
   readonly warn: (warning: Warning) => void;
@@ -223,7 +225,7 @@ export class HelperRuntime implements LocalRuntime {
 
   /** The sandbox's means on this machine; the helper makes them, unless it is adopted. */
   async #make(spec: SandboxSpec): Promise<HelperSandbox> {
-    const { cgroups, host, images, notify, warn } = this.#parts;
+    const { cgroups, host, images, engine, notify, warn } = this.#parts;
     const makeLauncher = await this.#launcherFor(spec);
     const cgroup = await cgroups.plan(spec);
     const socket = spec.notify ? await notify.pathOf(spec.id) : undefined;
@@ -240,6 +242,8 @@ export class HelperRuntime implements LocalRuntime {
         id: spec.id,
         cgroup,
         notify: socket,
+        spec,
+        engine,
         warn: (message) => warn({ sandbox: spec.id, pid: 0, step: "NAMESPACE", message }),
       }),
       helper: () => (cgroup === undefined ? host.single() : host.shared()),
@@ -276,6 +280,7 @@ export class HelperRuntime implements LocalRuntime {
   }
 
   async detach(): Promise<void> {
+    this.#parts.engine?.abandon();
     this.#closed ??= this.#parts.host.detach();
     await this.#closed;
   }
@@ -290,5 +295,6 @@ export class HelperRuntime implements LocalRuntime {
     await cgroups.close();
     await notify.close();
     await this.#parts.images?.bundles.remove();
+    await this.#parts.engine?.close();
   }
 }

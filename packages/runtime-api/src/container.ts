@@ -19,8 +19,18 @@ export interface ContainerSpec {
   readonly pod?: string;
   /** Default: derived from the sandbox's id. */
   readonly hostname?: string;
-  /** `none` is a private network namespace with a loopback interface. */
-  readonly network: "host" | "none" | ContainerNetworkNamespace;
+  /**
+   * `none` is a private network namespace with a loopback interface. `bridge` is the default network
+   * of a Docker Engine, and needs one.
+   */
+  readonly network: "host" | "none" | "bridge" | ContainerNetworkNamespace;
+  /** Ports to publish on the network `bridge`. The engine chooses a free one if `host` is absent. */
+  readonly ports?: readonly {
+    readonly container: number;
+    readonly protocol: string;
+    readonly host?: number;
+    readonly ip?: string;
+  }[];
   /**
    * `private` maps the container's users to an unprivileged range of host IDs; files keep their
    * unshifted owners on disk. `host` uses no user namespace. The default, `auto`, is `private`, or
@@ -92,6 +102,11 @@ export interface ContainerRoot {
   readonly upper: string;
   /** Scratch space on the file system of `upper`. Created if missing and emptied at each start. */
   readonly work: string;
+  /**
+   * The ID of the same image in a Docker Engine, for a runtime that uses one. The engine then keeps
+   * the container's changes, and writes its environment to disk.
+   */
+  readonly engineImage?: string;
 }
 
 /** A mount at the absolute `path` in a container. */

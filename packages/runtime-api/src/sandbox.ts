@@ -69,6 +69,8 @@ export interface Sandbox {
   readonly id: string;
   /** The value for NOTIFY_SOCKET, as the unit's processes see it. */
   readonly notifySocket?: string;
+  /** The address that a Docker Engine gave the running container. */
+  readonly containerAddress?: string | undefined;
   /** For an adopted sandbox: its processes, including exited ones, oldest first. */
   readonly adopted?: readonly AdoptedProcess[] | undefined;
   /** Limits of the specification that this machine cannot enforce: `tasksMax`, `tasksMax of a.slice`. */

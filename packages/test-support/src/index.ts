@@ -1,3 +1,4 @@
+export { type EngineKind, engineKinds, TestEngine } from "./engines.js";
 export { canCreateNetworks, type TestHost, TestNetwork } from "./namespaces.js";
 export { freePorts, isFree } from "./ports.js";
 export { PATIENCE, type WaitOptions, waitFor } from "./wait-for.js";

@@ -57,10 +57,12 @@ export async function startUnitHost(options: {
   const { config, directory, presence, isElsewhere, mayStart, log } = options;
   const margin = config["machine-ttl"] * 1_000 * MARGIN;
   const bound = (): number => Math.max(1, presence.validMs - margin);
+  const socket = config["docker-engine"];
   const runtime = await createRuntime({
     directory: directory.runtime,
     cgroupParent: `flotilla/${directory.machineId}`,
     adoptMs: bound(),
+    dockerEngine: socket === "off" ? undefined : { socket, owner: directory.machineId },
     onWarning: ({ sandbox, pid, step, message }) =>
       log.warn({ unit: sandbox, pid, step, reason: message }, "a unit setting was not applied"),
   });

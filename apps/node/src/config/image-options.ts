@@ -34,6 +34,17 @@ const hosts = v.pipe(
   ),
 );
 
+/** `off`, or a socket's path with or without `unix://` → the path. */
+const engineSocket = v.pipe(
+  v.string(),
+  v.regex(
+    /^(?:off|(?:unix:\/\/)?\/.+)$/,
+    "must be off or the path of a unix socket, such as /run/docker.sock; remote engines are not supported",
+  ),
+  v.transform((text) => text.replace(/^unix:\/\//, "")),
+  v.maxBytes(107, "must be a path of at most 107 bytes"),
+);
+
 /** Settings for container images. */
 export const IMAGE_OPTIONS = {
   "registry-mirrors": {
@@ -45,5 +56,10 @@ export const IMAGE_OPTIONS = {
     schema: hosts,
     default: "",
     help: "image registries and ACI sites that may use plain HTTP or an untrusted certificate, HOST[:PORT] or CIDR,…",
+  },
+  "docker-engine": {
+    schema: engineSocket,
+    default: "off",
+    help: "socket of a Docker Engine or Podman service that runs this machine's containers, or off",
   },
 } as const;

@@ -1,5 +1,5 @@
 import { join, resolve } from "node:path";
-import { checkContainerSupport } from "@flotilla/container";
+import { checkContainerSupport, openDockerEngine } from "@flotilla/container";
 import { attacher } from "../api/images/attach.js";
 import { containerRoutes } from "../api/images/container-routes.js";
 import { imageReadRoutes, imageWriteRoutes } from "../api/images/image-routes.js";
@@ -10,6 +10,7 @@ import { Catalog } from "../images/catalog.js";
 import { CatalogWriter } from "../images/catalog-writer.js";
 import { ClusterImages } from "../images/cluster-images.js";
 import { Containers } from "../images/containers.js";
+import type { EngineImages, EngineImagesOptions } from "../images/engine-images.js";
 import { ImageService } from "../images/image-service.js";
 import type { ServiceSettings } from "../images/jobs.js";
 import { LocalImages } from "../images/local-images.js";
@@ -18,6 +19,7 @@ import { machineHandlers } from "../images/machine-jobs.js";
 import { Replicator } from "../images/replicator.js";
 import { ImageResolver } from "../images/resolver.js";
 import { startUpkeep } from "../images/upkeep.js";
+import { DOCKER_ENGINE } from "../state/docker-engine.js";
 import { trustFindings } from "../trust/findings.js";
 import type { Feature, FeatureContext } from "./feature.js";
 import { sealerOf } from "./secrets.js";
@@ -51,7 +53,17 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
     markStarted = resolve;
   });
   const directory = settings.containers;
-  const containers = new Containers({ ...base, local, verifier, directory, missing, started });
+  const engine = await openEngineImages({ ...base, local });
+  const inEngine = engine !== undefined;
+  const containers = new Containers({
+    ...base,
+    local,
+    verifier,
+    directory,
+    missing,
+    inEngine,
+    started,
+  });
   let cluster: ClusterImages;
   const resolver = new ImageResolver({
     view,
@@ -70,12 +82,20 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   const { signal } = closing;
 
   return {
-    capabilities: available ? ["images", "containers", "trust", "aci", "pods"] : ["images"],
-    hooks: [containers.hook],
+    capabilities: available
+      ? ["images", "containers", "trust", "aci", inEngine ? DOCKER_ENGINE : "pods"]
+      : ["images"],
+    hooks: [engine?.around(containers.hook) ?? containers.hook],
     resolver: (request) => resolver.resolve(request),
-    checks: { cluster: () => trustFindings(view, verifier) },
+    checks: {
+      cluster: () => trustFindings(view, verifier),
+      ...(engine && { machine: (cancel) => engine.findings(context.config.name, cancel) }),
+    },
     start({ router, units: { supervisor } }) {
-      const sweep = () => containers.sweep(() => supervisor.list().map(({ name }) => name));
+      const sweep = async (): Promise<void> => {
+        await containers.sweep(() => supervisor.list().map(({ name }) => name));
+        void engine?.prune();
+      };
       const attach = attacher({ supervisor, containers, machineId, directory: commands });
       const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
       const peer = { ...parts, handlers: machineHandlers(parts) };
@@ -95,6 +115,16 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
       await service.close();
     },
   };
+}
+
+async function openEngineImages(
+  parts: FeatureContext & Omit<EngineImagesOptions, "engine">,
+): Promise<EngineImages | undefined> {
+  const socket = parts.config["docker-engine"];
+  if (socket === "off") return undefined;
+  const engine = await openDockerEngine({ socket, owner: parts.machineId });
+  const { EngineImages } = await import("../images/engine-images.js");
+  return new EngineImages({ ...parts, engine });
 }
 
 function serviceSettings(

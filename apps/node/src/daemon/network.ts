@@ -27,7 +27,8 @@ export async function openNetwork(context: FeatureContext): Promise<Feature> {
   let lock: Disposable | undefined;
   let unavailable: unknown;
   try {
-    if (config.network) lock = await acquireHost(config);
+    // Containers in a Docker Engine use its network.
+    if (config.network && config["docker-engine"] === "off") lock = await acquireHost(config);
   } catch (error) {
     unavailable = error;
     log.warn(messageOf(unavailable));

@@ -29,6 +29,8 @@ export interface ContainersOptions {
   readonly directory: string;
   /** What this machine lacks to run containers. */
   readonly missing: readonly string[];
+  /** A Docker Engine runs the containers and keeps their changes. */
+  readonly inEngine?: boolean;
   /** Resolves once the API relays blobs from other machines. */
   readonly started: Promise<void>;
 }
@@ -74,15 +76,17 @@ export class Containers {
     this.#options = options;
   }
 
-  changes(unit: string, options: JobOptions): Promise<ContainerChange[]> {
+  async changes(unit: string, options: JobOptions): Promise<ContainerChange[]> {
+    this.#checkOwnLayers("diff");
     return this.#options.service.run("changes", { container: idOf(unit) }, options);
   }
 
-  commit(
+  async commit(
     unit: string,
     { message, author }: PostCommit,
     options: JobOptions,
   ): Promise<ImageSummary> {
+    this.#checkOwnLayers("commit");
     return this.#options.service.run("commit", { container: idOf(unit), message, author }, options);
   }
 
@@ -106,6 +110,12 @@ export class Containers {
     });
     this.#discarding = discarding.catch(() => undefined);
     await discarding;
+  }
+
+  #checkOwnLayers(verb: string): void {
+    if (!this.#options.inEngine) return;
+    const message = `cannot ${verb} a container that runs in a Docker Engine`;
+    throw new JobError("unsupported", message, `use docker ${verb} on its machine`);
   }
 
   async #prepare(request: PreparationRequest): Promise<PreparedImage> {

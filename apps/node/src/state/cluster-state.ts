@@ -1,6 +1,7 @@
 import { type ClusterState, type Machine, requestsOf, type UnitJob } from "@flotilla/scheduler";
 import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
+import { engineFacts, withEngineNeeds } from "./docker-engine.js";
 import { isBatch, isClusterTimer, isFinished, launchOf, triggeredBy } from "./launch.js";
 import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
@@ -31,6 +32,7 @@ export function machineOf(record: MachineRecord): Machine {
   // Spread=flotilla.machine distributes instances over machines.
   const metadata = {
     ...withFacts(record),
+    ...engineFacts(record.capabilities),
     "flotilla.machine": record.id,
     [NAME_FACT]: record.name,
   };
@@ -76,7 +78,10 @@ export function jobFrom(
   const requests = model.container?.pod ? {} : requestsOf(model, placement);
   const ports = portClaimsOf(model);
   const tie = view && tieOf(model, view);
-  const fleet = onNamedMachines(besideTriggered(model), model.flotilla.machines);
+  const fleet = onNamedMachines(
+    withEngineNeeds(besideTriggered(model), model),
+    model.flotilla.machines,
+  );
   return {
     name,
     desired,

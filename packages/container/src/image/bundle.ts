@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { chmodSync, chownSync, mkdtempSync, writeFileSync } from "node:fs";
 import { readFile, rm } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
@@ -21,6 +22,11 @@ export interface ContainerState {
   readonly capabilities: Capabilities;
   readonly noNewPrivileges: boolean;
   readonly limits: NonNullable<ProcessSpec["limits"]>;
+}
+
+/** The names of a sandbox's bundles begin with this. */
+export function bundlePrefix(sandbox: string): string {
+  return `${createHash("sha256").update(sandbox).digest("hex").slice(0, 16)}-`;
 }
 
 /**

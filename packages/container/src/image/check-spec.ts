@@ -31,7 +31,7 @@ export function checkPodSpec(spec: PodSpec): void {
   if (typeof spec.network === "object") {
     checkPath("network namespace", spec.network.namespacePath);
     checkAddress(spec.network.address);
-  } else if (spec.network !== "host" && spec.network !== "none") {
+  } else if (spec.network !== "host" && spec.network !== "none" && !isEngineBridge(spec)) {
     refuse(`network ${JSON.stringify(spec.network)} is not supported; use host or none`);
   }
   if (hostname !== undefined && !/^\w[\w.-]{0,63}$/.test(hostname)) {
@@ -75,6 +75,10 @@ function checkRoot({ layers, upper, work }: ContainerRoot): void {
     );
     if (other !== undefined) refuse(`overlay directories ${one} and ${other} overlap`);
   }
+}
+
+function isEngineBridge(spec: Partial<ContainerSpec>): boolean {
+  return spec.network === "bridge" && spec.root?.engineImage !== undefined;
 }
 
 function checkSysctl(name: string, { network }: ContainerSpec): void {

@@ -25,16 +25,8 @@ export async function enterContainer(
 ): Promise<Launch> {
   const root = `/proc/${container.pid}/root`;
   const inherited = container.state;
-  const { user, group, supplementaryGroups } = spec;
-  const identity =
-    (user ?? group ?? supplementaryGroups) === undefined
-      ? inherited.identity
-      : await identityIn(root, { user: `${inherited.identity.uid}`, ...spec }, inherited.firstId);
-  const workingDirectory = resolve(inherited.workingDirectory, spec.workingDirectory ?? ".");
-  if (spec.workingDirectory !== undefined) await checkDirectory(root, workingDirectory);
-  const environment = { ...inherited.environment, ...spec.environment };
-  const limits = limitsOf(spec, inherited.limits);
-  const state = { ...inherited, identity, workingDirectory, environment, limits };
+  const state = await enteringState(root, inherited, spec);
+  const { environment } = state;
   const args = await withTerminal({ ...spec, environment }, root, [
     spec.path,
     ...spec.argv.slice(1),
@@ -53,6 +45,24 @@ export async function enterContainer(
     ],
     processFile: file,
   });
+}
+
+/** Applies an entering process's settings to those of its container, whose root is `root`. */
+export async function enteringState(
+  root: string,
+  inherited: ContainerState,
+  spec: ProcessSpec,
+): Promise<ContainerState> {
+  const { user, group, supplementaryGroups } = spec;
+  const identity =
+    (user ?? group ?? supplementaryGroups) === undefined
+      ? inherited.identity
+      : await identityIn(root, { user: `${inherited.identity.uid}`, ...spec }, inherited.firstId);
+  const workingDirectory = resolve(inherited.workingDirectory, spec.workingDirectory ?? ".");
+  if (spec.workingDirectory !== undefined) await checkDirectory(root, workingDirectory);
+  const environment = { ...inherited.environment, ...spec.environment };
+  const limits = limitsOf(spec, inherited.limits);
+  return { ...inherited, identity, workingDirectory, environment, limits };
 }
 
 /** Also refuses /proc/self/fd/N, which older container runtimes resolve on the host. */

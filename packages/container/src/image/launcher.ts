@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { ContainerError } from "../errors.js";
@@ -7,7 +6,7 @@ import { failedLaunch } from "../oci/launcher.js";
 import type { Launch } from "../process/sandbox.js";
 import { processSettings } from "../process/settings.js";
 import type { ContainerSpec, ProcessSpec } from "../runtime.js";
-import { Bundle, type ContainerState } from "./bundle.js";
+import { Bundle, bundlePrefix, type ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
 import { checkContainerSpec } from "./check-spec.js";
 import { enterContainer } from "./enter.js";
@@ -38,7 +37,7 @@ export class ImageLauncher {
   constructor(host: ImageHost, sandbox: ImageSandbox) {
     this.#host = host;
     this.#sandbox = sandbox;
-    this.#prefix = `${createHash("sha256").update(sandbox.id).digest("hex").slice(0, 16)}-`;
+    this.#prefix = bundlePrefix(sandbox.id);
   }
 
   get hasContainer(): boolean {

@@ -132,6 +132,8 @@ export class MountPlan {
     const original = await resolveInRoot(this.#view.root, path);
     const { mode, uid, gid } = original ? await stat(original) : { mode: 0o1777, uid: 0, gid: 0 };
     const destination = await this.#mountPoint(path, "directory");
+    // runc gives a tmpfs the mode of its mount point.
+    if (!original && !this.covers(path)) await chmod(join(this.#view.root, destination), mode);
     const inherited = [`mode=${(mode & 0o7777).toString(8)}`, `uid=${uid}`, `gid=${gid}`].filter(
       (option) => !options.some((given) => given.startsWith(option.slice(0, 4))),
     );
@@ -142,21 +144,9 @@ export class MountPlan {
 
   async #addSecret(secret: MountOf<"secret">, identity: Identity): Promise<void> {
     const { uid = identity.uid, gid = identity.gid, mode = 0o400 } = secret;
-    const copy = async (from: string, to: string): Promise<"file" | "directory"> => {
-      const entry = await stat(from);
-      if (entry.isFile()) {
-        await copyFile(from, to);
-        await this.#own(to, uid, gid, mode & 0o777);
-        return "file";
-      }
-      if (!entry.isDirectory()) throw new Error(`${from} is not a regular file`);
-      await mkdir(to);
-      for (const name of await readdir(from)) await copy(join(from, name), join(to, name));
-      await this.#own(to, uid, gid, 0o555);
-      return "directory";
-    };
     const path = join(this.#bundle.path, `secret-${this.#name()}`);
-    const kind = await copy(secret.source, path);
+    const owner = { uid: this.#firstId + uid, gid: this.#firstId + gid, mode };
+    const kind = await copySecret(secret.source, path, owner);
     this.addHostPath(path, await this.#mountPoint(secret.path, kind), "rdx");
   }
 
@@ -178,14 +168,28 @@ export class MountPlan {
     this.add({ destination, type: "bind", source, options: ["rbind", ...repeated] });
   }
 
-  async #own(path: string, uid: number, gid: number, mode: number): Promise<void> {
-    await chown(path, this.#firstId + uid, this.#firstId + gid);
-    await chmod(path, mode);
-  }
-
   #name(): string {
     return `m${this.#next++}`;
   }
+}
+
+/** Copies a file or a directory of files. `uid` and `gid` are the host's, and `mode` is that of files. */
+export async function copySecret(
+  from: string,
+  to: string,
+  owner: { readonly uid: number; readonly gid: number; readonly mode: number },
+): Promise<"file" | "directory"> {
+  const entry = await stat(from);
+  if (entry.isFile()) await copyFile(from, to);
+  else if (entry.isDirectory()) {
+    await mkdir(to);
+    for (const name of await readdir(from)) {
+      await copySecret(join(from, name), join(to, name), owner);
+    }
+  } else throw new Error(`${from} is not a regular file`);
+  await chown(to, owner.uid, owner.gid);
+  await chmod(to, entry.isFile() ? owner.mode & 0o777 : 0o555);
+  return entry.isFile() ? "file" : "directory";
 }
 
 function isDevice(entry: Stats): boolean {

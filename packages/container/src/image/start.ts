@@ -9,7 +9,7 @@ import { STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
 import type { Step } from "../oci/steps.js";
 import type { Launch } from "../process/sandbox.js";
 import { findProgram } from "../programs.js";
-import type { ContainerSpec, ProcessSpec } from "../runtime.js";
+import type { ContainerSpec, ProcessSpec, SandboxSpec } from "../runtime.js";
 import type { Bundle, ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
 import { containerConfig, processConfig } from "./config.js";
@@ -38,6 +38,7 @@ export const NOTIFY_SOCKET: string = join(NOTIFY_MOUNT, "notify");
 /** The sandbox that a container runs in. */
 export interface ImageSandbox {
   readonly id: string;
+  readonly spec: SandboxSpec;
   readonly cgroup: SandboxCgroup | undefined;
   /** The notify socket's path on the host. */
   readonly notify: string | undefined;
@@ -190,7 +191,11 @@ async function planMounts(
   return plan;
 }
 
-async function populateVolumes({ host, container, signal }: Start, view: ImageView): Promise<void> {
+/** Copies the image's content to the empty volumes that ask for it. */
+export async function populateVolumes(
+  { host, container, signal }: Pick<Start, "host" | "container" | "signal">,
+  view: ImageView,
+): Promise<void> {
   const run = async (...argv: [string, ...string[]]): Promise<void> => {
     const path = findProgram(argv[0]) ?? `/bin/${argv[0]}`;
     let output = "";

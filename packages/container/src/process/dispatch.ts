@@ -1,3 +1,5 @@
+import type { EngineHost } from "../engine/host.js";
+import type { EngineLauncher } from "../engine/launcher.js";
 import { ContainerError } from "../errors.js";
 import type { KeptProcess } from "../helper/kept.js";
 import type { ImageHost } from "../image/host.js";
@@ -10,13 +12,20 @@ import type { Launch, Launcher } from "./sandbox.js";
 /** Sends each process to its place: an image container, or the sandbox's host or root directory. */
 export class DispatchingLauncher implements Launcher {
   readonly makesCgroups: boolean;
+  /** Takes the place of crun or runc for image containers, if the runtime has a Docker Engine. */
+  readonly external: EngineLauncher | undefined;
   readonly #default: Launcher;
   readonly #host: ImageHost | undefined;
   readonly #sandbox: ImageSandbox;
   #images: ImageLauncher | undefined;
   #pod: PodLauncher | undefined;
 
-  constructor(fallback: Launcher, host: ImageHost | undefined, sandbox: ImageSandbox) {
+  constructor(
+    fallback: Launcher,
+    host: ImageHost | undefined,
+    { engine, ...sandbox }: ImageSandbox & { readonly engine: EngineHost | undefined },
+  ) {
+    this.external = engine?.launcher(sandbox);
     this.makesCgroups = fallback.makesCgroups;
     this.#default = fallback;
     this.#host = host;
@@ -32,13 +41,18 @@ export class DispatchingLauncher implements Launcher {
   }
 
   async launch(spec: ProcessSpec): Promise<Launch> {
+    if (spec.pod !== undefined && this.external) {
+      throw new ContainerError("engine-refused", "a Docker Engine cannot run pods");
+    }
     if (spec.pod !== undefined) return this.#podLauncher().launch(spec, spec.pod);
     if (spec.container === undefined) return this.#default.launch(spec);
+    if (this.external) return this.external.launch(spec, spec.container);
     return this.#imageLauncher().launch(this.#withContainerSocket(spec), spec.container);
   }
 
   async adopt(processes: readonly KeptProcess[]): Promise<void> {
     await this.#default.adopt(processes);
+    if (this.external) return this.external.adopt(processes);
     if (!(await this.#host?.bundles.existing())) return;
     await Promise.all([
       this.#imageLauncher().adopt(processes),
@@ -47,6 +61,7 @@ export class DispatchingLauncher implements Launcher {
   }
 
   async delete(): Promise<void> {
+    await this.external?.delete();
     await this.#images?.delete();
     await this.#pod?.delete();
     await this.#default.delete();

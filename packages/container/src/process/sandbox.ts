@@ -26,8 +26,19 @@ export interface Launch {
   readonly settings: readonly string[];
   /** Puts a failure in the words of what failed, as a container runtime's log tells it. */
   explain?(failure: SpawnFailure): Promise<SpawnFailure>;
+  /** Waits for a start that continues after execve, and returns its failure. */
+  confirm?(exited: Promise<unknown>): Promise<SpawnFailure | undefined>;
   /** Called when the process is gone. */
   finished?(): Promise<void>;
+}
+
+/** A container outside the sandbox's cgroup, for which a process of the sandbox stands in. */
+export interface ExternalContainer {
+  readonly address: string | undefined;
+  readonly oomKilled: boolean;
+  usage(): Promise<ResourceUsage | undefined>;
+  /** If the process that exited stood in for the container, resolves once that is dead too. */
+  exiting(pid: number): Promise<void> | undefined;
 }
 
 /** What differs between bare processes and containers. */
@@ -36,6 +47,7 @@ export interface Launcher {
   readonly makesCgroups: boolean;
   /** Whether an image container runs in the sandbox. */
   readonly runsImage?: boolean;
+  readonly external?: ExternalContainer | undefined;
   /** NOTIFY_SOCKET as the unit's processes see it. */
   notifyPath(hostPath: string): string;
   launch(spec: ProcessSpec): Promise<Launch>;
@@ -111,6 +123,10 @@ export class HelperSandbox implements Sandbox {
     return this.#parts.cgroup?.ignored ?? this.#parts.ignoredLimits;
   }
 
+  get containerAddress(): string | undefined {
+    return this.#parts.launcher.external?.address;
+  }
+
   get onOutput(): Sandbox["onOutput"] {
     return this.#output.reader;
   }
@@ -145,7 +161,7 @@ export class HelperSandbox implements Sandbox {
       const over = deferred<ProcessExit>();
       void exited.then((status) => {
         this.#processes--;
-        this.#tellExit(true, () => over.resolve(exitOf(status)));
+        this.#tellExit(true, () => over.resolve(exitOf(status)), pid);
       });
       return { pid, tag, executed, exited: over.promise };
     });
@@ -173,6 +189,7 @@ export class HelperSandbox implements Sandbox {
   }
 
   async oomKilled(): Promise<boolean> {
+    if (this.#parts.launcher.external?.oomKilled) return true;
     return (await this.#parts.cgroup?.oomKilled()) ?? false;
   }
 
@@ -190,11 +207,12 @@ export class HelperSandbox implements Sandbox {
     this.#execs++;
     try {
       const owned = isDelegated && cgroup !== undefined ? ["own-cgroup", cgroup.track] : [];
-      const pid = await helper.exec(this.id, [...launch.settings, ...owned], {
+      let pid: number | undefined;
+      pid = await helper.exec(this.id, [...launch.settings, ...owned], {
         executed: (failure) => executed.resolve(failure),
         exited: (status) => {
           this.#processes--;
-          this.#tellExit(writesOutput, () => exited.resolve(exitOf(status)));
+          this.#tellExit(writesOutput, () => exited.resolve(exitOf(status)), pid);
         },
       });
       return this.#running(pid, launch, executed.promise, exited.promise);
@@ -252,6 +270,8 @@ export class HelperSandbox implements Sandbox {
   }
 
   async stats(): Promise<ResourceUsage> {
+    const external = await this.#parts.launcher.external?.usage();
+    if (external !== undefined) return external;
     const pids = await this.pids();
     return (await this.#parts.cgroup?.stats(pids)) ?? usageOf(pids);
   }
@@ -303,14 +323,15 @@ export class HelperSandbox implements Sandbox {
   }
 
   /** Reports an exit once the readers have what the process sent before it. */
-  #tellExit(writesOutput: boolean, tell: () => void): void {
+  #tellExit(writesOutput: boolean, tell: () => void, pid = 0): void {
     const messages = this.#notifications.delivered();
     const output = writesOutput ? this.#pipesRead() : undefined;
-    if (messages === undefined && output === undefined) {
+    const external = this.#parts.launcher.external?.exiting(pid);
+    if (messages === undefined && output === undefined && external === undefined) {
       tell();
       return;
     }
-    const held: Promise<void> = Promise.all([messages, output]).then(() => {
+    const held: Promise<void> = Promise.all([messages, output, external]).then(() => {
       this.#heldExits.delete(held);
       tell();
     });
@@ -347,7 +368,9 @@ export class HelperSandbox implements Sandbox {
     exited: Promise<ProcessExit>,
   ): RunningProcess {
     if (launch.explain === undefined) return { pid, executed, exited };
-    const explained = executed.then((failure) => failure && launch.explain?.(failure));
+    const explained = executed.then((failure) =>
+      failure ? launch.explain?.(failure) : launch.confirm?.(exited),
+    );
     const ended = Promise.all([explained, exited]).then(
       // What was not executed ends with the code of what failed, not with the runtime's.
       ([failure, exit]): ProcessExit =>

@@ -3,7 +3,7 @@ import { type ContainerSection, containerHostName, type UnitName } from "@flotil
 import type { PreparedImage, PreparedNetwork } from "../preparation/hook.js";
 import type { ContainerMount, ContainerSpec } from "../runtime.js";
 import { privilegesOf } from "./isolation.js";
-import { networkSpec } from "./network-spec.js";
+import { engineNetworkSpec, networkSpec } from "./network-spec.js";
 
 /** Writable in a read-only container, as in podman. */
 const SCRATCH_DIRECTORIES = ["/run", "/tmp", "/var/tmp"];
@@ -22,10 +22,12 @@ export function containerSpec(
       layers: image.lowerDirectories.toReversed(),
       upper: join(image.writableDirectory, "upper"),
       work: join(image.writableDirectory, "work"),
+      ...(image.engineImage && { engineImage: image.engineImage }),
     },
     ...(container.pod && { pod: container.pod.unit }),
     hostname: containerHostName(name, container),
     ...networkSpec(container, network),
+    ...(image.engineImage && engineNetworkSpec(container)),
     ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),
     ...privilegesOf(container, image.isolation),
     noNewPrivileges: container.noNewPrivileges,

@@ -25,3 +25,19 @@ export function networkSpec(
   const resolver = { ...dns, ...(servers.length > 0 && { servers }), options };
   return { network: { namespacePath, address }, hosts, dns: resolver };
 }
+
+/** Puts a container on the default network of a Docker Engine, unless it has `host` or `none`. */
+export function engineNetworkSpec(
+  container: NetworkAttachment,
+): Pick<ContainerSpec, "network" | "ports"> | undefined {
+  if (container.networks.length === 0) return undefined;
+  const ports = container.publishedPorts.flatMap(({ ip, host, container: own, protocol }) =>
+    Array.from({ length: own.last - own.first + 1 }, (_, offset) => ({
+      container: own.first + offset,
+      protocol,
+      ...(host && { host: host.first + offset }),
+      ...(ip && { ip }),
+    })),
+  );
+  return { network: "bridge", ports };
+}

@@ -47,6 +47,11 @@ export interface PreparedImage {
   readonly config: ImageRunConfig;
   /** The image's own restrictions. A setting of the unit takes precedence. */
   readonly isolation?: ImageIsolation | undefined;
+  /**
+   * The image's ID in the runtime's Docker Engine. The container then joins the engine's default
+   * network in place of the cluster's, and the engine publishes its ports.
+   */
+  readonly engineImage?: string | undefined;
 }
 
 /** A read-only file that only the unit's processes see. */

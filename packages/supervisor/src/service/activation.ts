@@ -456,7 +456,8 @@ export class Activation {
     try {
       const failure = await running.executed;
       if (!failure) {
-        this.#options.post({ type: "executed", pid: running.pid });
+        const address = this.#sandbox?.containerAddress;
+        this.#options.post({ type: "executed", pid: running.pid, ...(address && { address }) });
         return await running.exited;
       }
       this.#log(`Failed at step ${failure.step} running ${path}: ${failure.message}`);

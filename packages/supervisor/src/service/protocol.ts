@@ -45,7 +45,8 @@ export type ServiceEvent =
   | { readonly type: "spawned"; readonly role: ProcessRole; readonly pid: number }
   /** The answer to `spawn`: nothing runs. */
   | { readonly type: "spawn-failed"; readonly role: ProcessRole; readonly message: string }
-  | { readonly type: "executed"; readonly pid: number }
+  /** `address` is present if the runtime chose one for the container. */
+  | { readonly type: "executed"; readonly pid: number; readonly address?: string }
   | {
       readonly type: "exited";
       readonly pid: number;

@@ -48,7 +48,8 @@ export class ServicePreparation {
         if (model.pod) return { type: "prepared", image: podSettings(model.pod, network, volumes) };
         if (model.container === undefined) return { type: "prepared", image: undefined };
         if (image === undefined) throw new Error("this machine cannot provide container images");
-        if (network === undefined && model.container.requiresNetwork && !model.container.pod) {
+        const isConnected = network !== undefined || image.engineImage !== undefined;
+        if (!isConnected && model.container.requiresNetwork && !model.container.pod) {
           throw new Error("the unit needs container networking, which is off on this machine");
         }
         if (volumes === undefined && model.container.volumes.length > 0) {

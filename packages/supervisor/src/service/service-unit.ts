@@ -223,6 +223,9 @@ export class ServiceUnit implements ManagedUnit {
 
   /** The image of a container decides some settings of the machine. */
   #toEvent(event: Mail["event"]): ServiceEvent {
+    if (event.type === "executed" && event.address && this.#container) {
+      this.#container = { ...this.#container, address: event.address };
+    }
     if (!("image" in event)) return event;
     this.#container = event.image;
     this.#service = this.#serviceOf(this.#definition);

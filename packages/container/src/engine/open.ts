@@ -1,0 +1,15 @@
+import type { DockerEngine, DockerEngineOptions } from "./types.js";
+
+/**
+ * Loads the client for a Docker Engine's images. It does not connect yet.
+ *
+ * @example
+ * ```ts
+ * const engine = await openDockerEngine({ socket: "/run/podman/podman.sock", owner: "n1" });
+ * console.log(await engine.check());
+ * ```
+ */
+export async function openDockerEngine(options: DockerEngineOptions): Promise<DockerEngine> {
+  const { Engine } = await import("./engine.js");
+  return new Engine(options);
+}
