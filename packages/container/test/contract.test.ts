@@ -253,6 +253,8 @@ describe.each(BACKENDS)("the container contract on %s", (name) => {
     const unanswered: Socket[] = [];
     const relay = createServer((client) =>
       client.once("data", (head) => {
+        // Otherwise the removal of leftovers would do the guard's work.
+        if (`${head}`.startsWith("DELETE")) return void client.destroy();
         const upstream = connect(backend.engine.socket).on("error", () => {});
         upstream.write(head);
         client.on("error", () => {}).pipe(upstream);

@@ -83,7 +83,7 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
 
   return {
     capabilities: available
-      ? ["images", "containers", "trust", "aci", inEngine ? DOCKER_ENGINE : "pods"]
+      ? ["images", "containers", "trust", ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"])]
       : ["images"],
     hooks: [engine?.around(containers.hook) ?? containers.hook],
     resolver: (request) => resolver.resolve(request),
