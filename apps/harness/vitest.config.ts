@@ -11,6 +11,7 @@ export default tests({
     ...(process.env["FLEET"] ? [] : ["test/fleet/{actions,machines,scheduling}.test.ts"]),
     ...(process.env["MEMBERSHIP"] ? [] : ["test/membership/recovery.test.ts"]),
     ...(process.env["OPENSTACK"] ? [] : ["test/openstack/**"]),
+    ...(process.env["SOAK"] ? [] : ["test/soak/**"]),
     ...(process.env["RECORD_RELEASE"] ? [] : ["test/compatibility/record.test.ts"]),
   ],
 });

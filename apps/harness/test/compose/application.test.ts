@@ -1,28 +1,22 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import {
-  assembleDebianRoot,
-  hasDebianApplication,
-} from "../../../../packages/container/test/debian-roots.js";
 import { canRunIngress, type Pebble, startPebble } from "../ingress/pebble.js";
 import {
   canRunNetworkCluster,
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { buildBases, hasServers } from "./bases.js";
 
 /** Long enough for a busy machine. MACHINE_TTL=3 measures failover with the default. */
 const MACHINE_TTL = process.env["MACHINE_TTL"] ?? "10";
 
 const FILE = join(import.meta.dirname, "shop/compose.yaml");
 const PASSWORD = "it's $ecret %i";
-const hasServers = hasDebianApplication("postgres") && hasDebianApplication("redis");
-if (!hasServers) console.warn("skipped: needs postgresql and redis-server");
 
 let cluster: NetworkCluster;
 let pebble: Pebble;
@@ -36,18 +30,6 @@ const query = async (sql: string) =>
   (await compose("exec", "db", "psql", "-h", "127.0.0.1", "-U", "postgres", "-Atc", sql)).trim();
 const webStates = async () =>
   (await cluster.api.states()).filter(({ name }) => name.startsWith("shop-web@"));
-
-async function buildBase(name: "postgres" | "redis"): Promise<void> {
-  const context = mkdtempSync(join(cluster.root, `${name}-`));
-  const config = await assembleDebianRoot(name, join(context, "root"));
-  const lines = [
-    ...["FROM scratch", "COPY root /", `ENV ${config.Env.join(" ")}`],
-    ...[`WORKDIR ${config.WorkingDir}`, `STOPSIGNAL ${config.StopSignal}`],
-    `ENTRYPOINT ${JSON.stringify(config.Entrypoint)}`,
-  ];
-  writeFileSync(join(context, "Dockerfile"), lines.join("\n"));
-  await cluster.ok("image", "build", "-t", `localhost/${name}`, context);
-}
 
 /** Runs `work` while a client orders through the proxies of n1 and n2, before and after too. */
 async function underLoad(timeoutMs: number, work: () => Promise<unknown>) {
@@ -91,7 +73,7 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
       n1.env["DB_PASSWORD"] = PASSWORD;
       pebble = await startPebble({ root: cluster.root, host: cluster.client, resolveTo: n1.ip });
       await cluster.ok(...pebble.acmeArguments);
-      await Promise.all([buildBase("postgres"), buildBase("redis")]);
+      await buildBases(cluster);
     });
 
     afterAll(async () => {

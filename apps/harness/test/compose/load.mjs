@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { Agent, request } from "node:https";
 import { text } from "node:stream/consumers";
 
-const INTERVAL_MS = 100;
+const INTERVAL_MS = Number(process.env["ORDER_INTERVAL_MS"] ?? 100);
 const IN_FLIGHT_MAX = 8;
 const REQUESTS_MAX = 10_000;
 

@@ -32,10 +32,11 @@ export class NetworkMachine extends Machine {
   readonly host: TestHost;
   readonly #power: { boot?: Boot };
 
-  constructor(root: string, host: TestHost, flags: readonly string[]) {
+  constructor(root: string, host: TestHost, flags: readonly string[], bin?: string) {
     const power: { boot?: Boot } = {};
     super(root, host.name, {
       flags,
+      bin,
       get prefix() {
         if (power.boot === undefined) throw new Error(`${host.name} is powered off`);
         return power.boot.enter;
@@ -115,6 +116,8 @@ export interface NetworkClusterOptions {
   readonly workers?: number;
   /** Flags of `init` and `join`. The TTL is 30 s unless they set it; a reboot waits for it. */
   readonly flags?: readonly string[] | ((name: string) => readonly string[]);
+  /** A directory with the `flotillad` to run. This checkout's by default. */
+  readonly bin?: string;
   /** Runs for each machine before `init` or `join`, for example to set `env` or firewall rules. */
   readonly prepare?: (machine: NetworkMachine) => unknown;
 }
@@ -138,13 +141,17 @@ export class NetworkCluster implements AsyncDisposable {
   }
 
   /** Adds a booted machine that has not joined yet. */
-  async addMachine(name: string, flags: readonly string[] = []): Promise<NetworkMachine> {
+  async addMachine(
+    name: string,
+    flags: readonly string[] = [],
+    bin?: string,
+  ): Promise<NetworkMachine> {
     const ttl = flags.some((flag) => flag.startsWith("--machine-ttl")) ? [] : ["--machine-ttl=30"];
     // Otherwise container DNS would forward to the resolver in this host's /etc/resolv.conf.
     const hasResolver = flags.some((flag) => flag.startsWith("--dns-forward"));
     const resolver = hasResolver ? [] : ["--dns-forward=127.0.0.1:5300"];
     const host = await this.network.addHost(name);
-    const machine = new NetworkMachine(this.root, host, [...ttl, ...resolver, ...flags]);
+    const machine = new NetworkMachine(this.root, host, [...ttl, ...resolver, ...flags], bin);
     this.machines.push(machine);
     await machine.boot();
     return machine;
@@ -201,13 +208,13 @@ export class NetworkCluster implements AsyncDisposable {
 export async function startNetworkCluster(
   options: NetworkClusterOptions = {},
 ): Promise<NetworkCluster> {
-  const { machines: count = 3, workers = 0, flags = [], prepare } = options;
+  const { machines: count = 3, workers = 0, flags = [], bin, prepare } = options;
   const cluster = new NetworkCluster(await TestNetwork.create());
   try {
     for (let i = 1; i <= count; i++) {
       const name = `n${i}`;
       const own = typeof flags === "function" ? flags(name) : flags;
-      const machine = await cluster.addMachine(name, own);
+      const machine = await cluster.addMachine(name, own, bin);
       await prepare?.(machine);
     }
     cluster.client = await cluster.network.addHost("client");

@@ -1,0 +1,27 @@
+import { mkdtempSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  assembleDebianRoot,
+  hasDebianApplication,
+} from "../../../../packages/container/test/debian-roots.js";
+import type { NetworkCluster } from "../network/cluster.js";
+
+export const hasServers = hasDebianApplication("postgres") && hasDebianApplication("redis");
+if (!hasServers) console.warn("skipped: needs postgresql and redis-server");
+
+/** Builds the shop's base images, localhost/postgres and localhost/redis, from Debian's packages. */
+export async function buildBases(cluster: NetworkCluster): Promise<void> {
+  await Promise.all([buildBase(cluster, "postgres"), buildBase(cluster, "redis")]);
+}
+
+async function buildBase(cluster: NetworkCluster, name: "postgres" | "redis"): Promise<void> {
+  const context = mkdtempSync(join(cluster.root, `${name}-`));
+  const config = await assembleDebianRoot(name, join(context, "root"));
+  const lines = [
+    ...["FROM scratch", "COPY root /", `ENV ${config.Env.join(" ")}`],
+    ...[`WORKDIR ${config.WorkingDir}`, `STOPSIGNAL ${config.StopSignal}`],
+    `ENTRYPOINT ${JSON.stringify(config.Entrypoint)}`,
+  ];
+  writeFileSync(join(context, "Dockerfile"), lines.join("\n"));
+  await cluster.ok("image", "build", "-t", `localhost/${name}`, context);
+}

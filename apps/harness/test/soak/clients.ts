@@ -1,0 +1,58 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import type { NetworkCluster } from "../network/cluster.js";
+
+/** A process on the client host that writes until it is stopped. */
+export interface Writer {
+  /** The writes that the cluster has acknowledged, oldest first. */
+  readonly acknowledged: readonly { id: string; sentAt: number; answer?: string }[];
+  stop(): Promise<unknown>;
+}
+
+/** Inserts one row a second through the ingress proxies of all machines. */
+export function startOrders(cluster: NetworkCluster, caFile: string): Writer {
+  const script = [process.execPath, join(import.meta.dirname, "../compose/load.mjs"), caFile];
+  const proxies = cluster.machines.map(({ ip }) => ip);
+  const command = ["env", "ORDER_INTERVAL_MS=1000", ...script, "10000", ...proxies];
+  return startWriter(cluster, command, ({ answer }) => answer.startsWith("200 committed"));
+}
+
+/** Puts up to five keys a second into the store. */
+export function startPuts(cluster: NetworkCluster): Writer {
+  return startWriter(cluster, storeCommand(cluster, "write"), () => true);
+}
+
+/** Returns the command line of store-client.mjs. */
+export function storeCommand(
+  cluster: NetworkCluster,
+  verb: "write" | "list" | "delete",
+  members = cluster.machines,
+): string[] {
+  const script = join(import.meta.dirname, "store-client.mjs");
+  const endpoints = members.map(({ addresses }) => addresses.clientUrl);
+  return [process.execPath, script, verb, JSON.stringify(cluster.machines[0].tls), ...endpoints];
+}
+
+function startWriter(
+  cluster: NetworkCluster,
+  command: readonly string[],
+  isAcknowledged: (result: { answer: string }) => boolean,
+): Writer {
+  const [program, ...args] = [...cluster.client.enter, ...command];
+  const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
+  const closed = once(child, "close");
+  const acknowledged = [];
+  createInterface(child.stdout).on("line", (line) => {
+    const result = JSON.parse(line);
+    if (isAcknowledged(result)) acknowledged.push(result);
+  });
+  return {
+    acknowledged,
+    stop() {
+      child.stdin.end();
+      return closed;
+    },
+  };
+}
