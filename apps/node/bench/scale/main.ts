@@ -7,6 +7,8 @@ import { run } from "./run.js";
 
 /** The default --machine-ttl with each store, in seconds. */
 const TTL_SECONDS = { embedded: 3, etcd: 10 };
+/** Simulated machines share the host's CPUs, so many of them cannot keep the default heartbeat rate. */
+const LARGE = { machines: 100, ttlSeconds: 60 };
 
 const LEFT_OUT = `Left out: the supervisor and unit processes, container networks, the machines' own APIs, TLS and
 per-machine authorization, store replication (one member) and network latency. Units are written to the
@@ -46,8 +48,14 @@ const modes = choices("VIEWS", "shared", VIEWS);
 const stores = choices("STORES", "embedded,etcd", TTL_SECONDS);
 
 async function measure(views: keyof typeof VIEWS, store: keyof typeof TTL_SECONDS): Promise<void> {
-  const ttlSeconds = count("TTL", TTL_SECONDS[store], 2);
+  const usualTtl = size.machines > LARGE.machines ? LARGE.ttlSeconds : TTL_SECONDS[store];
+  const ttlSeconds = count("TTL", usualTtl, 2);
   console.log(`\n${store}: ${size.machines} machines, ${size.units} units, TTL ${ttlSeconds} s`);
+  if (ttlSeconds > TTL_SECONDS[store]) {
+    console.log(
+      `  The default TTL is ${TTL_SECONDS[store]} s. A longer one tolerates longer stalls.`,
+    );
+  }
   const path = await mkdtemp(join(tmpdir(), "flotilla-scale-"));
   const limit = new AbortController();
   const late = new Error(`the run took more than LIMIT_SECONDS=${limitSeconds}`);

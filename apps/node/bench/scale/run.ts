@@ -86,7 +86,8 @@ class Trial {
     report("Idle load, of one core", load.join(", "));
     const memory = this.#usage().map(([role, used]) => `${role} ${megabytes(used.memoryBytes)}`);
     report("Resident memory", memory.join(", "));
-    await this.#timed("Recover from losing 10% of the machines", () => this.#lose());
+    await this.#timed("Lose 10% of the machines: leases expire", () => this.#lose());
+    await this.#timed("  then their units run elsewhere", () => this.#converge());
     await this.#verify();
     // A heartbeat that the recovery delayed shows only when its lease expires.
     await this.#sleep(ttlSeconds * 1_000);
@@ -112,7 +113,6 @@ class Trial {
     for (const index of indexes) this.#lost.add(machineIdOf(index));
     await Promise.all(this.#roles.machines.map((group) => ask(group, { type: "kill", indexes })));
     while (this.#dead.size < this.#lost.size) await this.#sleep(POLL_MS);
-    await this.#converge();
   }
 
   async #converge(): Promise<void> {
