@@ -12,7 +12,7 @@ import {
   type Update,
   type UpdateContext,
 } from "./context.js";
-import { knownMachines, standingOf } from "./progress.js";
+import { type KnownMachine, knownMachines, type Standing, standingOf } from "./progress.js";
 
 const ATTEMPTS_MAX = 10;
 
@@ -70,7 +70,9 @@ export function start(
   if (newer !== undefined) {
     throw conflict(`${newer.name}: ${newer.reason}`, "give --allow-downgrade to install it anyway");
   }
-  if (selected.some(({ progress }) => progress !== "excluded")) return update;
+  if (selected.some(({ progress }) => progress !== "excluded")) {
+    return { ...update, turns: keptTurns(latest, update, machines) };
+  }
   const [first] = selected;
   if (first === undefined) {
     const message = `no machine of channel ${policy.channel} is selected`;
@@ -80,6 +82,27 @@ export function start(
     ? "publish a release that fits the machines"
     : "install the archive that includes Node, and repeat flotillad init or join; see docs/updates.md";
   throw conflict(`no machine can be updated: ${first.name}: ${first.reason}`, hint);
+}
+
+/**
+ * Returns the finished turns of an earlier update to the same version. A rollback restores only the
+ * machines that have a turn, so repeating `start` must not forget them.
+ */
+function keptTurns(
+  earlier: Update | undefined,
+  { version, policy }: Update,
+  machines: readonly (KnownMachine & Standing)[],
+): Update["turns"] {
+  if (earlier?.version !== version || earlier.restore !== undefined) return {};
+  if (earlier.policy.channel !== policy.channel) return {};
+  const kept = machines.flatMap(({ id, record, progress }) => {
+    const turn = earlier.turns[id];
+    const takesPart = record === undefined || isSelected(policy, record.metadata);
+    return turn?.outcome === "done" && progress === "done" && takesPart
+      ? [[id, turn] as const]
+      : [];
+  });
+  return Object.fromEntries(kept);
 }
 
 export function pause(view: ClusterView): Update {
