@@ -168,6 +168,15 @@ it.each([
   expect([snapshot(root), host.commands]).toEqual([before, []]);
 });
 
+it("refuses users in a root without accounts", async () => {
+  const [root, host] = [scratch(), recorder()];
+  await expect(applyPlan(planOf("users: [{name: a}]"), { root, host })).rejects.toMatchObject({
+    code: "invalid",
+    message: expect.stringContaining("need /etc/passwd"),
+  });
+  expect(host.commands).toEqual([]);
+});
+
 it("resolves symbolic links inside the root", async () => {
   const [root, outside] = [scratch(), scratch()];
   symlinkSync(outside, join(root, "absolute"));

@@ -59,6 +59,9 @@ export async function applyPlan(plan: Plan, options: ApplyOptions): Promise<stri
 
 async function check(target: Target, plan: Plan, files: readonly PlannedFile[]): Promise<void> {
   const { root } = target;
+  if (plan.users.length > 0 && root.stat("/etc/passwd") === undefined) {
+    throw new Error(`users and SSH keys need /etc/passwd, and ${root.directory} has none`);
+  }
   const paths = new Set(files.map(({ path }) => root.resolve(path)));
   for (const { path, owner } of files) {
     if (root.stat(path)?.isDirectory()) throw new Error(`${path} is a directory`);
