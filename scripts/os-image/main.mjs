@@ -21,7 +21,25 @@ const OPTIONS = {
   cache: { type: "string" },
   fast: { type: "boolean" },
   out: { type: "string", default: join(ROOT, "dist") },
+  help: { type: "boolean", short: "h" },
 };
+
+const USAGE = `Usage: npm run os-image -- [options]
+
+build the OS image and its release, as root; see docs/os-image.md
+
+Options:
+  --release-version VERSION  version of the image and the release (default: Flotilla's)
+  --signing-key FILE         private key for the release; without it, only the image is written
+  --include PACKAGE          Debian package to add; repeatable
+  --kernel-option OPTION     addition to the kernel's command line; repeatable
+  --apt-source LINE          "deb URL bookworm main" (default: this machine's); repeatable
+  --archive FILE             Flotilla's archive with Node (default: built from the clone)
+  --stored-format N          newest format of stored data that the release reads (default: 1)
+  --out DIRECTORY            output directory (default: dist)
+  --cache DIRECTORY          reuse an earlier build's packages, without newer security updates
+  --fast                     compress less
+  -h, --help                 display this help`;
 
 const step = (what) => console.log(`… ${what}`);
 /** npm runs a script in the repository's root, and names the user's directory in INIT_CWD. */
@@ -89,6 +107,10 @@ async function build(options, work) {
 let work;
 try {
   const { values: options } = parseArgs({ options: OPTIONS });
+  if (options.help) {
+    console.log(USAGE);
+    process.exit(0);
+  }
   checkHost();
   process.umask(0o022);
   const out = userPath(options.out);
@@ -101,6 +123,9 @@ try {
   }
 } catch (error) {
   console.error(`cannot build the OS image: ${error.message}`);
+  if (String(error.code).startsWith("ERR_PARSE_ARGS")) {
+    console.error("  hint: npm run os-image -- --help lists the options");
+  }
   process.exitCode = 1;
 } finally {
   if (work) await rm(work, { recursive: true, force: true });

@@ -113,6 +113,12 @@ function readChanges(options: PolicyOptions): Changes {
   for (const key of ["cpu", "memory"] as const) {
     const text = options[key]?.replace(/%$/, "");
     if (text === undefined) continue;
+    if (!/^(\d+|off)$/.test(text)) {
+      throw new CliError(`--${key}: "${options[key]}" is not a whole percentage`, {
+        hint: `give a percentage of one instance's reservation or limit, such as --${key} 60`,
+        exitCode: 2,
+      });
+    }
     changes[key] = text === "off" ? undefined : bounded(`--${key}`, text, "percent");
   }
   const { interval, upWindow, downWindow } = options;

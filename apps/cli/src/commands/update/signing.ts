@@ -20,6 +20,9 @@ export async function keygen(name: string, output: Output): Promise<void> {
   const files = { privateKey: `${name}.key`, publicKey: `${name}.pub` };
   const create = (path: string, text: string, mode: number): Promise<void> =>
     writeFile(path, text, { flag: "wx", mode }).catch((cause: unknown) => {
+      if ((cause as NodeJS.ErrnoException).code === "EEXIST") {
+        throw new CliError(`cannot create ${path}: it exists`, { hint: "choose another name" });
+      }
       throw new CliError(`cannot create ${path}: ${messageOf(cause)}`, { cause });
     });
   await create(files.publicKey, publicKey.pem, 0o644);
