@@ -1,4 +1,5 @@
-import type { KeyValue } from "@flotilla/kv";
+import type { KeyValue, RequestOp } from "@flotilla/kv";
+import { waitFor } from "@flotilla/test-support";
 import { registryKeys, splitKey } from "../../src/state/keys.js";
 import { decodeRecord, encodeRecord } from "../../src/state/records.js";
 import { putOp, unitHash } from "../../src/state/registry.js";
@@ -32,12 +33,13 @@ export async function submitUnits(store: KeyValue, count: number): Promise<void>
   const unit = encodeRecord("unit", { content: CONTENT, hash: unitHash(CONTENT) });
   const desired = encodeRecord("desired", { state: "launched" });
   for (let first = 0; first < count; first += UNITS_PER_TXN) {
-    const success = [];
+    const success: RequestOp[] = [];
     for (let i = first; i < Math.min(count, first + UNITS_PER_TXN); i++) {
       const name = `app${Math.floor(i / INSTANCES)}@${i % INSTANCES}.service`;
       success.push(putOp(keys.unit(name), unit), putOp(keys.desired(name), desired));
     }
-    await store.txn({ compare: [], success });
+    // The client drops a connection to a stalled store. Repeating these puts is harmless.
+    await waitFor("the store to accept units", () => store.txn({ compare: [], success }));
   }
 }
 
