@@ -26,15 +26,6 @@ export function liveAttachments(view: NetworkView): Attachment[] {
   return found;
 }
 
-/** Returns the virtual address of an alias on a network. */
-export function serviceAddress(
-  view: NetworkView,
-  network: string,
-  alias: string,
-): string | undefined {
-  return view.records.serviceAddress.get(`${network}/${alias}`)?.value.address;
-}
-
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
 export function networkRevision(view: Pick<ClusterView, "versionOf">): string {
   const leases = view.versionOf("networkSettings", "subnet", "serviceAddress");

@@ -65,7 +65,7 @@ export function parsePutPoolSize(body: unknown): PutPoolSize {
 export function checkLimits({ min, max }: Pick<Pool, "min" | "max">): void {
   if (min <= max) return;
   throw new NodeError("bad-request", `the minimum ${min} is greater than the maximum ${max}`, {
-    hint: "give both --min and --max",
+    hint: `lower --min to ${max}, or raise --max to ${min}`,
   });
 }
 
