@@ -5,11 +5,9 @@ import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 
-export async function run(what, [tool, ...args], { optional = false, idle = false } = {}) {
+export async function run(what, [tool, ...args], { optional = false } = {}) {
   console.log(`… ${what}`);
-  const program = resolvePath(root, "node_modules/.bin", tool);
-  const [command, ...rest] = [...(idle ? ["nice", "-n", "19"] : []), program, ...args];
-  const child = spawn(command, rest, {
+  const child = spawn(resolvePath(root, "node_modules/.bin", tool), args, {
     cwd: root,
     stdio: "inherit",
     env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },

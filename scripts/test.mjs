@@ -35,11 +35,10 @@ const [tidy, declared] = await Promise.all([
   run("unused files, exports and dependencies", ["knip"], { optional: true }),
   runScript("API reports", "api-reports.mjs"),
 ]);
-// At the lowest priority and one at a time, the checks use the time in which tests wait.
+// Beside the tests, but one at a time, so that real clusters do not starve.
 const check = (what, tasks) =>
   run(what, [...tasks, ...filter, "--concurrency=1", "--output-logs=errors-only"], {
     optional: true,
-    idle: true,
   });
 const checkAll = async () =>
   [await check("lint", turbo("lint")), await check("types", ["turbo", "run", "typecheck"])].every(
