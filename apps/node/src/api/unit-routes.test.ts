@@ -25,6 +25,9 @@ it("names the .container file in a container's errors and warnings", () => {
   expect(checkContainer("[Service]\nTypo=1")).toEqual([
     expect.stringMatching(/^web@\.container:4:1: warning/),
   ]);
-  expect(() => checkContainer("Pod=web.pod")).toThrow("web@.container is not a valid unit");
+  expect(() => checkContainer("Network=container:db")).toThrow(
+    "web@.container is not a valid unit",
+  );
+  expect(() => checkContainer("Pod=web.pod")).toThrow("web@.container is a container of web.pod");
   expect(check("a.service", "Typo=1")).toEqual([expect.stringMatching(/^a\.service:3:1/)]);
 });

@@ -132,9 +132,13 @@ export function checkUnit(name: UnitName, content: string): string[] {
   const { model, warnings } = checkFile(name, content);
   const pod = model.container?.pod?.unit;
   if (pod !== undefined) {
-    throw new NodeError("bad-unit", `${name.name} is a container of ${podNameOf(pod)}`, {
-      hint: `start or deploy ${podNameOf(pod)}, with the files of its containers beside it`,
-    });
+    throw new NodeError(
+      "bad-unit",
+      `${fileOf(name, content)} is a container of ${podNameOf(pod)}`,
+      {
+        hint: `start or deploy ${podNameOf(pod)}, with the files of its containers beside it`,
+      },
+    );
   }
   if (model.pod?.containers.length === 0) {
     throw new NodeError("bad-unit", `${podNameOf(name.name)} has no containers`, {
