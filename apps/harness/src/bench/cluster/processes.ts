@@ -28,7 +28,10 @@ export function contenderPids(): number[] {
   return allPids().filter((pid) => pid > process.pid && read(pid, "cmdline") && !isSleeper(pid));
 }
 
-/** Measures CPU use and proportional set size after start-up has settled. */
+/**
+ * Measures CPU use and resident memory after start-up has settled. The proportional set size would
+ * favour Flotilla, which shares the pages of Node with this benchmark.
+ */
 export async function idleCost(): Promise<IdleCost> {
   await sleep(SETTLE_MS);
   const pids = contenderPids();
@@ -36,7 +39,7 @@ export async function idleCost(): Promise<IdleCost> {
   await sleep(IDLE_MS);
   const cpuPercent = ((cpuSeconds(pids) - before) / (IDLE_MS / 1_000)) * 100;
   const kilobytes = pids.map((pid) =>
-    Number(/^Pss:\s+(\d+)/m.exec(read(pid, "smaps_rollup"))?.[1]),
+    Number(/^Rss:\s+(\d+)/m.exec(read(pid, "smaps_rollup"))?.[1]),
   );
   return { cpuPercent, megabytes: kilobytes.reduce((sum, each) => sum + each, 0) / 1_024 };
 }
