@@ -578,8 +578,9 @@ sub launched {
   my $pid = $status == 0 ? slurp($file) : undef;
   if (!defined $pid || $pid !~ /^(\d+)/) {
     answer($process);
+    my $end = $status & 127 ? 'was killed by signal ' . ($status & 127) : 'exited with status ' . ($status >> 8);
     send_frame('executed', $process->{pid},
-      @{ $process->{failure} // ['RUNTIME', 203, "the container runtime exited with status $status"] });
+      @{ $process->{failure} // ['RUNTIME', 203, "the container runtime $end"] });
     finished($process, $status);
   } else {
     $pid = $1;

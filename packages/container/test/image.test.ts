@@ -233,7 +233,8 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
     const bind = (source: string, path: string) =>
       ({ mounts: [{ kind: "bind", source, path }] }) as const;
     for (const [options, exitCode, message] of [
-      [{ process: { path: "missing" } }, 203, /missing/],
+      [{ process: { path: "missing" } }, 203, /missing not found in the image \(PATH is /],
+      [{ process: { path: "/missing" }, init: true }, 203, /\/missing not found in the image$/],
       [{ process: { user: "missing" } }, 217, /user missing is not known/],
       [{ process: { user: "3000000" } }, 217, /3000000 is above 262143/],
       [{ process: { workingDirectory: "/etc/passwd" } }, 200, /is not a directory/],

@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import type { Bundle, ContainerState } from "../image/bundle.js";
 import { capabilitiesOf } from "../image/capabilities.js";
 import { enteringState } from "../image/enter.js";
-import { checkInterpreter } from "../image/interpreter.js";
+import { checkProgram } from "../image/interpreter.js";
 import { identityIn, limitsOf } from "../image/process.js";
 import { type ImageSandbox, populateVolumes } from "../image/start.js";
 import { StartFailure } from "../image/start-failure.js";
@@ -52,7 +52,7 @@ export async function createContainer(
     };
     const covers = (path: string): boolean =>
       wanted.some((mount) => isWithin(resolve(path), resolve(mount.path)));
-    await checkInterpreter(spec, { root, covers });
+    await checkProgram(spec, { root, covers });
     await populateVolumes({ host: host.images, container, signal }, view);
     const mounts = await engineMounts(wanted, { bundle, root, identity });
     bundle.saveState(state);

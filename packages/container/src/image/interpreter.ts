@@ -19,11 +19,11 @@ export interface UnmountedRoot {
 }
 
 /**
- * Throws {@link StartFailure} if the image lacks the program's `#!` interpreter or dynamic loader.
- * The container runtime would report a successful start, and then that the program does not exist.
- * Paths that lead into a mount are not checked.
+ * Throws {@link StartFailure} if the image lacks the program, its `#!` interpreter or its dynamic
+ * loader. For the last two, and for any program behind an init, the container runtime would report
+ * a successful start. Paths that lead into a mount are not checked.
  */
-export async function checkInterpreter(spec: ProcessSpec, image: UnmountedRoot): Promise<void> {
+export async function checkProgram(spec: ProcessSpec, image: UnmountedRoot): Promise<void> {
   const program = await findInImage(spec, image);
   const head = program === undefined ? undefined : await readHead(program);
   if (head === undefined) return;
@@ -50,18 +50,22 @@ async function lookUp(
   return { file, isMounted };
 }
 
-/** The program's path on the host. Undefined if it is missing or a mount may provide it. */
+/** The program's path on the host. Undefined if it is not executable or a mount may provide it. */
 async function findInImage(spec: ProcessSpec, image: UnmountedRoot): Promise<string | undefined> {
   const { path, environment, workingDirectory = "/" } = spec;
-  const directories = path.includes("/") ? [""] : (environment["PATH"] ?? SEARCH_PATH).split(":");
-  for (const directory of directories) {
+  const searchPath = path.includes("/") ? "" : (environment["PATH"] ?? SEARCH_PATH);
+  let exists = false;
+  for (const directory of searchPath.split(":")) {
     const candidate = resolve("/", workingDirectory, directory, path);
     const { file, isMounted } = await lookUp(candidate, image);
     if (isMounted) return undefined;
     const entry = file === undefined ? undefined : await stat(file).catch(() => undefined);
     if (entry?.isFile() && (entry.mode & 0o111) !== 0) return file;
+    exists ||= entry !== undefined;
   }
-  return undefined;
+  if (exists) return undefined;
+  const searched = searchPath === "" ? "" : ` (PATH is ${searchPath})`;
+  throw new StartFailure("EXEC", `executable file ${path} not found in the image${searched}`);
 }
 
 async function readHead(path: string): Promise<Buffer | undefined> {

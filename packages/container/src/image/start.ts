@@ -16,7 +16,7 @@ import { containerConfig, processConfig } from "./config.js";
 import { etcFiles } from "./etc-files.js";
 import type { ImageHost } from "./host.js";
 import { ID_COUNT } from "./id-ranges.js";
-import { checkInterpreter } from "./interpreter.js";
+import { checkProgram } from "./interpreter.js";
 import { lowPortsProgram } from "./low-ports.js";
 import { MountPlan } from "./mount-plan.js";
 import { createInRoot, createKernelDirectories } from "./mount-points.js";
@@ -72,7 +72,7 @@ export async function prepareContainer(
     const state = await stateOf(start, view);
     const plan = await planMounts(start, view, state);
     const workingDirectory = await createWorkingDirectory(view, plan, state.workingDirectory);
-    await checkInterpreter(spec, { root: view.root, covers: (path) => plan.covers(path) });
+    await checkProgram(spec, { root: view.root, covers: (path) => plan.covers(path) });
     const command = [spec.path, ...spec.argv.slice(1)];
     const args = container.init
       ? withInit(spec, command)
