@@ -59,7 +59,8 @@ export interface RaftGroupOptions<Command, Result> {
   readonly maxPendingBytes?: number;
   /**
    * Timeout in milliseconds, after which a proposal fails with `proposal-uncertain` and a read with
-   * `read-unavailable`. By default, 5,000 plus two election timeouts.
+   * `read-unavailable`. By default, 5,000 plus two election timeouts. A group of one member checks
+   * it once per election timeout.
    */
   readonly requestTimeoutMs?: number;
   /** Receives metrics. Pass the same object to the transport. */

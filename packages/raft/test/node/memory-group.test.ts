@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from "vitest";
 import { MessageType, RaftError } from "../../src/index.js";
 import { type Member, MemoryDisk, MemoryNetwork, type RaftGroup } from "../../src/node/index.js";
-import { leaderOf, openGroup, until, Words } from "./helpers.js";
+import { leaderOf, member, openGroup, until, Words } from "./helpers.js";
 
 type Group = RaftGroup<string, number>;
 const open: Group[] = [];
@@ -34,6 +34,28 @@ describe("a group in memory", () => {
     expect(await group.propose("one")).toBe(1);
     expect(await group.propose("two")).toBe(2);
     expect(await group.readBarrier()).toBeGreaterThanOrEqual(4);
+  });
+
+  it("ticks once per election timeout while it has no peer", async () => {
+    let tickMs = 0;
+    const clock = {
+      now: () => performance.now(),
+      setTimeout: (callback, ms) => {
+        tickMs = ms;
+        return setTimeout(callback, ms);
+      },
+      clearTimeout,
+    };
+    const transport = new MemoryNetwork().transport(1);
+    const options = { id: 1, members: [member(1)], transport, clock };
+    const group = await openGroup({ ...options, stateMachine: new Words() });
+    open.push(group);
+    await group.propose("one");
+    expect(tickMs).toBe(200);
+    await group.addLearner(member(2));
+    expect(tickMs).toBe(20);
+    await group.removeMember(2);
+    expect(tickMs).toBe(200);
   });
 
   it("replicates to three, whoever proposes, and each gets its own result", async () => {

@@ -35,7 +35,8 @@ export class MemberRuntime<Command, Result> {
   readonly reads: Reads;
   readonly waits: Waits = new Waits();
   readonly events: EventEmitter = new EventEmitter();
-  readonly #ticker: Ticker;
+  /** Null before the start and after the end. */
+  #ticker: Ticker | null = null;
   readonly #succession: Succession;
   #soft: SoftState = { lead: NONE, role: Role.Follower };
   #failure: RaftError | null = null;
@@ -94,7 +95,6 @@ export class MemberRuntime<Command, Result> {
       this.driver.schedule();
     });
     this.#succession = new Succession(id, raw);
-    this.#ticker = Ticker.of(clock, settings.tickMs);
   }
 
   get leads(): boolean {
@@ -123,7 +123,7 @@ export class MemberRuntime<Command, Result> {
     }
     this.#setPeers();
     await this.settings.transport.start(this.#handlers());
-    this.#ticker.add(this.#tick);
+    this.#tickEvery(this.settings.tickMs);
     const { voters, votersOutgoing }: ConfState = this.driver.membership.confState;
     const alone = voters.length === 1 && votersOutgoing.length === 0;
     if (alone && voters[0] === this.settings.id) this.driver.raw.campaign();
@@ -131,7 +131,7 @@ export class MemberRuntime<Command, Result> {
   }
 
   async close(): Promise<void> {
-    this.#ticker.remove(this.#tick);
+    this.#stopTicking();
     this.#failure ??= new RaftError("stopped", "the group was closed");
     this.#rejectAll(this.#failure);
     await Promise.all([this.driver.stop(), this.settings.transport[Symbol.asyncDispose]()]);
@@ -209,6 +209,7 @@ export class MemberRuntime<Command, Result> {
       },
       membersChanged: () => {
         this.#setPeers();
+        this.#setPace();
         this.#checkWaits();
         this.events.emit("members", this.driver.membership.list());
       },
@@ -264,6 +265,30 @@ export class MemberRuntime<Command, Result> {
     this.driver.schedule();
   };
 
+  /**
+   * A leader without peers sends no heartbeats and holds no elections. Its ticks only enforce request
+   * timeouts, so it ticks once per election timeout, which saves most of an idle member's CPU time.
+   */
+  #setPace(): void {
+    if (this.#ticker === null) return;
+    const { tickMs, electionTicks } = this.settings;
+    const isAlone = this.leads && this.driver.membership.list().length === 1;
+    this.#tickEvery(isAlone ? tickMs * electionTicks : tickMs);
+  }
+
+  #tickEvery(ms: number): void {
+    const ticker = Ticker.of(this.settings.clock, ms);
+    if (ticker === this.#ticker) return;
+    this.#stopTicking();
+    this.#ticker = ticker;
+    ticker.add(this.#tick);
+  }
+
+  #stopTicking(): void {
+    this.#ticker?.remove(this.#tick);
+    this.#ticker = null;
+  }
+
   #checkWaits(): void {
     this.waits.check(this.settings.clock.now());
   }
@@ -271,6 +296,7 @@ export class MemberRuntime<Command, Result> {
   #setSoft(state: SoftState): void {
     const before = this.#soft;
     this.#soft = state;
+    this.#setPace();
     if (state.lead === before.lead) return;
     if (state.lead !== NONE) this.settings.metrics?.count("leader_changes", 1);
     this.reads.restart();
@@ -308,7 +334,7 @@ export class MemberRuntime<Command, Result> {
             cause: error,
           },
         );
-    this.#ticker.remove(this.#tick);
+    this.#stopTicking();
     this.#rejectAll(this.#failure);
     this.#opened?.reject(this.#failure);
     // Its peers must see it gone, rather than wait for one that will not answer.
