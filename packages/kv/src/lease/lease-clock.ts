@@ -1,4 +1,4 @@
-/** Between two looks at the clock more than this counts as a stall, milliseconds: five checks of the lessor. */
+/** Between two looks at the clock more than this counts as a stall, milliseconds: two checks of the lessor. */
 const STEP_MAX_MS = 500;
 
 /**

@@ -44,6 +44,8 @@ export class Lessor {
   renewals = 0;
   /** Leases whose time had run out, ended by this member. */
   expirations = 0;
+  /** Called on the leader after a lease was granted. */
+  onGranted: ((ttlSeconds: number) => void) | undefined;
   readonly #store: LeaseSource;
   readonly #now: () => number;
   readonly #retryMs: number;
@@ -190,8 +192,10 @@ export class Lessor {
       return;
     }
     if (!this.#leading) return;
-    if (change.type === "granted") this.#clock(change.id, change.ttl, 0);
-    else if (change.type === "revoked") this.#forget(change.id);
+    if (change.type === "granted") {
+      this.#clock(change.id, change.ttl, 0);
+      this.onGranted?.(change.ttl);
+    } else if (change.type === "revoked") this.#forget(change.id);
     else this.#restart();
   }
 

@@ -1,8 +1,8 @@
 import type { Backend } from "../../server/backend.js";
 import type { Routine } from "./routine.js";
 
-/** Between two looks at the leases at most, in milliseconds; the clock of leases wants to be looked at. */
-const CHECK_MS = 100;
+/** The longest pause between two checks, in milliseconds. The lease clock takes twice this for a stall. */
+const CHECK_MS = 250;
 /** A lease that could not be revoked yet does not make this a busy loop. */
 const CHECK_MS_MIN = 5;
 
@@ -13,10 +13,15 @@ const CHECK_MS_MIN = 5;
 export class Expiry implements Routine {
   readonly #backend: Backend;
   #term = 0;
+  /** By `performance.now()`. */
+  #nextCheckAt = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(backend: Backend) {
     this.#backend = backend;
+    backend.lessor.onGranted = (ttlSeconds) => {
+      if (performance.now() + ttlSeconds * 1_000 < this.#nextCheckAt) this.#schedule();
+    };
   }
 
   /** Leadership changed: call it with each change. */
@@ -36,6 +41,8 @@ export class Expiry implements Routine {
   /** As soon as a lease may have run out, so that those of milliseconds end on time. */
   #schedule(): void {
     const ms = Math.max(CHECK_MS_MIN, Math.min(CHECK_MS, this.#backend.lessor.nextCheckMs));
+    this.#nextCheckAt = performance.now() + ms;
+    clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
       this.#check();
       this.#schedule();
