@@ -149,6 +149,8 @@ describe.skipIf(!canRunImages || !hasTools)("App Container images", () => {
     expect((await cluster.other().api.trust.info()).keys).toMatchObject([
       { prefix: "localhost", type: "openpgp", fingerprint: fingerprint.toLowerCase() },
     ]);
+    const keyId = fingerprint.slice(-16).toLowerCase();
+    expect((await succeeds("trust", "ls")).stdout).toContain(keyId);
   });
 
   it("discovers and runs an ACI that actool built and gpg signed, with its isolators", async () => {

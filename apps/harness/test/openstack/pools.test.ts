@@ -171,7 +171,7 @@ describe("two tenants with a pool of the same name", () => {
     expect(cloud.standIn.requests.filter((line) => CREATE.test(line))).toHaveLength(1);
   });
 
-  it("are told of a quota, a rate limit and a server in ERROR, and then recover", async () => {
+  it("report a quota, a rate limit and a server in ERROR, and then recover", async () => {
     const { compute } = cloud.standIn;
     compute.quota = 2;
     await blue.manager.ok("pool", "scale", "web", "3");

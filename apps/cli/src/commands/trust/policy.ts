@@ -8,7 +8,9 @@ import { readKeyFile } from "./key-file.js";
 
 const UNITS_SHOWN = 20;
 
-const short = ({ fingerprint }: TrustedKey): string => fingerprint.slice(0, 16);
+/** An OpenPGP key is shown by its key ID, as in gpg's output and in signature errors. */
+const short = ({ type, fingerprint }: TrustedKey): string =>
+  type === "openpgp" ? fingerprint.slice(-16) : fingerprint.slice(0, 16);
 
 /** `flotilla trust add`. */
 export async function addKey(context: Context, prefix: string, file: string): Promise<void> {
