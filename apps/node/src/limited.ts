@@ -4,7 +4,32 @@
  */
 export function limited(signal: AbortSignal, ms: number): AbortSignal {
   const limit = new AbortController();
-  const expired = new DOMException("The operation was aborted due to timeout", "TimeoutError");
-  setTimeout(() => limit.abort(expired), ms).unref();
+  setTimeout(() => limit.abort(timeoutError()), ms).unref();
   return AbortSignal.any([signal, limit.signal]);
+}
+
+/**
+ * Runs `work` with a signal like that of {@link limited}, and releases the signal afterwards. Use it for
+ * recurring calls: it leaves no timer that wakes the process, and nothing attached to `signal`.
+ */
+export async function withLimit<T>(
+  signal: AbortSignal,
+  ms: number,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  signal.throwIfAborted();
+  const limit = new AbortController();
+  const timer = setTimeout(() => limit.abort(timeoutError()), ms).unref();
+  const abort = (): void => limit.abort(signal.reason);
+  signal.addEventListener("abort", abort);
+  try {
+    return await work(limit.signal);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener("abort", abort);
+  }
+}
+
+function timeoutError(): DOMException {
+  return new DOMException("The operation was aborted due to timeout", "TimeoutError");
 }

@@ -1,4 +1,4 @@
-import { setTimeout } from "node:timers/promises";
+import { setTimeout as delay } from "node:timers/promises";
 import type { Logger } from "pino";
 import { messageOf } from "./errors.js";
 
@@ -19,6 +19,8 @@ export interface PassLoopOptions {
 const PAUSE_FACTOR = 4;
 const PAUSE_MS_MIN = 4;
 const PAUSE_MS_MAX = 200;
+/** A timer may fire this early by `performance.now()`. */
+const EARLY_MS = 2;
 
 /**
  * Runs a pass whenever it is woken, and every so often. One pass at a time: whatever wakes it
@@ -26,7 +28,7 @@ const PAUSE_MS_MAX = 200;
  */
 export class PassLoop implements AsyncDisposable {
   readonly #options: PassLoopOptions;
-  readonly #timer: NodeJS.Timeout;
+  #timer: NodeJS.Timeout | undefined;
   #running: Promise<void> | undefined;
   #again = false;
   #stopped = false;
@@ -34,7 +36,7 @@ export class PassLoop implements AsyncDisposable {
 
   constructor(options: PassLoopOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => this.wake(), options.intervalMs);
+    this.#schedule();
   }
 
   wake(): void {
@@ -50,14 +52,27 @@ export class PassLoop implements AsyncDisposable {
   /** No pass runs any more once this resolves. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopped = true;
-    clearInterval(this.#timer);
+    clearTimeout(this.#timer);
     await this.#running;
+  }
+
+  /** Loops wake at multiples of their interval, so an idle process wakes once for all of them. */
+  #schedule(): void {
+    const { intervalMs } = this.#options;
+    const sinceMs = (performance.now() + EARLY_MS) % intervalMs;
+    this.#timer = setTimeout(
+      () => {
+        this.#schedule();
+        this.wake();
+      },
+      Math.round(intervalMs - sinceMs + EARLY_MS),
+    );
   }
 
   async #work(): Promise<void> {
     while (this.#again && !this.#stopped) {
       const pauseMs = this.#pausedUntil - performance.now();
-      if (pauseMs >= PAUSE_MS_MIN) await setTimeout(pauseMs);
+      if (pauseMs >= PAUSE_MS_MIN) await delay(pauseMs);
       if (this.#stopped) return;
       this.#again = false;
       try {

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
-import { register } from "@flotilla/discovery";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { publishMachineName } from "../../src/agent/machine-name.js";
 import { MachinePresence } from "../../src/agent/machine-presence.js";
 import { type MachineUnits, startMachineUnits } from "../../src/agent/machine-units.js";
 import { closeAll } from "../../src/closers.js";
@@ -101,13 +101,11 @@ export async function startMachine(
   const directory = { machineId, commands: path } as DataDirectory;
   const parts = { ...replica, config, directory, store, keys, presence, log };
   const units = await startMachineUnits({ ...parts, startHost: startIdleHost });
-  const named = await register(store, {
-    service: `${name}.machines`,
-    id: machineId,
-    host: "127.0.0.1",
+  const named = await publishMachineName({
+    ...parts,
+    config: { ...config, name },
+    machineId,
     port: 1,
-    domain: config.domain,
-    ttlSeconds,
   });
   return {
     id: machineId,

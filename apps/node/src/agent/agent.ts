@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
 import { PassLoop } from "../pass-loop.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
-import { jobOf } from "../state/cluster-state.js";
+import { runnableModel } from "../state/cluster-state.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import {
   awaitedElsewhere,
@@ -14,7 +14,14 @@ import {
   withStarters,
 } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
-import { hashOfLaunch, isBatch, launchOf, servedBy, triggeredBy } from "../state/launch.js";
+import {
+  hashOfLaunch,
+  isBatch,
+  isFinished,
+  launchOf,
+  servedBy,
+  triggeredBy,
+} from "../state/launch.js";
 import { isLeftOver } from "../state/pods.js";
 import { unitHash } from "../state/registry.js";
 import { unmetConditions } from "../state/start-conditions.js";
@@ -389,14 +396,16 @@ export class Agent implements AsyncDisposable {
     const globals = new Set(planner.globalUnits(machineId));
     const targets = new Map<string, UnitTarget>();
     for (const name of new Set([...view.scheduledOn(machineId), ...globals])) {
-      const job = jobOf(name, view, models);
+      const model = runnableModel(name, view, models);
       const file = fileOn(view, name, machineId);
-      if (job === undefined || job.desired === "inactive" || file === undefined) continue;
+      const desired = view.desired.get(name)?.value.state ?? "inactive";
+      if (model === undefined || desired === "inactive" || file === undefined) continue;
       if (unreadableOfUnit(view, name) !== undefined || isLeftOver(file.content, view)) continue;
-      if (job.fleet.global && !globals.has(name)) continue;
+      if (model.fleet.global && !globals.has(name)) continue;
       const { hash, content } = file;
       const launch = launchOf(view, name, hash);
-      targets.set(name, { hash, content, launch, finished: job.finished ?? false });
+      const finished = isBatch(model) && isFinished(view, name);
+      targets.set(name, { hash, content, launch, finished });
     }
     for (const [name, { loaded }] of this.#workers) {
       const content = targets.has(name) ? undefined : this.#options.supervisor.content(name);

@@ -1,7 +1,7 @@
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { messageOf, NodeError } from "../errors.js";
-import { limited } from "../limited.js";
+import { limited, withLimit } from "../limited.js";
 import { sleep } from "../sleep.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { decodeRecord, encodeRecord, type MachineRecord } from "../state/records.js";
@@ -183,14 +183,16 @@ export class MachinePresence {
           await this.#register(signal, "again");
           continue;
         }
-        const attempt = limited(signal, ttlSeconds * 1_000);
-        await this.#options.follows?.(attempt);
-        // The lease runs from when the store took the heartbeat, which may be just after this.
-        const sent = performance.now();
-        await store.leaseKeepAlive(lease, { signal: attempt });
-        this.#contact(sent);
+        await withLimit(signal, ttlSeconds * 1_000, async (attempt) => {
+          await this.#options.follows?.(attempt);
+          // The lease runs from when the store took the heartbeat, which may be just after this.
+          const sent = performance.now();
+          await store.leaseKeepAlive(lease, { signal: attempt });
+          this.#contact(sent);
+        });
+        if (this.#record === this.#told) continue;
         // Not waited for: the next heartbeat must be in time.
-        this.#telling ??= this.#tell(attempt)
+        this.#telling ??= this.#tell(limited(signal, ttlSeconds * 1_000))
           .catch((error: unknown) =>
             log.debug({ reason: messageOf(error) }, "cannot update the machine record; retrying"),
           )

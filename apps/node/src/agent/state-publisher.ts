@@ -3,7 +3,7 @@ import type { Compare, KeyValue } from "@flotilla/kv";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
-import { limited } from "../limited.js";
+import { withLimit } from "../limited.js";
 import { sleep } from "../sleep.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { type GuardedWrite, guardedLimits, nested, outcomes } from "../state/guarded-writes.js";
@@ -188,9 +188,8 @@ export class StatePublisher implements AsyncDisposable {
     if (told.length === 0) return [];
     // Not known to be here from when that is asked for: the answer may be lost.
     for (const { name, record } of told) if (record === undefined) this.#published.delete(name);
-    const result = await store.txn(
-      { compare: [], success: nested(told) },
-      { signal: limited(signal, 5_000) },
+    const result = await withLimit(signal, 5_000, (attempt) =>
+      store.txn({ compare: [], success: nested(told) }, { signal: attempt }),
     );
     const written = outcomes(told.length, result);
     let claimed = false;

@@ -1,9 +1,10 @@
 import { hostname } from "node:os";
 import type { Health } from "@flotilla/client";
-import { instanceLabel, register, startDnsServer } from "@flotilla/discovery";
+import { startDnsServer } from "@flotilla/discovery";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { formatAddress, parseAddress } from "../address.js";
+import { publishMachineName } from "../agent/machine-name.js";
 import { MachinePresence } from "../agent/machine-presence.js";
 import { machineRecord } from "../agent/machine-record.js";
 import { startMachineUnits } from "../agent/machine-units.js";
@@ -207,16 +208,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   if (engine) joined.push({ what: "engine", close: () => engine.resign(), farewell: true });
   joined.push(...units.closers);
   // Not before: what an earlier flotillad left running waits a short time to be adopted.
-  const named = await register(keyValue, {
-    // Machines may share a name, and then both answer to it.
-    service: `${instanceLabel(config.name)}.machines`,
-    id: machineId,
-    targetStrip: 1,
-    host: config["public-ip"],
-    port: api.address.port,
-    domain: config.domain,
-    ttlSeconds: config["machine-ttl"],
-  });
+  const named = await publishMachineName({ ...known, presence, port: api.address.port });
   closers.push({ what: "DNS record", close: () => named.deregister(), farewell: true });
   const node = new RunningNode({
     ...known,

@@ -41,13 +41,25 @@ export function machineOf(record: MachineRecord): Machine {
   return { id, metadata, availability, ...(capacity === undefined ? {} : { capacity }) };
 }
 
-/** The unit as the scheduler wants it; undefined for what cannot run anywhere. */
-export function jobOf(name: string, view: ClusterView, models: UnitModels): UnitJob | undefined {
+/** Returns the model of a unit that a machine can run. It is much cheaper than {@link jobOf}. */
+export function runnableModel(
+  name: string,
+  view: ClusterView,
+  models: UnitModels,
+): UnitModel | undefined {
   const unit = view.units.get(name)?.value;
   // Somebody else's key, or one of a newer version, must not stop the engine.
   if (unit === undefined || !isValidUnitName(name) || parseUnitName(name).isTemplate) {
     return undefined;
   }
+  const { model } = models.get(name, unit);
+  return model === undefined || isClusterTimer(model) ? undefined : model;
+}
+
+/** The unit as the scheduler wants it; undefined for what cannot run anywhere. */
+export function jobOf(name: string, view: ClusterView, models: UnitModels): UnitJob | undefined {
+  const unit = view.units.get(name)?.value;
+  if (unit === undefined || runnableModel(name, view, models) === undefined) return undefined;
   const desired = view.desired.get(name)?.value.state ?? "inactive";
   const parsed = models.get(name, unit);
   const job = jobFrom(name, desired, parsed, view);

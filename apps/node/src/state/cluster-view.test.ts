@@ -107,3 +107,18 @@ it("reports the machines that a change concerns", async () => {
   expect(await after(launch("g.service"))).toBe("m1,m2,m3");
   expect(await after(store.delete(keys.unit("g.service")))).toBe("m1,m2,m3");
 });
+
+it("keeps one copy of a unit file that instances share", async () => {
+  const { store, view } = await startView();
+  const files = { "a@1.service": "same", "a@2.service": "same", "a@3.service": "other" };
+  for (const [name, content] of Object.entries(files)) {
+    const { revision } = await store.put(
+      keys.unit(name),
+      encodeRecord("unit", { content, hash: "" }),
+    );
+    await view.reaches(revision);
+  }
+  const [first, second, third] = Object.keys(files).map((name) => view.units.get(name)?.value);
+  expect(second).toBe(first);
+  expect([first?.content, third?.content]).toEqual(["same", "other"]);
+});

@@ -2,7 +2,8 @@ import type { KeyValue, KeyValuePair } from "@flotilla/kv";
 import { sleep } from "../sleep.js";
 import { ConcernedMachines } from "./concerned-machines.js";
 import { type RegistryKeys, splitKey } from "./keys.js";
-import { decodeRecord, RECORD_KINDS, type Records } from "./records.js";
+import { RecordDecoder } from "./record-decoder.js";
+import { RECORD_KINDS, type Records, textOf } from "./records.js";
 import { ViewChanges } from "./view-changes.js";
 
 /** A record with the revisions that guard writes based on it. */
@@ -77,6 +78,7 @@ export class ClusterView implements AsyncDisposable {
   /** Machine ID → the names of the units that are scheduled to it. */
   readonly #scheduledOn = new Map<string, Set<string>>();
   readonly #changeCounts = new Map<keyof Records, number>();
+  readonly #decoder = new RecordDecoder();
   #listings = 0;
   #asking: Promise<void> | undefined;
 
@@ -285,7 +287,7 @@ export class ClusterView implements AsyncDisposable {
     for (const follower of this.#followers) follower.changed(folder, name);
     this.#changeCounts.set(kind, (this.#changeCounts.get(kind) ?? 0) + 1);
     concerned.note(this, kind, name, machine);
-    const record = versioned(kv && decodeRecord(kind, kv.value));
+    const record = versioned(kv && this.#decoder.decode(kind, kv.value));
     const id = rest.join("/");
     if (kv !== undefined && record === undefined) this.unreadable.add(`${folder}/${id}`);
     else this.unreadable.delete(`${folder}/${id}`);
@@ -326,7 +328,7 @@ export class ClusterView implements AsyncDisposable {
   }
 
   #split(key: Uint8Array): readonly string[] {
-    return splitKey(this.#options.keys, Buffer.from(key).toString("utf8"));
+    return splitKey(this.#options.keys, textOf(key));
   }
 
   #tell(concerned = ConcernedMachines.all()): void {

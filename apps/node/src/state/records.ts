@@ -70,13 +70,18 @@ export function encodeRecord<K extends keyof Records>(kind: K, record: Records[K
   return JSON.stringify({ ...record, metadata: withFacts(record as MachineRecord) });
 }
 
+/** Decodes UTF-8 without copying the bytes first. */
+export function textOf(bytes: Uint8Array): string {
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("utf8");
+}
+
 /** Returns undefined if the value is damaged or has a newer format. Unknown fields are kept. */
 export function decodeRecord<K extends keyof Records>(
   kind: K,
   value: Uint8Array,
 ): Records[K] | undefined {
   try {
-    const json = JSON.parse(Buffer.from(value).toString("utf8")) as { format?: number };
+    const json = JSON.parse(textOf(value)) as { format?: number };
     if ((json.format ?? 1) > RECORD_FORMAT) return undefined;
     const parsed = v.safeParse(RECORD_KINDS[kind].schema, json);
     if (!parsed.success) return undefined;

@@ -42,6 +42,7 @@ export function openExternalStore(
     configured: endpoints,
     file: join(directory.path, "store-endpoints.json"),
     isWorker,
+    ttlSeconds: config["machine-ttl"],
     connect: (urls) => connect({ ...settings, endpoints: urls }),
     onLockedOut: (cause) => {
       const hint =

@@ -8,8 +8,10 @@ import * as v from "valibot";
 import { messageOf } from "../errors.js";
 import { sleep } from "../sleep.js";
 
-/** Time between two requests for the member list, in milliseconds. */
-const INTERVAL_MS = 2_000;
+/** The shortest time between two requests for the member list, in milliseconds. */
+const INTERVAL_MS_MIN = 2_000;
+/** Large clusters have a long machine TTL, which makes the requests rarer. */
+const REQUESTS_PER_TTL = 5;
 
 const SavedSchema = v.object({
   /** The endpoints of `--store`. The file is ignored once they change. */
@@ -24,6 +26,8 @@ export interface MemberFollowerOptions {
   readonly file: string;
   /** The store is known to consist of flotillad managers, whose learners serve clients too. */
   readonly isWorker: boolean;
+  /** `--machine-ttl`. */
+  readonly ttlSeconds: number;
   readonly connect: (endpoints: readonly string[]) => KeyValueClient;
   /** Called if the store has locked this machine out. */
   readonly onLockedOut: (error: KvError) => void;
@@ -62,8 +66,9 @@ export class MemberFollower {
 
   async #run(): Promise<void> {
     const { signal } = this.#abort;
-    const { isWorker, onLockedOut, log } = this.#options;
-    for (let denials = 0; !signal.aborted; await sleep(INTERVAL_MS, signal)) {
+    const { isWorker, onLockedOut, ttlSeconds, log } = this.#options;
+    const intervalMs = Math.max(INTERVAL_MS_MIN, (ttlSeconds * 1_000) / REQUESTS_PER_TTL);
+    for (let denials = 0; !signal.aborted; await sleep(intervalMs, signal)) {
       try {
         await this.#update(signal);
         denials = 0;
