@@ -1,5 +1,6 @@
 import type { KeyValue, RequestOp } from "@flotilla/kv";
 import { waitFor } from "@flotilla/test-support";
+import { sleep } from "../../src/sleep.js";
 import { registryKeys, splitKey } from "../../src/state/keys.js";
 import { decodeRecord, encodeRecord } from "../../src/state/records.js";
 import { putOp, unitHash } from "../../src/state/registry.js";
@@ -8,6 +9,7 @@ const keys = registryKeys("/flotilla/");
 
 /** Two puts per unit fit etcd's default --max-txn-ops. */
 const UNITS_PER_TXN = 50;
+const POLL_MS = 500;
 /** The instances of one service. */
 const INSTANCES = 100;
 
@@ -43,15 +45,24 @@ export async function submitUnits(store: KeyValue, count: number): Promise<void>
   }
 }
 
-/** Reports each machine whose record is deleted, until the signal aborts. */
+/**
+ * Reports each machine whose record is deleted, until the signal aborts. It polls, because compaction
+ * can overtake a quiet watch. A machine that has registered again has a new create revision.
+ */
 export async function watchDeaths(
   store: KeyValue,
   signal: AbortSignal,
   onDeath: (id: string) => void,
 ): Promise<void> {
-  const options = { prefix: true, startRevision: 1, signal };
-  for await (const { events } of store.watch(keys.machine(""), options)) {
-    for (const { type, kv } of events) if (type === "delete") onDeath(partsOf(kv.key)[1]!);
+  let known = new Map<string, number>();
+  while (!signal.aborted) {
+    const { kvs } = await waitFor("the store to list machines", () =>
+      store.range(keys.machine(""), { prefix: true, keysOnly: true }),
+    );
+    const alive = new Map(kvs.map(({ key, createRevision }) => [partsOf(key)[1]!, createRevision]));
+    for (const [id, created] of known) if (alive.get(id) !== created) onDeath(id);
+    known = alive;
+    await sleep(POLL_MS, signal);
   }
 }
 

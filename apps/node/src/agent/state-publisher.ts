@@ -121,9 +121,12 @@ export class StatePublisher implements AsyncDisposable {
   /** Corrects this machine's states if the store has others, as it does after a restore. */
   reconcile(states: ClusterView["states"]): void {
     if (this.#abort.signal.aborted) return;
-    for (const name of new Set([...this.#published.keys(), ...states.keys()])) {
+    const { machineId } = this.#options;
+    const names = new Set(this.#published.keys());
+    for (const [name, byMachine] of states) if (byMachine.has(machineId)) names.add(name);
+    for (const name of names) {
       const published = this.#published.get(name);
-      const stored = states.get(name)?.get(this.#options.machineId)?.value;
+      const stored = states.get(name)?.get(machineId)?.value;
       if (isDeepStrictEqual(published && JSON.parse(published), stored)) continue;
       this.#stale.add(name);
       this.changed(name);

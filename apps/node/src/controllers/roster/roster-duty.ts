@@ -47,6 +47,8 @@ interface RosterDutyOptions {
 /** Remembers machines beyond their lease, so that a dead one stays listed as down. */
 export class RosterDuty implements LeaderDuty {
   readonly #options: RosterDutyOptions;
+  /** The view's version when there was last nothing to do. */
+  #settledAt: number | undefined;
 
   constructor(options: RosterDutyOptions) {
     this.#options = options;
@@ -54,8 +56,13 @@ export class RosterDuty implements LeaderDuty {
 
   async run(leadership: number): Promise<number | undefined> {
     const { store, keys, view } = this.#options;
+    const version = view.versionOf("machine", "roster", "member");
+    if (version === this.#settledAt) return undefined;
     const changes = rosterChanges(view, Date.now()).slice(0, CHANGES_MAX);
-    if (changes.length === 0) return undefined;
+    if (changes.length === 0) {
+      this.#settledAt = version;
+      return undefined;
+    }
     const compare = [sameCreation(keys.engine, leadership)];
     const success: RequestOp[] = [];
     for (const [id, record] of changes) {
