@@ -24,3 +24,8 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
     },
   });
 }
+
+/** Patterns for `exclude`: files that only `npm run test:full` runs, to keep `npm test` short. */
+export function fullOnly(...patterns: string[]): string[] {
+  return process.env["FULL"] ? [] : patterns;
+}

@@ -40,10 +40,19 @@ const check = (what, tasks) =>
   run(what, [...tasks, ...filter, "--concurrency=1", "--output-logs=errors-only"], {
     optional: true,
   });
+// One program for all packages: checked one by one, each checks the sources of its siblings again.
+const checkWhole = (project) =>
+  run(`types of ${project}`, ["tsc", "-p", project], { optional: true });
 const checkAll = async () =>
-  [await check("lint", turbo("lint")), await check("types", ["turbo", "run", "typecheck"])].every(
-    Boolean,
-  );
+  [
+    await check("lint", turbo("lint")),
+    ...(isWhole
+      ? [
+          await checkWhole("tsconfig.check.json"),
+          await checkWhole("apps/dashboard/tsconfig.check.json"),
+        ]
+      : [await check("types", ["turbo", "run", "typecheck"])]),
+  ].every(Boolean);
 const [checked, clusters, others] = await Promise.all([
   checkAll(),
   isWhole ? test("tests of clusters", `--filter=${CLUSTERS}`) : true,

@@ -1,4 +1,4 @@
-import { tests } from "../../vitest.base.js";
+import { fullOnly, tests } from "../../vitest.base.js";
 
 const limit = 180_000 * Math.max(1, Number(process.env["PATIENCE"]) || 1);
 
@@ -6,8 +6,9 @@ const limit = 180_000 * Math.max(1, Number(process.env["PATIENCE"]) || 1);
 export default tests({
   testTimeout: limit,
   hookTimeout: limit,
-  // `npm run fleet` runs these, too.
   exclude: [
+    ...fullOnly("test/etcdctl-comparison.test.ts", "test/join.test.ts"),
+    ...(process.env["FLEET"] ? [] : fullOnly("test/fleet/kinds.test.ts")),
     ...(process.env["FLEET"] ? [] : ["test/fleet/{actions,machines,scheduling}.test.ts"]),
     ...(process.env["MEMBERSHIP"] ? [] : ["test/membership/recovery.test.ts"]),
     ...(process.env["OPENSTACK"] ? [] : ["test/openstack/**"]),

@@ -1,3 +1,9 @@
-import { tests } from "../../vitest.base.js";
+import { fullOnly, tests } from "../../vitest.base.js";
 
-export default tests();
+export default tests({
+  exclude: fullOnly(
+    "test/bad-input/floods.test.ts",
+    "test/etcd3-complaints/**",
+    "test/v2/etcd.differential.test.ts",
+  ),
+});

@@ -11,9 +11,7 @@ import { ETCDCTL, has } from "./support.js";
 
 const setting = SETTINGS.find(({ name }) => name === "one member, TLS and auth");
 if (setting === undefined) throw new Error("there is no such setting");
-const cases = ETCDCTL_CASES.filter(
-  ({ when, long }) => long !== true && (when?.(setting) ?? true),
-).filter((_, i) => process.env["FULL"] || i % 3 === 0);
+const cases = ETCDCTL_CASES.filter(({ when, long }) => long !== true && (when?.(setting) ?? true));
 
 /** The short form of `npm run etcdctl -w @flotilla/harness`, which tries every setting. */
 describe.skipIf(!has(ETCDCTL) || !has(DEBIAN_ETCD) || !has("/usr/bin/openssl"))(
