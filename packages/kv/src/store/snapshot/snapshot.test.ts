@@ -44,6 +44,20 @@ describe("snapshot", () => {
     expect([copy.appliedIndex, copy.appliedTerm]).toEqual([5, 2]);
   });
 
+  it("splits the history of one key into small frames", async () => {
+    const kv = new DrivenStore();
+    for (let i = 0; i < 2_000; i++) kv.put("hot", String(i).padEnd(1_000));
+    kv.put("next", "v".repeat(200_000));
+    const chunks = [];
+    for await (const chunk of kv.store.snapshot()) chunks.push(Buffer.from(chunk));
+    expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(300_000);
+    const copy = new MvccStore();
+    await copy.restore(cut(Buffer.concat(chunks), 65_536), at);
+    expect(await copy.hash(0)).toEqual(await kv.store.hash(0));
+    const [early] = copy.range({ key: Buffer.from("hot"), revision: 102 }).kvs;
+    expect(Buffer.from(early.value).toString().trim()).toBe("100");
+  });
+
   it("that is refused, or that breaks off, leaves the old state be", async () => {
     const whole = await read(filled().store.snapshot());
     const kv = new DrivenStore();

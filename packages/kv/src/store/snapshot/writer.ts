@@ -97,12 +97,28 @@ export function* versionFrames(
 ): Generator<VersionFrame | Ahead, void, undefined> {
   let from: string | undefined = "";
   while (from !== undefined) {
-    const { rows, bytes, next } = collectChunk(keyspace, moment, from);
-    const ahead = keyspace.table.ahead(rows);
-    if (ahead !== undefined) yield ahead;
-    yield { rows, frame: versionsFrame(keyspace, rows, bytes) };
-    from = next;
+    const chunk = collectChunk(keyspace, moment, from);
+    for (const { rows, bytes } of splitChunk(keyspace, chunk)) {
+      const ahead = keyspace.table.ahead(rows);
+      if (ahead !== undefined) yield ahead;
+      yield { rows, frame: versionsFrame(keyspace, rows, bytes) };
+    }
+    from = chunk.next;
   }
+}
+
+/** A chunk holds whole keys, and one key's history can have any size. It continues in the next frame. */
+function* splitChunk({ table }: Keyspace, chunk: Chunk): Generator<Omit<Chunk, "next">> {
+  const { rows } = chunk;
+  let [first, left] = [0, chunk.bytes];
+  while (left > 2 * FRAME_TARGET_BYTES) {
+    let [end, bytes] = [first, 0];
+    while (bytes < FRAME_TARGET_BYTES) bytes += versionSize(table.length(rows[end++]!));
+    if (end === rows.length) break;
+    yield { rows: rows.slice(first, end), bytes };
+    [first, left] = [end, left - bytes];
+  }
+  yield { rows: first === 0 ? rows : rows.slice(first), bytes: left };
 }
 
 /** The versions of a key that the moment keeps, oldest first. */
