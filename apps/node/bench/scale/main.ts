@@ -14,8 +14,8 @@ const LEFT_OUT = `Left out: the supervisor and unit processes, container network
 per-machine authorization, store replication (one member) and network latency. Units are written to the
 store directly. "manager" is one real flotillad with all controllers and, if embedded, the store.`;
 const VIEWS = {
-  own: "Each machine has its own connection, leases, watch and view, as a real one does.",
-  shared: `Each machine has its own connection and leases, but the machines of a process share one watch and view.
+  own: "Each machine has its own connection, lease, watch and view, as a real one does.",
+  shared: `Each machine has its own connection and lease, but the machines of a process share one watch and view.
 This leaves out the store's fan-out to every machine, and each machine's listing, decoding and memory.`,
 };
 
