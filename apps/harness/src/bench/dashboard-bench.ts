@@ -12,6 +12,16 @@ const UNITS = Number(process.env["UNITS"] ?? 5_000);
 const ROUNDS = 5;
 const FLOOD_SAMPLES = 6;
 
+/** Resolves to the time since navigation. The page's content security policy rules out `waitForFunction`. */
+const UNTIL_SHOWN = `new Promise((resolve, reject) => {
+  const check = () => {
+    if (document.body?.textContent.includes("${UNITS}/${UNITS} running")) resolve(performance.now());
+    else if (performance.now() > 30000) reject(new Error("the overview did not show all units"));
+    else requestAnimationFrame(check);
+  };
+  check();
+})`;
+
 /** Targets are real units that the scheduler places and agents start, but they need no process. */
 async function startUnits({ api }: Member): Promise<void> {
   let next = 0;
@@ -36,10 +46,7 @@ async function measureLoad(browser: Browser, url: string): Promise<void> {
     await using context = await browser.newContext();
     const page = await context.newPage();
     await page.goto(url, { waitUntil: "commit" });
-    const shown = await page.waitForFunction(
-      `document.body?.textContent.includes("${UNITS}/${UNITS} running") && performance.now()`,
-    );
-    times.push(Number(await shown.jsonValue()));
+    times.push(await page.evaluate<number>(UNTIL_SHOWN));
     bytes = await page.evaluate<number>(`performance.getEntries()
       .filter(({ name }) => name.includes("/ui/"))
       .reduce((sum, entry) => sum + (entry.encodedBodySize ?? 0), 0)`);
