@@ -250,6 +250,20 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
     await expect(text("true")).rejects.toThrow(/layer \/no\/such\/layer: no such file/);
   });
 
+  test("finds a program behind symbolic links", async () => {
+    const script = "printf '#!/bin/sh\\necho %s\\n' $1 >$2; chmod +x $2";
+    const top = await layerOf(
+      `make() { ${script}; }; mkdir -p app/releases/5; make parent app/releases/run;` +
+        " ln -s releases/5 app/current; ln -s /opt/tools/bin/tool tool",
+    );
+    const source = await layerOf(`make() { ${script}; }; make volume tool`);
+    const { text } = await observeImage({ oci }, { layers: [await busyboxLayer(), top] });
+    const process = { path: "../run", workingDirectory: "/app/current" };
+    expect(await text("", { process })).toBe("parent\n");
+    const mounts = [{ kind: "bind", source, path: "/opt/tools/bin" }] as const;
+    expect(await text("", { mounts, process: { path: "/tool" } })).toBe("volume\n");
+  });
+
   test("leaves no process, mount or bundle when its sandbox is deleted", async () => {
     const { sandbox, start, directory, root, runtime } = await observeImage({ oci });
     const main = await start({}, "trap '' TERM; sleep 1000 & echo ready; wait");

@@ -52,7 +52,7 @@ export async function createContainer(
     };
     const covers = (path: string): boolean =>
       wanted.some((mount) => isWithin(resolve(path), resolve(mount.path)));
-    await checkProgram(spec, { root, covers });
+    await checkProgram(spec, { root, hasMountPoints: false, covers });
     await populateVolumes({ host: host.images, container, signal }, view);
     const mounts = await engineMounts(wanted, { bundle, root, identity });
     bundle.saveState(state);

@@ -1,5 +1,5 @@
 import { type FileHandle, open, stat } from "node:fs/promises";
-import { resolve } from "node:path";
+import { isAbsolute, normalize } from "node:path";
 import { resolveInRoot } from "../oci/root.js";
 import { SEARCH_PATH } from "../oci/starter.js";
 import type { ProcessSpec } from "../runtime.js";
@@ -14,6 +14,8 @@ const KERNEL_PATHS = /^\/(?:dev|proc|sys)(?:\/|$)/;
 /** A container's root before anything is mounted in it. */
 export interface UnmountedRoot {
   readonly root: string;
+  /** Without mount points, a program that seems to be missing may be behind a link into a mount. */
+  readonly hasMountPoints: boolean;
   /** Whether a mount will hide this path of the container. */
   covers(path: string): boolean;
 }
@@ -43,7 +45,7 @@ async function lookUp(
   path: string,
   image: UnmountedRoot,
 ): Promise<{ file: string | undefined; isMounted: boolean }> {
-  let isMounted = image.covers(path);
+  let isMounted = image.covers(normalize(path));
   const file = await resolveInRoot(image.root, path, (visited) => {
     isMounted ||= image.covers(visited) || KERNEL_PATHS.test(visited);
   });
@@ -56,14 +58,16 @@ async function findInImage(spec: ProcessSpec, image: UnmountedRoot): Promise<str
   const searchPath = path.includes("/") ? "" : (environment["PATH"] ?? SEARCH_PATH);
   let exists = false;
   for (const directory of searchPath.split(":")) {
-    const candidate = resolve("/", workingDirectory, directory, path);
+    // Not normalized: `..` after a symbolic link leads to the parent of its target.
+    const parts = ["/", workingDirectory, directory, path];
+    const candidate = parts.slice(parts.findLastIndex(isAbsolute)).join("/");
     const { file, isMounted } = await lookUp(candidate, image);
     if (isMounted) return undefined;
     const entry = file === undefined ? undefined : await stat(file).catch(() => undefined);
     if (entry?.isFile() && (entry.mode & 0o111) !== 0) return file;
     exists ||= entry !== undefined;
   }
-  if (exists) return undefined;
+  if (exists || !image.hasMountPoints) return undefined;
   const searched = searchPath === "" ? "" : ` (PATH is ${searchPath})`;
   throw new StartFailure("EXEC", `executable file ${path} not found in the image${searched}`);
 }

@@ -72,7 +72,11 @@ export async function prepareContainer(
     const state = await stateOf(start, view);
     const plan = await planMounts(start, view, state);
     const workingDirectory = await createWorkingDirectory(view, plan, state.workingDirectory);
-    await checkProgram(spec, { root: view.root, covers: (path) => plan.covers(path) });
+    await checkProgram(spec, {
+      root: view.root,
+      hasMountPoints: true,
+      covers: (path) => plan.covers(path),
+    });
     const command = [spec.path, ...spec.argv.slice(1)];
     const args = container.init
       ? withInit(spec, command)
