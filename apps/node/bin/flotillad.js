@@ -4,8 +4,8 @@ import { setFlagsFromString } from "node:v8";
 // Start-up would grow V8's young generation by 16 MB, which an idle daemon never gives back.
 const START_UP_MS = 3_000;
 setFlagsFromString("--semi-space-growth-factor=1");
-// Most of a daemon's code runs too rarely to repay optimization. Optimizing later saves a quarter of the
-// CPU time of starting units. Only Node 20 has this flag.
+// Most of a daemon's code runs too rarely to repay optimization. Optimizing later saves CPU time
+// while units start. Only Node 20 has this flag.
 if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-budget=1000000");
 const { main } = await import("../dist/main.js");
 setTimeout(() => setFlagsFromString("--semi-space-growth-factor=2"), START_UP_MS).unref();

@@ -209,7 +209,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   joined.push(...units.closers);
   // Not before: what an earlier flotillad left running waits a short time to be adopted.
   const named = await publishMachineName({ ...known, presence, port: api.address.port });
-  closers.push({ what: "DNS record", close: () => named.deregister(), farewell: true });
+  closers.push({ what: "machine name", close: () => named.deregister() });
   const node = new RunningNode({
     ...known,
     socket: directory.socket,

@@ -95,7 +95,8 @@ describe("groups of a process", () => {
     const counted = new MemoryNetwork().transport(9);
     const clock = await openGroup({
       id: 9,
-      members: [member(9)],
+      // A member without peers would tick slowly.
+      members: [member(9), member(10)],
       transport: counted,
       stateMachine: new Words(),
       tickMs: 50,

@@ -50,6 +50,7 @@ describe("a group in memory", () => {
     const options = { id: 1, members: [member(1)], transport, clock };
     const group = await openGroup({ ...options, stateMachine: new Words() });
     open.push(group);
+    await until("it leads", () => group.isLeader);
     await group.propose("one");
     expect(tickMs).toBe(200);
     await group.addLearner(member(2));

@@ -1,7 +1,7 @@
 import type { Backend } from "../../server/backend.js";
 import type { Routine } from "./routine.js";
 
-/** The longest pause between two checks, in milliseconds. The lease clock takes twice this for a stall. */
+/** The longest pause between two checks, in milliseconds. The lease clock treats twice this as a stall. */
 const CHECK_MS = 250;
 /** A lease that could not be revoked yet does not make this a busy loop. */
 const CHECK_MS_MIN = 5;
