@@ -92,7 +92,7 @@ class Trial {
     // A heartbeat that the recovery delayed shows only when its lease expires.
     await this.#sleep(ttlSeconds * 1_000);
     const stallMs = Math.max(...(await this.#statuses()).map((status) => status.stallMs));
-    report("Longest stall of a process of machines", `${(stallMs / 1_000).toFixed(1)} s`);
+    report("Longest stall of a simulator process", `${(stallMs / 1_000).toFixed(1)} s`);
     report("Live machines declared dead", "0");
   }
 
