@@ -8,7 +8,7 @@ export default tests({
   hookTimeout: limit,
   exclude: [
     ...fullOnly("test/etcdctl-comparison.test.ts", "test/join.test.ts"),
-    ...(process.env["FLEET"] ? [] : fullOnly("test/fleet/kinds.test.ts")),
+    ...(process.env["FLEET"] ? [] : fullOnly("test/fleet/{batch,kinds,lifecycle}.test.ts")),
     ...(process.env["FLEET"] ? [] : ["test/fleet/{actions,machines,scheduling}.test.ts"]),
     ...(process.env["MEMBERSHIP"] ? [] : ["test/membership/recovery.test.ts"]),
     ...(process.env["OPENSTACK"] ? [] : ["test/openstack/**"]),

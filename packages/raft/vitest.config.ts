@@ -1,3 +1,3 @@
-import { tests } from "../../vitest.base.js";
+import { fullOnly, tests } from "../../vitest.base.js";
 
-export default tests();
+export default tests({ exclude: fullOnly("test/pack/**") });

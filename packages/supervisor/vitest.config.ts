@@ -1,5 +1,5 @@
 import { BaseSequencer, type TestSpecification } from "vitest/node";
-import { tests } from "../../vitest.base.js";
+import { fullOnly, tests } from "../../vitest.base.js";
 
 /** The stories told to systemd, too, take longer than all the rest: who begins with them waits for nothing else. */
 class StoriesFirst extends BaseSequencer {
@@ -11,4 +11,7 @@ class StoriesFirst extends BaseSequencer {
   }
 }
 
-export default tests({ sequence: { sequencer: StoriesFirst } });
+export default tests({
+  exclude: fullOnly("test/conformance/systemd.test.ts"),
+  sequence: { sequencer: StoriesFirst },
+});

@@ -6,15 +6,12 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { connectSystemd } from "../../src/systemd/index.js";
 import { startReal } from "../support/real.js";
 import { NO_SYSTEMD, RealSystemd } from "./real-systemd.js";
-import { SCENARIOS as ALL_SCENARIOS, MOUNTS_DIRECTORY, type Scenario } from "./scenarios.js";
+import { MOUNTS_DIRECTORY, SCENARIOS, type Scenario } from "./scenarios.js";
 import { type Story, whatIsWrong } from "./story.js";
 import { unitsFromLog, withoutReadings } from "./systemd-log.js";
 import { tellAll } from "./telling.js";
 
 if (NO_SYSTEMD) console.warn(`skipped: ${NO_SYSTEMD}`);
-
-/** `npm test` runs every third scenario, and `npm run test:full` runs all. */
-const SCENARIOS = ALL_SCENARIOS.filter((_, i) => process.env["FULL"] || i % 3 === 0);
 
 /** So many stories at once are told first; then those that went wrong again, each alone. */
 const ROUNDS = [6, 1, 1, 1, 1];
