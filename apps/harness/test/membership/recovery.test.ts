@@ -49,7 +49,8 @@ it("restores a backup in place, and readmits a machine that is newer than it", a
   });
   for (const machine of [...all, n5]) machine.start();
   await n1.sees(...HEALTHY);
-  expect((await n3.api.units()).map(({ name }) => name)).toEqual(["all.service"]);
+  const unitNames = async () => (await n3.api.units()).map(({ name }) => name);
+  await expect.poll(unitNames).toEqual(["all.service"]);
 
   expect(await n5.daemon!.exited).toMatchObject({ code: 1 });
   expect(n5.daemon!.output()).toContain("flotillad join TOKEN");
