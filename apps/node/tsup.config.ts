@@ -5,10 +5,10 @@ export default defineConfig(
   esm({
     index: "src/index.ts",
     main: "src/daemon/main.ts",
-    "image-service": "src/images/service/main.ts",
-    "acme-worker": "src/ingress/certificates/acme/main.ts",
-    "name-server": "src/network/names/main.ts",
-    "volume-digest": "src/volumes/digest/main.ts",
+    "image-service": "src/features/images/service/main.ts",
+    "acme-worker": "src/features/ingress/certificates/acme/main.ts",
+    "name-server": "src/features/network/names/main.ts",
+    "volume-digest": "src/features/volumes/digest/main.ts",
     "etcd/main": "src/etcd/main.ts",
   }),
 );

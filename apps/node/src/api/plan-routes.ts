@@ -2,7 +2,7 @@ import { type PlannedUnit, type PlanResult, splitPins } from "@flotilla/client";
 import type { Changes, Strategy, UnitJob } from "@flotilla/scheduler";
 import { parseUnitName } from "@flotilla/units";
 import * as v from "valibot";
-import { dryRun } from "../controllers/placement/dry-run.js";
+import { dryRun } from "../engine/placement/dry-run.js";
 import { NodeError } from "../errors.js";
 import { clusterState, jobFrom, machineOf } from "../state/cluster-state.js";
 import type { ClusterView } from "../state/cluster-view.js";

@@ -1,5 +1,5 @@
 import type { UnitName } from "@flotilla/units";
-import { containerChanges } from "../controllers/pods/container-records.js";
+import { containerChanges } from "../features/pods/controller/container-records.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { isDown } from "../state/launch.js";
 import { podOf } from "../state/pods.js";

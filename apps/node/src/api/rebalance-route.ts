@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { rebalance } from "../controllers/placement/rebalance.js";
+import { rebalance } from "../engine/placement/rebalance.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { type Router, readJson } from "./router.js";

@@ -1,8 +1,8 @@
 import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
-import { JobError } from "../images/errors.js";
-import { pinnedImages } from "../images/pins.js";
+import { JobError } from "../features/images/errors.js";
+import { pinnedImages } from "../features/images/pins.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { givenIn } from "../state/file-on.js";
 import { newRollout } from "../state/new-rollout.js";

@@ -1,7 +1,7 @@
 import { NEEDS, namedBy } from "@flotilla/units";
-import { retryAt } from "../controllers/retries/next-retry.js";
-import { nextOf } from "../controllers/timers/next-elapse.js";
-import { pastOf } from "../controllers/timers/timer-past.js";
+import { retryAt } from "../engine/retries/next-retry.js";
+import { nextOf } from "../engine/timers/next-elapse.js";
+import { pastOf } from "../engine/timers/timer-past.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { heldBackBy } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";

@@ -1,5 +1,5 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
-import type { UnplacedReasons } from "../controllers/placement/unplaced-reasons.js";
+import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { hashOfLaunch, isFinished, launchOf } from "../state/launch.js";
 import type { UnitModels } from "../state/unit-models.js";

@@ -13,7 +13,7 @@ import {
 } from "@flotilla/units";
 import * as v from "valibot";
 import { messageOf, NodeError } from "../errors.js";
-import { explainPools } from "../pools/explain.js";
+import { explainPools } from "../features/pools/explain.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";

@@ -6,10 +6,10 @@ import {
   refusalFindings,
   sharedDomainFindings,
 } from "../api/doctor/store-findings.js";
-import { compactionDuty } from "../controllers/compaction-duty.js";
-import type { Engine } from "../controllers/engine.js";
+import { compactionDuty } from "../engine/compaction-duty.js";
+import type { Engine } from "../engine/engine.js";
+import type { Feature, FeatureContext } from "../features/feature.js";
 import type { DaemonStore } from "../store/daemon-store.js";
-import type { Feature, FeatureContext } from "./feature.js";
 
 /** Adds doctor's checks of the store and the engine, and the compaction of an external etcd. */
 export function openOperations(

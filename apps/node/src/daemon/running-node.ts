@@ -9,7 +9,7 @@ import { type Closer, closeAll } from "../closers.js";
 import { type ApiTls, readApiTls } from "../config/api-access.js";
 import type { Config } from "../config/options.js";
 import { fixedChanges } from "../config/reload.js";
-import type { Engine } from "../controllers/engine.js";
+import type { Engine } from "../engine/engine.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { NodeStore } from "../store/node-store.js";
 import { VERSION } from "../version.js";

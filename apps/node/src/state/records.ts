@@ -1,17 +1,17 @@
 import * as v from "valibot";
-import { AUTOSCALING_KINDS } from "./kinds/autoscaling.js";
+import { IMAGE_KINDS } from "../features/images/records.js";
+import { TRUST_KINDS } from "../features/images/trust/records.js";
+import { INGRESS_KINDS } from "../features/ingress/records.js";
+import { NETWORK_KINDS } from "../features/network/records.js";
+import { POOL_KINDS } from "../features/pools/records.js";
+import { AUTOSCALING_KINDS } from "../features/scaling/records.js";
+import { SECRET_KINDS } from "../features/secrets/records.js";
+import { UPDATE_KINDS } from "../features/updates/records.js";
+import { VOLUME_KINDS } from "../features/volumes/records.js";
 import { CORE_KINDS } from "./kinds/core.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
-import { IMAGE_KINDS } from "./kinds/images.js";
-import { INGRESS_KINDS } from "./kinds/ingress.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
-import { NETWORK_KINDS } from "./kinds/network.js";
-import { POOL_KINDS } from "./kinds/pools.js";
-import { SECRET_KINDS } from "./kinds/secrets.js";
-import { TRUST_KINDS } from "./kinds/trust.js";
-import { UPDATE_KINDS } from "./kinds/updates.js";
-import { VOLUME_KINDS } from "./kinds/volumes.js";
 import { withFacts, withoutFacts } from "./machine-facts.js";
 
 export type { Availability, Desired } from "./kinds/core.js";

@@ -1,7 +1,7 @@
 import { startStore } from "@flotilla/kv";
 import { onTestFinished } from "vitest";
-import { Catalog } from "../../src/images/catalog.js";
-import { CatalogWriter } from "../../src/images/catalog-writer.js";
+import { Catalog } from "../../src/features/images/catalog.js";
+import { CatalogWriter } from "../../src/features/images/catalog-writer.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
 import { UnitModels } from "../../src/state/unit-models.js";

@@ -3,9 +3,9 @@ import type { Provider, ProviderError, Server } from "@flotilla/cloud/providers"
 import { type KeyValue, type StoreMember, startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { onTestFinished } from "vitest";
-import { PoolReconciler } from "../../src/controllers/pools/reconciler.js";
+import { PoolReconciler } from "../../src/features/pools/controller/reconciler.js";
+import type { Pool } from "../../src/features/pools/record-helpers.js";
 import { parseJoinToken } from "../../src/pki/join-token.js";
-import type { Pool } from "../../src/pools/records.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";

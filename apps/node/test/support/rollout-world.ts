@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseUnitName } from "@flotilla/units";
 import { pino } from "pino";
-import { RolloutDuty } from "../../src/controllers/rollouts/rollout-duty.js";
+import { RolloutDuty } from "../../src/engine/rollouts/rollout-duty.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";

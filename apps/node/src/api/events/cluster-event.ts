@@ -1,8 +1,8 @@
 import type { ClusterEvent, EventBase } from "@flotilla/client";
 import type { WatchEvent } from "@flotilla/kv";
+import { poolEvent } from "../../features/pools/events.js";
 import { type RegistryKeys, splitKey } from "../../state/keys.js";
 import { decodeRecord, type Records, type StateRecord } from "../../state/records.js";
-import { poolEvent } from "./pool-event.js";
 
 /** What a change of the registry means to people; undefined for what tells them nothing. */
 export function clusterEvent(

@@ -1,7 +1,7 @@
 import { type StoreMember, startStore } from "@flotilla/kv";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { serve } from "../../../test/support/serve.js";
-import { UnplacedReasons } from "../../controllers/placement/unplaced-reasons.js";
+import { UnplacedReasons } from "../../engine/placement/unplaced-reasons.js";
 import { NodeError } from "../../errors.js";
 import { ClusterPlanner } from "../../state/cluster-planner.js";
 import { ClusterView } from "../../state/cluster-view.js";

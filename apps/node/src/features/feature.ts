@@ -1,0 +1,63 @@
+import type { KeyValue } from "@flotilla/kv";
+import type { PreparationHook } from "@flotilla/supervisor";
+import type { Logger } from "pino";
+import type { MachinePresence } from "../agent/machine-presence.js";
+import type { MachineUnits } from "../agent/machine-units.js";
+import type { ApiServer } from "../api/api-server.js";
+import type { Checks } from "../api/doctor/checks.js";
+import type { Peers } from "../api/peers.js";
+import type { Router } from "../api/router.js";
+import type { DataDirectory } from "../config/data-directory.js";
+import type { Config } from "../config/options.js";
+import type { FlotillaNode } from "../daemon/running-node.js";
+import type { Engine } from "../engine/engine.js";
+import type { ClusterPlanner } from "../state/cluster-planner.js";
+import type { ClusterView } from "../state/cluster-view.js";
+import type { RegistryKeys } from "../state/keys.js";
+import type { Registry } from "../state/registry.js";
+import type { UnitModels } from "../state/unit-models.js";
+import type { UnitResolver } from "../state/unit-resolver.js";
+import type { NodeStore } from "../store/node-store.js";
+
+/** The parts of the daemon that exist before the machine registers. The view is still empty. */
+export interface FeatureContext {
+  readonly config: Config;
+  readonly directory: DataDirectory;
+  readonly member: NodeStore;
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly planner: ClusterPlanner;
+  readonly registry: Registry;
+  readonly peers: Peers;
+  readonly machineId: string;
+  readonly log: Logger;
+}
+
+/** The parts of the daemon that exist once it is up. */
+export interface RunningParts {
+  readonly node: FlotillaNode;
+  readonly api: ApiServer;
+  readonly router: Router;
+  readonly presence: MachinePresence;
+  readonly units: MachineUnits;
+  /** The resolvers of all features. */
+  readonly resolvers: readonly UnitResolver[];
+  /** Absent on a machine that never leads. */
+  readonly engine: Engine | undefined;
+}
+
+/** A part of the daemon beyond the store, the agent and the controllers. Opening one must be quick. */
+export interface Feature {
+  /** Advertised in the machine's record. */
+  readonly capabilities?: readonly string[];
+  readonly hooks?: readonly PreparationHook[];
+  readonly resolver?: UnitResolver;
+  /** Findings for `flotilla doctor`. The checks run only after `start`. */
+  readonly checks?: Checks;
+  /** Adds routes, controllers and background tasks. */
+  start?(parts: RunningParts): void;
+  /** Called after the units were stopped or handed over, while the store is still open. */
+  close?(): Promise<void>;
+}

@@ -1,0 +1,160 @@
+import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { NodeError } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
+import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/registry.js";
+import type { Catalog, FoundImage } from "./catalog.js";
+import { JobError } from "./errors.js";
+import type { ImageSummary } from "./jobs.js";
+import { imageUsers } from "./pins.js";
+import { displayName } from "./references.js";
+
+/** The most tags that one operation can give an image. They must fit in one transaction. */
+export const TAGS_MAX = 100;
+const ATTEMPTS = 5;
+
+/** The store and its view. */
+export interface CatalogWriterOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly catalog: Catalog;
+}
+
+/** The records that a removal deleted. */
+export interface Removed {
+  readonly untagged: string[];
+  readonly deleted: string[];
+}
+
+/**
+ * Changes the cluster's images and tags. Only managers can. Every new use of an image rewrites its
+ * record, and a removal requires the record to be unchanged, so the two cannot cross.
+ */
+export class CatalogWriter {
+  readonly #options: CatalogWriterOptions;
+
+  constructor(options: CatalogWriterOptions) {
+    this.#options = options;
+  }
+
+  /** Waits until the view has every change to images, tags and copies that preceded this call. */
+  async catchUp(): Promise<void> {
+    const { store, keys, view } = this.#options;
+    const newest = { prefix: true, sortTarget: "mod", sortOrder: "descend", limit: 1 } as const;
+    const { kvs, count, revision } = await store.range(`${keys.prefix}image`, newest);
+    await view.reaches(kvs[0]?.modRevision ?? 0);
+    const { image, imageTag, imageCopy } = view.records;
+    // Waiting for a revision outside the view is slow, so do it only if a deletion may be missing.
+    if (image.size + imageTag.size + imageCopy.size !== count) await view.reaches(revision);
+  }
+
+  /** Records an image and points the tags at it. */
+  async add(image: ImageSummary, tags: readonly string[], cached = false): Promise<void> {
+    if (tags.length > TAGS_MAX) {
+      throw new NodeError("bad-request", `cannot add more than ${TAGS_MAX} tags at once`);
+    }
+    const { keys, view } = this.#options;
+    const { digest, platforms, size, createdAt, origin } = image;
+    const record = {
+      ...view.records.image.get(digest)?.value,
+      platforms: [...platforms],
+      size,
+      ...(createdAt === undefined ? {} : { createdAt }),
+      ...(origin === undefined ? {} : { origin }),
+    };
+    const put = putOp(keys.of("image", digest), encodeRecord("image", record));
+    await this.#write(
+      [],
+      [put, ...[...new Set(tags)].map((tag) => this.#tag(tag, digest, cached))],
+    );
+  }
+
+  /** Marks a recorded image as used just now, and optionally tags it. Throws `not-found`. */
+  async use(digest: string, tag?: string): Promise<void> {
+    const key = this.#options.keys.of("image", digest);
+    const tags = tag === undefined ? [] : [this.#tag(tag, digest, false)];
+    if (await this.#write([isThere(key)], [touchOp(key), ...tags])) return;
+    throw new NodeError("not-found", `image ${displayName(digest)} has just been removed`);
+  }
+
+  /** Removes a tag, and the image with its last tag or if it is named by digest. Throws `in-use`. */
+  async remove(name: string): Promise<Removed> {
+    const { catalog, view } = this.#options;
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      await view.refresh();
+      const found = catalog.find(name);
+      const isLast = found.tag === undefined || catalog.tagsOf(found.digest).length === 1;
+      const users = [...(imageUsers(view).get(found.digest) ?? [])].sort();
+      if (isLast && users.length > 0) {
+        const more = users.length > 5 ? ` and ${users.length - 5} more` : "";
+        throw new JobError(
+          "in-use",
+          `cannot remove ${name}: it is in use by ${users.slice(0, 5).join(", ")}${more}`,
+          "destroy those units first; the version before a unit's last deployment is kept for rollback",
+        );
+      }
+      const removed = await this.#delete(isLast ? { digest: found.digest } : found);
+      if (removed !== undefined) return removed;
+    }
+    throw new NodeError("failed", `cannot remove ${name}: too many concurrent changes`);
+  }
+
+  /** Removes the images that no unit uses and, unless `all` is set, that have no tag. */
+  async prune(all: boolean): Promise<Removed> {
+    const { catalog, view, keys } = this.#options;
+    await view.refresh();
+    const result: Removed = { untagged: [], deleted: [] };
+    for (const digest of [...view.records.image.keys()]) {
+      if (imageUsers(view).has(digest) || (!all && catalog.tagsOf(digest).length > 0)) continue;
+      const removed = await this.#delete({ digest });
+      result.untagged.push(...(removed?.untagged ?? []));
+      result.deleted.push(...(removed?.deleted ?? []));
+    }
+    // A machine that is gone cannot delete its own records.
+    const users = imageUsers(view);
+    for (const name of [...view.records.imageCopy.keys()]) {
+      const [digest = "", machine = ""] = name.split("/");
+      if (view.machines.has(machine) || view.records.image.has(digest) || users.has(digest))
+        continue;
+      await this.#write([], [deleteOp(keys.of("imageCopy", name))]);
+    }
+    return result;
+  }
+
+  /** Deletes one tag, or else the image and all its tags. Returns undefined if they changed. */
+  async #delete({ digest, tag }: FoundImage): Promise<Removed | undefined> {
+    const { catalog, view, keys } = this.#options;
+    const { image, imageTag } = view.records;
+    const untagged = tag === undefined ? catalog.tagsOf(digest) : [tag];
+    if (untagged.length > TAGS_MAX) {
+      throw new NodeError("bad-request", `${displayName(digest)} has more than ${TAGS_MAX} tags`, {
+        hint: "remove some of them by name first",
+      });
+    }
+    const key = keys.of("image", digest);
+    const compare = [
+      unchanged(key, image.get(digest)?.modRevision ?? 0),
+      ...untagged.map((each) =>
+        unchanged(keys.of("imageTag", each), imageTag.get(each)?.modRevision ?? 0),
+      ),
+    ];
+    const success = untagged.map((each) => deleteOp(keys.of("imageTag", each)));
+    success.push(tag === undefined ? deleteOp(key) : touchOp(key));
+    if (!(await this.#write(compare, success))) return undefined;
+    return { untagged, deleted: tag === undefined ? [digest] : [] };
+  }
+
+  #tag(tag: string, digest: string, cached: boolean): RequestOp {
+    const record = { digest, ...(cached && { cached }) };
+    return putOp(this.#options.keys.of("imageTag", tag), encodeRecord("imageTag", record));
+  }
+
+  async #write(compare: Compare[], success: RequestOp[]): Promise<boolean> {
+    const { store, view } = this.#options;
+    const { succeeded, revision } = await store.txn({ compare, success });
+    await view.reaches(revision);
+    return succeeded;
+  }
+}

@@ -1,0 +1,188 @@
+import { createHash } from "node:crypto";
+import { readdir } from "node:fs/promises";
+import type { ContainerChange, PostCommit, RunProgress } from "@flotilla/client";
+import { formatReference } from "@flotilla/image/reference";
+import type {
+  PreparationHook,
+  PreparationRequest,
+  Prepared,
+  PreparedImage,
+} from "@flotilla/supervisor";
+import { sleep } from "../../sleep.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { JobError, toJobError } from "./errors.js";
+import type { ImageService } from "./image-service.js";
+import type { ImageSummary, JobOptions } from "./jobs.js";
+import type { LocalImages } from "./local-images.js";
+import { pinnedImages } from "./pins.js";
+import { displayName, mayBeInRegistry, parseReference } from "./references.js";
+import type { Verifier } from "./trust/verifier.js";
+
+/** The parts that a machine's containers depend on. */
+export interface ContainersOptions {
+  readonly view: ClusterView;
+  readonly machineId: string;
+  readonly service: ImageService;
+  readonly local: LocalImages;
+  readonly verifier: Pick<Verifier, "check">;
+  /** Holds the writable layers. */
+  readonly directory: string;
+  /** What this machine lacks to run containers. */
+  readonly missing: readonly string[];
+  /** A Docker Engine runs the containers and keeps their changes. */
+  readonly inEngine?: boolean;
+  /** Resolves once the API relays blobs from other machines. */
+  readonly started: Promise<void>;
+}
+
+/** Pauses between attempts while an image's sources are unreachable, as during a restart. */
+const RETRY_MS = [1_000, 2_000, 4_000, 8_000];
+
+/** Unit names can contain characters that overlayfs options cannot. */
+const idOf = (unit: string): string => createHash("sha256").update(unit).digest("hex").slice(0, 16);
+
+/**
+ * The images and writable layers of this machine's containers. A layer is replaced at each start.
+ * After a stop it stays for `diff` and `commit` until the unit leaves the machine.
+ */
+export class Containers {
+  readonly #options: ContainersOptions;
+  /** Units between preparation and release. */
+  readonly #active = new Set<string>();
+  /** IDs of the layers on disk, once they have been listed. */
+  #layers: Set<string> | undefined;
+  #discarding: Promise<unknown> | undefined;
+
+  /** Pipes that take the place of the journal for a unit's next start. */
+  readonly outputs: Map<string, Prepared["output"]> = new Map();
+
+  /** Provides a container's root file system before it starts. */
+  readonly hook: PreparationHook = {
+    name: "image",
+    applies: (model) => model.container !== undefined,
+    prepare: async (request) => ({
+      image: await this.#prepare(request),
+      output: this.outputs.get(request.name),
+    }),
+    adopt: async ({ name, signal }) => {
+      this.#active.add(name);
+      const image = await this.#options.service.run("adopt", { container: idOf(name) }, { signal });
+      return { image };
+    },
+    release: async (name) => void this.#active.delete(name),
+  };
+
+  constructor(options: ContainersOptions) {
+    this.#options = options;
+  }
+
+  async changes(unit: string, options: JobOptions): Promise<ContainerChange[]> {
+    this.#checkOwnLayers("diff");
+    return this.#options.service.run("changes", { container: idOf(unit) }, options);
+  }
+
+  async commit(
+    unit: string,
+    { message, author }: PostCommit,
+    options: JobOptions,
+  ): Promise<ImageSummary> {
+    this.#checkOwnLayers("commit");
+    return this.#options.service.run("commit", { container: idOf(unit), message, author }, options);
+  }
+
+  /** Deletes the layers of units that are no longer loaded on this machine. */
+  async sweep(loadedUnits: () => readonly string[]): Promise<void> {
+    if (this.#layers === undefined) {
+      const found = await readdir(this.#options.directory).catch(() => []);
+      this.#layers = new Set([...found, ...[...this.#active].map(idOf)]);
+    }
+    if (this.#layers.size === 0) return;
+    const { view, machineId } = this.#options;
+    // After a restart, the agent may not have loaded every unit yet.
+    const scheduled = [...view.schedule].flatMap(([name, { value }]) =>
+      value.machine === machineId ? name : [],
+    );
+    const kept = new Set([...loadedUnits(), ...scheduled, ...this.#active].map(idOf));
+    const containers = [...this.#layers].filter((id) => !kept.has(id));
+    if (containers.length === 0) return;
+    const discarding = this.#options.service.run("discard", { containers }).then(() => {
+      for (const id of containers) this.#layers?.delete(id);
+    });
+    this.#discarding = discarding.catch(() => undefined);
+    await discarding;
+  }
+
+  #checkOwnLayers(verb: string): void {
+    if (!this.#options.inEngine) return;
+    const message = `cannot ${verb} a container that runs in a Docker Engine`;
+    throw new JobError("unsupported", message, `use docker ${verb} on its machine`);
+  }
+
+  async #prepare(request: PreparationRequest): Promise<PreparedImage> {
+    const { name, model, content, signal } = request;
+    const { view, service, local, missing, started } = this.#options;
+    if (missing.length > 0) {
+      throw new JobError(
+        "unsupported",
+        `this machine cannot run containers: ${missing.join("; ")}`,
+      );
+    }
+    this.#active.add(name);
+    const parsed = parseReference(model.container?.image ?? "");
+    const reference = formatReference(parsed);
+    // A unit that was written straight to the store has no pin.
+    const digest =
+      pinnedImages(content).get(reference) ??
+      parsed.digest ??
+      view.records.imageTag.get(reference)?.value.digest;
+    if (digest === undefined) {
+      const message = `the cluster has no image ${displayName(reference)}: pull it, or submit the unit again`;
+      throw new JobError("not-found", message);
+    }
+    await this.#options.verifier.check({ reference, digest });
+    await started;
+    await this.#fetch(digest, reference, request);
+    // The container does not have to wait for the store. The next start repeats this.
+    local.announce(digest).catch(() => undefined);
+    await this.#discarding;
+    this.#layers?.add(idOf(name));
+    return service.run("prepare", { container: idOf(name), digest }, { signal });
+  }
+
+  async #fetch(digest: string, reference: string, request: PreparationRequest): Promise<void> {
+    const { signal, progress, model } = request;
+    const name = displayName(reference);
+    const mayPull = model.container?.pull !== "never" && mayBeInRegistry(reference);
+    const options = {
+      reference: mayPull ? reference : undefined,
+      signal,
+      onProgress: percentage((percent) => progress(`pulling ${name}: ${percent}%`)),
+    };
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await this.#options.local.fetch(digest, options);
+      } catch (error) {
+        signal.throwIfAborted();
+        const { code, message, hint } = toJobError(error);
+        const pauseMs = code === "unavailable" ? RETRY_MS[attempt] : undefined;
+        const text = `cannot pull ${name}: ${message}`;
+        if (pauseMs === undefined) throw new JobError(code, text, hint);
+        progress(`${text}; retrying`);
+        await sleep(pauseMs, signal);
+      }
+    }
+  }
+}
+
+/** Returns a progress listener that reports the downloaded share of all layers. */
+function percentage(report: (percent: number) => void): (event: RunProgress) => void {
+  const layers = new Map<string, { readonly current: number; readonly total: number }>();
+  return (event) => {
+    if (event.type !== "layer" || event.status === "exists") return;
+    const { digest, status, current, total } = event;
+    layers.set(digest, { current: status === "done" ? total : current, total });
+    const sum = (field: "current" | "total"): number =>
+      [...layers.values()].reduce((bytes, layer) => bytes + layer[field], 0);
+    report(Math.floor((100 * sum("current")) / Math.max(1, sum("total"))));
+  };
+}

@@ -1,0 +1,149 @@
+import { join, resolve } from "node:path";
+import { checkContainerSupport, openDockerEngine } from "@flotilla/container";
+import { DOCKER_ENGINE } from "../../state/docker-engine.js";
+import type { Feature, FeatureContext } from "../feature.js";
+import { sealerOf } from "../secrets/index.js";
+import { Catalog } from "./catalog.js";
+import { CatalogWriter } from "./catalog-writer.js";
+import { ClusterImages } from "./cluster-images.js";
+import { Containers } from "./containers.js";
+import type { EngineImages, EngineImagesOptions } from "./engine-images.js";
+import { ImageService } from "./image-service.js";
+import type { ServiceSettings } from "./jobs.js";
+import { LocalImages } from "./local-images.js";
+import { Logins } from "./logins.js";
+import { machineHandlers } from "./machine-jobs.js";
+import { Replicator } from "./replicator.js";
+import { ImageResolver } from "./resolver.js";
+import { attacher } from "./routes/attach.js";
+import { containerRoutes } from "./routes/container-routes.js";
+import { imageReadRoutes, imageWriteRoutes } from "./routes/image-routes.js";
+import { askLeaderToPull, imagePeerRoutes, machineRunner } from "./routes/peer-routes.js";
+import { runRoute } from "./routes/run-route.js";
+import { trustRoutes } from "./routes/trust-routes.js";
+import { createTrust } from "./trust/create-trust.js";
+import { trustFindings } from "./trust/findings.js";
+import { startUpkeep } from "./upkeep.js";
+
+/** Adds container images to the daemon. */
+export async function openImages(context: FeatureContext): Promise<Feature> {
+  const { view, machineId, member } = context;
+  const { commands } = context.directory;
+  const log = context.log.child({ part: "images" });
+  const { available, missing, limitations } = await checkContainerSupport();
+  if (!available) log.info({ missing }, "this machine cannot run containers");
+  else if (limitations.length > 0) log.info({ limitations }, "containers are limited here");
+
+  const settings = serviceSettings(context, missing);
+  const service = new ImageService(settings, log);
+  const catalog = new Catalog(view, machineId);
+  const base = { ...context, log, service, catalog };
+  const writer = new CatalogWriter(base);
+  const logins = new Logins({ ...base, sealer: member.isWorker ? undefined : sealerOf(context) });
+  const trust = createTrust({ ...base, writer, logins });
+  const { verifier } = trust;
+  const local = new LocalImages({
+    ...base,
+    logins,
+    directory: settings.directory,
+    askManager: member.isWorker ? (...request) => askLeaderToPull(context, ...request) : undefined,
+  });
+  let markStarted = (): void => undefined;
+  const started = new Promise<void>((resolve) => {
+    markStarted = resolve;
+  });
+  const directory = settings.containers;
+  const engine = await openEngineImages({ ...base, local });
+  const inEngine = engine !== undefined;
+  const containers = new Containers({
+    ...base,
+    local,
+    verifier,
+    directory,
+    missing,
+    inEngine,
+    started,
+  });
+  let cluster: ClusterImages;
+  const resolver = new ImageResolver({
+    view,
+    writer,
+    verifier,
+    async discover(reference, signal) {
+      await started;
+      return (await cluster.pull({ reference }, { signal }))[0]!;
+    },
+    async askRegistry(reference, signal) {
+      const credentials = await logins.for(reference);
+      return service.run("resolve", { reference, credentials }, { signal });
+    },
+  });
+  const closing = new AbortController();
+  const { signal } = closing;
+
+  return {
+    capabilities: available
+      ? ["images", "containers", "trust", ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"])]
+      : ["images"],
+    hooks: [engine?.around(containers.hook) ?? containers.hook],
+    resolver: (request) => resolver.resolve(request),
+    checks: {
+      cluster: () => trustFindings(view, verifier),
+      ...(engine && { machine: (cancel) => engine.findings(context.config.name, cancel) }),
+    },
+    start({ router, units: { supervisor } }) {
+      const sweep = async (): Promise<void> => {
+        await containers.sweep(() => supervisor.list().map(({ name }) => name));
+        void engine?.prune();
+      };
+      const attach = attacher({ supervisor, containers, machineId, directory: commands });
+      const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
+      const peer = { ...parts, handlers: machineHandlers(parts) };
+      const runOn = machineRunner(peer);
+      cluster = new ClusterImages({ ...parts, runOn });
+      imagePeerRoutes(router, peer);
+      imageReadRoutes(router, { ...parts, cluster });
+      imageWriteRoutes(router, { ...parts, cluster });
+      containerRoutes(router, { ...parts, cluster });
+      trustRoutes(router, parts);
+      runRoute(router, { ...parts, cluster, runOn, resolver });
+      startUpkeep({ ...parts, replicator: new Replicator(parts) });
+      markStarted();
+    },
+    async close() {
+      closing.abort();
+      await service.close();
+    },
+  };
+}
+
+async function openEngineImages(
+  parts: FeatureContext & Omit<EngineImagesOptions, "engine">,
+): Promise<EngineImages | undefined> {
+  const socket = parts.config["docker-engine"];
+  if (socket === "off") return undefined;
+  const engine = await openDockerEngine({ socket, owner: parts.machineId });
+  const { EngineImages } = await import("./engine-images.js");
+  return new EngineImages({ ...parts, engine });
+}
+
+function serviceSettings(
+  { config, directory, machineId }: FeatureContext,
+  missing: readonly string[],
+): ServiceSettings {
+  const root = resolve(directory.path);
+  return {
+    directory: join(root, "images"),
+    containers: join(root, "containers"),
+    buildRuntime: {
+      directory: join(root, "build-runtime"),
+      cgroupParent: `flotilla/${machineId}-build`,
+    },
+    // No longer than api.sock, whose path is known to fit into a socket address.
+    socket: join(root, "img.sock"),
+    daemonSocket: resolve(directory.socket),
+    missing,
+    mirrors: config["registry-mirrors"],
+    insecureRegistries: config["insecure-registries"],
+  };
+}

@@ -1,0 +1,89 @@
+import { once } from "node:events";
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { RunProgress } from "@flotilla/client";
+import { NodeError } from "../../errors.js";
+import { JobError, toJobError } from "./errors.js";
+
+/** The longest first line of an upload, in bytes. */
+const HEAD_LIMIT = 16 * 1024 * 1024;
+const KEEPALIVE_MS = 5_000;
+/** Progress is dropped while this many bytes wait for a slow reader. */
+const BACKLOG_LIMIT = 8 * 1024 * 1024;
+
+/** Reports progress. The promise resolves when the reader has caught up, and never rejects. */
+export type Report = (event: RunProgress) => Promise<void>;
+
+/** Returns the request's body. Abandoning it leaves the connection open for an error report. */
+export function bodyOf(request: IncomingMessage): AsyncIterable<Uint8Array> {
+  return request.iterator({ destroyOnReturn: false });
+}
+
+/** Reads a body that is one line of JSON, optionally followed by raw bytes. */
+export async function splitUpload(
+  request: IncomingMessage,
+): Promise<{ readonly head: unknown; readonly upload: AsyncIterable<Uint8Array> }> {
+  const chunks: Uint8Array[] = [];
+  let size = 0;
+  let rest: Uint8Array | undefined;
+  for await (const chunk of bodyOf(request)) {
+    const end = chunk.indexOf(0x0a);
+    chunks.push(end === -1 ? chunk : chunk.subarray(0, end));
+    if (end !== -1) {
+      rest = chunk.subarray(end + 1);
+      break;
+    }
+    size += chunk.length;
+    if (size > HEAD_LIMIT) throw new JobError("bad-request", "the options are larger than 16 MiB");
+  }
+  async function* upload(): AsyncGenerator<Uint8Array> {
+    if (rest === undefined) return;
+    if (rest.length > 0) yield rest;
+    yield* bodyOf(request);
+  }
+  try {
+    return { head: JSON.parse(Buffer.concat(chunks).toString("utf8")), upload: upload() };
+  } catch {
+    throw new JobError("bad-request", "the first line of the body is not JSON");
+  }
+}
+
+/** Responds with the progress of `work` as lines of JSON, then with its result or its error. */
+export async function streamJob(
+  response: ServerResponse,
+  work: (report: Report) => Promise<unknown>,
+): Promise<void> {
+  const closed = new AbortController();
+  const { signal } = closed;
+  response.once("close", () => closed.abort());
+  response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
+  const keepalive = setInterval(() => response.write("\n"), KEEPALIVE_MS);
+  let isOver = false;
+  let drained: Promise<unknown> | undefined;
+  const report: Report = async (event) => {
+    if (isOver || signal.aborted || response.writableLength > BACKLOG_LIMIT) return;
+    if (response.write(`${JSON.stringify(event)}\n`)) return;
+    drained ??= once(response, "drain", { signal })
+      .catch(() => undefined)
+      .finally(() => {
+        drained = undefined;
+      });
+    await drained;
+  };
+  const last = await work(report).then(
+    (result) => ({ type: "done", result }),
+    (error: unknown) => {
+      const { code, message, hint } = toJobError(error);
+      const diagnostics = NodeError.is(error) ? error.diagnostics : undefined;
+      return { type: "error", error: { code, message, hint, diagnostics } };
+    },
+  );
+  isOver = true;
+  clearInterval(keepalive);
+  response.write(`${JSON.stringify(last)}\n`);
+  // Closing while the client still sends would reset the connection before it has read that line.
+  const { req: request } = response;
+  if (!request.complete && !signal.aborted) {
+    await once(request.resume(), "end", { signal }).catch(() => undefined);
+  }
+  response.end();
+}

@@ -1,0 +1,160 @@
+import type {
+  ContainerChange,
+  CredentialsByRegistry,
+  ImageDetail,
+  ImageHistoryEntry,
+  PostBuild,
+  RegistryCredentials,
+  RunProgress,
+  TrustedKey,
+} from "@flotilla/client";
+import type { FoundSignatures, Signature } from "@flotilla/image/signature";
+import type { PreparedImage } from "@flotilla/supervisor";
+import type { BuildTrust } from "./trust/base-images.js";
+
+/** The settings of the image service, which it receives as its only argument. */
+export interface ServiceSettings {
+  /** The image store. */
+  readonly directory: string;
+  /** Holds one writable layer per container. */
+  readonly containers: string;
+  /** The state directory and cgroup of the runtime that runs build steps. */
+  readonly buildRuntime: { readonly directory: string; readonly cgroupParent: string };
+  readonly socket: string;
+  /** The daemon's API socket, which relays blobs from other machines. */
+  readonly daemonSocket: string;
+  /** What this machine lacks to run containers. If anything, it keeps images without unpacking them. */
+  readonly missing: readonly string[];
+  readonly mirrors: Readonly<Record<string, readonly string[]>>;
+  readonly insecureRegistries: readonly string[];
+}
+
+/** The facts that the cluster records about an image. */
+export interface ImageSummary {
+  readonly digest: string;
+  readonly platforms: readonly string[];
+  readonly size: number;
+  readonly createdAt?: number;
+  /** The registry reference that it came from. */
+  readonly origin?: string;
+}
+
+/** An image with the tags that it is to get. */
+export interface NamedImage extends ImageSummary {
+  readonly tags: readonly string[];
+}
+
+/** The places where an image can be fetched. */
+export interface ImageLocation {
+  readonly digest: string;
+  /** IDs of other machines, in the order to try them. */
+  readonly holders: readonly string[];
+  /** A registry reference to try last. */
+  readonly origin?: string | undefined;
+}
+
+/** The metadata of an image for one platform. */
+export type ImageDescription = Pick<ImageDetail, "id" | "platform" | "layers" | "config"> & {
+  readonly history: readonly ImageHistoryEntry[];
+};
+
+/** The result of a build, and the base images that it pulled. */
+export interface BuildResult {
+  readonly image: ImageSummary;
+  readonly bases: readonly NamedImage[];
+}
+
+/** The inputs of a job that imports an App Container image. */
+export interface AciImport {
+  /** The OpenPGP keys, or `skip` to verify nothing. */
+  readonly keys: readonly TrustedKey[] | "skip";
+  /** The cluster's ACIs that may be dependencies, in order of preference. */
+  readonly known: readonly { readonly reference: string; readonly image: ImageLocation }[];
+}
+
+/** An imported ACI, with the fingerprints of the trusted keys that signed it. */
+export interface ImportedImage extends NamedImage {
+  readonly signers: readonly string[];
+}
+
+/** An image to export as an ACI of this name. */
+export interface AciExport {
+  readonly digest: string;
+  readonly reference: string;
+}
+
+interface WithCredentials {
+  readonly credentials: CredentialsByRegistry;
+}
+
+/** The jobs of the image service. A job that stores an image keeps it until `collect` drops it. */
+export interface Jobs {
+  /** Asks the registry for an image's metadata. */
+  resolve: {
+    takes: WithCredentials & { reference: string; platform?: string | undefined };
+    gives: ImageSummary;
+  };
+  /** Makes sure that the store has the image. */
+  fetch: { takes: WithCredentials & { image: ImageLocation }; gives: null };
+  describe: { takes: WithCredentials & { image: ImageLocation }; gives: ImageDescription };
+  /** Returns the digest that the registry received. */
+  push: { takes: WithCredentials & { digest: string; reference: string }; gives: string };
+  findSignatures: {
+    takes: WithCredentials & { reference: string; digest: string };
+    gives: FoundSignatures;
+  };
+  uploadSignatures: {
+    takes: WithCredentials & {
+      reference: string;
+      digest: string;
+      signatures: readonly (Signature & { fingerprint: string })[];
+    };
+    gives: null;
+  };
+  login: { takes: { registry: string; credentials: RegistryCredentials }; gives: null };
+  /** Reads the archive from the upload. */
+  load: { takes: object; gives: NamedImage[] };
+  /** Reads the ACI from the upload. `signature` is base64. */
+  loadAci: { takes: AciImport & { signature?: string | undefined }; gives: ImportedImage };
+  pullAci: {
+    takes: AciImport & { reference: string; platform?: string | undefined };
+    gives: ImportedImage;
+  };
+  /** Reads the context from the upload. `known` has the cluster's images by tag and by digest. */
+  build: {
+    takes: PostBuild &
+      WithCredentials & { known: Readonly<Record<string, ImageLocation>>; trust: BuildTrust };
+    gives: BuildResult;
+  };
+  /** Unpacks a stored image for a container. Discards the container's earlier changes. */
+  prepare: { takes: { container: string; digest: string }; gives: PreparedImage };
+  /** Returns what `prepare` returned for the container. */
+  adopt: { takes: { container: string }; gives: PreparedImage };
+  changes: { takes: { container: string }; gives: ContainerChange[] };
+  commit: {
+    takes: { container: string; message?: string | undefined; author?: string | undefined };
+    gives: ImageSummary;
+  };
+  discard: { takes: { containers: readonly string[] }; gives: null };
+  /**
+   * Deletes the images in `drop`. With `keep`, also deletes all others that are not in that list and
+   * are not new. Returns the bytes freed.
+   */
+  collect: {
+    takes: { drop: readonly string[]; keep?: readonly string[]; buildCache?: boolean };
+    gives: number;
+  };
+}
+
+/** An image to export, with its names in the archive. */
+export interface ExportEntry {
+  readonly image: string;
+  readonly tags: readonly string[];
+}
+
+/** Options of every job. */
+export interface JobOptions {
+  readonly signal?: AbortSignal | undefined;
+  readonly onProgress?: ((event: RunProgress) => void | Promise<void>) | undefined;
+  readonly upload?: AsyncIterable<Uint8Array> | undefined;
+}

@@ -1,0 +1,153 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import type { CredentialsByRegistry } from "@flotilla/client";
+import type { KeyValue } from "@flotilla/kv";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord, type Records } from "../../state/records.js";
+import { type Catalog, copyName } from "./catalog.js";
+import { toJobError } from "./errors.js";
+import type { ImageService } from "./image-service.js";
+import type { ImageLocation, JobOptions } from "./jobs.js";
+import type { Logins } from "./logins.js";
+import { imageUsers } from "./pins.js";
+
+/** The parts that a machine's images depend on. */
+export interface LocalImagesOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly machineId: string;
+  /** The image store's directory. */
+  readonly directory: string;
+  readonly catalog: Catalog;
+  readonly service: ImageService;
+  readonly logins: Logins;
+  /** On a worker: has a manager pull the image with the cluster's login, and returns that machine. */
+  readonly askManager?: ((digest: string, options: JobOptions) => Promise<string>) | undefined;
+}
+
+/** Options of a fetch. */
+export interface FetchOptions extends JobOptions {
+  /** The registry reference to use if the cluster has no record of the image. */
+  readonly reference?: string | undefined;
+  /** The caller's logins, which take precedence over the cluster's. */
+  readonly credentials?: CredentialsByRegistry | undefined;
+}
+
+/** The longest error that a copy record holds, in characters. */
+const ERROR_LIMIT = 1_000;
+
+/** This machine's copies of images, and the records that announce them. */
+export class LocalImages {
+  readonly #options: LocalImagesOptions;
+
+  constructor(options: LocalImagesOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the path of a blob. The digest must be valid. */
+  blobPath(digest: string): string {
+    return join(this.#options.directory, "blobs", digest.replace(":", "/"));
+  }
+
+  /** Fetches an image from other machines or its registry, unless this machine has it. */
+  async fetch(digest: string, options: FetchOptions = {}): Promise<void> {
+    const { catalog, askManager } = this.#options;
+    const image = catalog.locate(digest, options.reference);
+    try {
+      await this.download(image, options);
+    } catch (error) {
+      // Some registries hide private repositories behind a 404.
+      const isRefusal = ["unauthorized", "not-found"].includes(toJobError(error).code);
+      if (askManager === undefined || image.origin === undefined || !isRefusal) throw error;
+      const manager = await askManager(digest, options).catch(() => Promise.reject(error));
+      await this.download({ digest, holders: [manager] }, options);
+    }
+  }
+
+  /** Fetches an image from exactly these places, unless this machine has it. */
+  async download(image: ImageLocation, options: FetchOptions): Promise<void> {
+    const { service, logins } = this.#options;
+    const credentials = await logins.for(image.origin, options.credentials);
+    await service.run("fetch", { image, credentials }, options);
+  }
+
+  /** Like `fetch`, and announces the copy. */
+  async hold(digest: string, options: FetchOptions = {}): Promise<void> {
+    await this.fetch(digest, options);
+    await this.announce(digest);
+  }
+
+  /** Records that this machine has the image. */
+  async announce(digest: string): Promise<void> {
+    if (!this.#isAnnounced(digest)) await this.#put(digest, {});
+  }
+
+  /** Records that this machine could not fetch the image. */
+  async announceFailure(digest: string, error: string): Promise<void> {
+    if (!this.#isAnnounced(digest)) await this.#put(digest, { error: error.slice(0, ERROR_LIMIT) });
+  }
+
+  /** Withdraws the records of copies that are no longer on disk. */
+  async withdrawLost(): Promise<void> {
+    for (const digest of this.#options.catalog.ownCopies()) {
+      if (!existsSync(this.blobPath(digest))) await this.#withdraw(digest);
+    }
+  }
+
+  /** Lists this machine's copies of images that were removed from the cluster. */
+  obsolete(): string[] {
+    const { view, catalog } = this.#options;
+    const unknown = catalog.ownCopies().filter((digest) => !view.records.image.has(digest));
+    if (unknown.length === 0 || this.#hasUnreadableRecords()) return [];
+    const users = imageUsers(view);
+    return unknown.filter((digest) => !users.has(digest));
+  }
+
+  /**
+   * Deletes copies, and returns the bytes freed. A prune also deletes what the cluster never
+   * recorded, such as the leftovers of an interrupted build.
+   */
+  async collect(
+    drop: readonly string[],
+    prune?: { readonly buildCache: boolean },
+  ): Promise<number> {
+    const { view, service, directory } = this.#options;
+    if (drop.length === 0 && prune === undefined) return 0;
+    for (const digest of drop) await this.#withdraw(digest);
+    if (!existsSync(directory)) return 0;
+    if (prune === undefined || this.#hasUnreadableRecords())
+      return service.run("collect", { drop });
+    const keep = [...view.records.image.keys(), ...imageUsers(view).keys()];
+    return service.run("collect", { drop, keep, ...prune });
+  }
+
+  /** A record of a newer version may refer to any image. */
+  #hasUnreadableRecords(): boolean {
+    return [...this.#options.view.unreadable].some((key) => /^(images|units|rollouts)\//.test(key));
+  }
+
+  #isAnnounced(digest: string): boolean {
+    const { view, machineId } = this.#options;
+    const copy = view.records.imageCopy.get(copyName(digest, machineId))?.value;
+    return copy !== undefined && copy.error === undefined;
+  }
+
+  async #put(digest: string, record: Records["imageCopy"]): Promise<void> {
+    const { store, view } = this.#options;
+    const { revision } = await store.put(this.#key(digest), encodeRecord("imageCopy", record));
+    await view.reaches(revision);
+  }
+
+  async #withdraw(digest: string): Promise<void> {
+    const { store, view } = this.#options;
+    const { revision } = await store.delete(this.#key(digest));
+    await view.reaches(revision);
+  }
+
+  #key(digest: string): string {
+    const { keys, machineId } = this.#options;
+    return keys.of("imageCopy", copyName(digest, machineId));
+  }
+}

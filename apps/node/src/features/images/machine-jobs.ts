@@ -1,0 +1,72 @@
+import type { CredentialsByRegistry, PostBuild, PostCommit, RunResult } from "@flotilla/client";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { Catalog } from "./catalog.js";
+import type { Containers } from "./containers.js";
+import type { ImageService } from "./image-service.js";
+import type { BuildResult, ImageSummary, JobOptions } from "./jobs.js";
+import type { LocalImages } from "./local-images.js";
+import type { Logins } from "./logins.js";
+import { buildTrust } from "./trust/base-images.js";
+
+/** The work that a manager can give to any machine, itself included. */
+export interface MachineJobs {
+  /** Fetches an image and announces the copy. */
+  hold: { takes: { digest: string; credentials?: CredentialsByRegistry }; gives: null };
+  build: { takes: PostBuild; gives: BuildResult };
+  commit: { takes: PostCommit & { unit: string }; gives: ImageSummary };
+  /** Streams the output of a loaded unit's next run, and returns how it ended. */
+  attach: { takes: { unit: string }; gives: RunResult };
+  /** Deletes the images that the cluster no longer has, and returns the bytes freed. */
+  collect: { takes: { prune?: { buildCache: boolean } }; gives: number };
+}
+
+/** Runs a job on a machine. */
+export type RunOnMachine = <T extends keyof MachineJobs>(
+  machine: string,
+  type: T,
+  body: MachineJobs[T]["takes"],
+  options: JobOptions,
+) => Promise<MachineJobs[T]["gives"]>;
+
+/** This machine's handler for each job. */
+export type MachineHandlers = {
+  readonly [T in keyof MachineJobs]: (
+    body: MachineJobs[T]["takes"],
+    options: JobOptions,
+  ) => Promise<MachineJobs[T]["gives"]>;
+};
+
+/** The parts that a machine's jobs depend on. */
+export interface MachineParts {
+  readonly view: ClusterView;
+  readonly catalog: Catalog;
+  readonly service: ImageService;
+  readonly local: LocalImages;
+  readonly containers: Containers;
+  readonly logins: Logins;
+  readonly attach: MachineHandlers["attach"];
+  /** Deletes the writable layers of units that have left this machine. */
+  readonly sweep: () => Promise<void>;
+}
+
+/** Creates this machine's handlers. */
+export function machineHandlers(parts: MachineParts): MachineHandlers {
+  const { view, catalog, service, local, containers, logins, sweep, attach } = parts;
+  return {
+    attach,
+    async hold({ digest, credentials }, options) {
+      await local.hold(digest, { ...options, credentials });
+      return null;
+    },
+    async build(body, options) {
+      const credentials = { ...(await logins.all()), ...body.credentials };
+      const cluster = { known: catalog.locateAll(), trust: buildTrust(view) };
+      return service.run("build", { ...body, credentials, ...cluster }, options);
+    },
+    commit: ({ unit, ...body }, options) => containers.commit(unit, body, options),
+    async collect({ prune }) {
+      await sweep();
+      return local.collect(local.obsolete(), prune);
+    },
+  };
+}

@@ -1,0 +1,45 @@
+import { splitPins } from "@flotilla/client";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { isDigest } from "./references.js";
+
+/** The key of the pin that holds a canonical reference's digest. */
+export const imagePin = (reference: string): string => `image:${reference}`;
+
+/** The key of the pin that lists the architectures of a reference's image, for the scheduler. */
+export const architecturesPin = (reference: string): string => `architectures:${reference}`;
+
+/** The key of the pin that keeps a unit away from machines that cannot verify signatures. */
+export const SIGNATURE_PIN = "signature:image";
+
+/** The pin that keeps a unit off the machines that cannot run App Container images. */
+export const ACI_PIN = "aci:image";
+
+/** Returns the digests that a unit file pins, by canonical reference. */
+export function pinnedImages(content: string): Map<string, string> {
+  const prefix = imagePin("");
+  const pins = Object.entries(splitPins(content).pins);
+  return new Map(
+    pins
+      .filter(([key, digest]) => key.startsWith(prefix) && isDigest(digest))
+      .map(([key, digest]) => [key.slice(prefix.length), digest]),
+  );
+}
+
+/** Returns the units that use each digest. A rollout's record counts for both of its versions. */
+export function imageUsers(
+  view: Pick<ClusterView, "units" | "rollouts">,
+): Map<string, Set<string>> {
+  const users = new Map<string, Set<string>>();
+  const add = (unit: string, content: string): void => {
+    for (const digest of pinnedImages(content).values()) {
+      users.set(digest, (users.get(digest) ?? new Set<string>()).add(unit));
+    }
+  };
+  for (const [name, { value }] of view.units) add(name, value.content);
+  for (const [name, { value }] of view.rollouts) {
+    // The record of a template that was never submitted outlasts its instances.
+    if (!view.units.has(name) && !value.units.some((unit) => view.units.has(unit))) continue;
+    for (const content of Object.values(value.contents)) add(name, content);
+  }
+  return users;
+}

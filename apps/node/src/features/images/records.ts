@@ -1,0 +1,34 @@
+import * as v from "valibot";
+import { fields } from "../../state/kinds/kind.js";
+
+const image = fields({
+  /** Such as `linux/amd64`. */
+  platforms: v.array(v.string()),
+  /** Compressed size for one platform, in bytes. */
+  size: v.number(),
+  /** Build time, in milliseconds since the epoch. */
+  createdAt: v.exactOptional(v.number()),
+  /** The registry reference that the image came from. It can be pulled again if all copies are lost. */
+  origin: v.exactOptional(v.string()),
+});
+
+const imageTag = fields({
+  digest: v.string(),
+  /** The tag only remembers a registry's answer to a deployment or build, so the next deployment asks again. */
+  cached: v.exactOptional(v.boolean()),
+});
+
+const imageCopy = fields({
+  /** Why the machine could not fetch the image. Absent if it holds the image. */
+  error: v.exactOptional(v.string()),
+});
+
+/** Record kinds for container images. */
+export const IMAGE_KINDS = {
+  /** By digest. */
+  image: { folder: "images", schema: image, writer: "manager" },
+  /** By canonical reference. */
+  imageTag: { folder: "image-tags", schema: imageTag, writer: "manager" },
+  /** By `DIGEST/MACHINE`. It has no lease, because a copy outlasts a restart of its machine. */
+  imageCopy: { folder: "image-copies", schema: imageCopy, writer: "machine" },
+} as const;

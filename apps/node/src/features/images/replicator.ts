@@ -1,0 +1,91 @@
+import type { Logger } from "pino";
+import { messageOf } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import type { Catalog } from "./catalog.js";
+import type { LocalImages } from "./local-images.js";
+import { imageUsers } from "./pins.js";
+import { pendingPulls } from "./pre-pull.js";
+
+/** The parts that the replicator depends on. */
+export interface ReplicatorOptions {
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly machineId: string;
+  readonly catalog: Catalog;
+  readonly local: Pick<LocalImages, "hold" | "announceFailure">;
+  readonly signal: AbortSignal;
+  readonly log: Logger;
+  readonly now?: () => number;
+}
+
+/** Replicas that are fetched at once. A rollout's images do not wait for them. */
+const CONCURRENCY = 2;
+const RETRY_FIRST_MS = 2_000;
+const RETRY_MAX_MS = 300_000;
+
+/** Fetches the images that this machine should hold: its share of the replicas, and those of rollouts. */
+export class Replicator {
+  readonly #options: ReplicatorOptions;
+  readonly #now: () => number;
+  readonly #fetching = new Set<string>();
+  readonly #retries = new Map<string, { readonly pauseMs: number; readonly atMs: number }>();
+
+  constructor(options: ReplicatorOptions) {
+    this.#options = options;
+    this.#now = options.now ?? (() => performance.now());
+  }
+
+  /** Starts the fetches that are due. */
+  pass(): void {
+    const { view, models, machineId } = this.#options;
+    for (const name of view.rollouts.keys()) {
+      for (const { machine, digest, reference, error } of pendingPulls(name, view, models)) {
+        if (machine === machineId && error === undefined) this.#fetch(digest, reference);
+      }
+    }
+    const wanted = this.#wantedReplicas();
+    for (const digest of this.#retries.keys()) {
+      if (!view.records.image.has(digest)) this.#retries.delete(digest);
+    }
+    for (const digest of wanted) {
+      const isDue = this.#now() >= (this.#retries.get(digest)?.atMs ?? 0);
+      if (isDue && this.#fetching.size < CONCURRENCY) this.#fetch(digest);
+    }
+  }
+
+  #wantedReplicas(): string[] {
+    const { view, catalog, machineId } = this.#options;
+    const copied = new Set([...view.records.imageCopy.keys()].map((name) => name.split("/")[0]!));
+    const wanted = [...copied].filter((digest) => {
+      const { missing, candidates } = catalog.replicas(digest);
+      return candidates.slice(0, missing).includes(machineId) && catalog.holders(digest).length > 0;
+    });
+    if (wanted.length === 0) return [];
+    const users = imageUsers(view);
+    return wanted.filter((digest) => users.has(digest) || catalog.tagsOf(digest).length > 0);
+  }
+
+  #fetch(digest: string, reference?: string): void {
+    const { local, signal, log } = this.#options;
+    if (this.#fetching.has(digest)) return;
+    this.#fetching.add(digest);
+    void (async () => {
+      try {
+        await local.hold(digest, { reference, signal });
+        this.#retries.delete(digest);
+        log.info({ digest }, "image copied to this machine");
+      } catch (error) {
+        if (signal.aborted) return;
+        const last = this.#retries.get(digest)?.pauseMs ?? RETRY_FIRST_MS / 2;
+        const pauseMs = Math.min(last * 2, RETRY_MAX_MS);
+        this.#retries.set(digest, { pauseMs, atMs: this.#now() + pauseMs });
+        log.warn({ digest, reason: messageOf(error) }, "cannot copy an image to this machine");
+        // If the store is unavailable too, the next attempt reports it.
+        await local.announceFailure(digest, messageOf(error)).catch(() => undefined);
+      } finally {
+        this.#fetching.delete(digest);
+      }
+    })();
+  }
+}

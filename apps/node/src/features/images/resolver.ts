@@ -1,0 +1,183 @@
+import type { Pins } from "@flotilla/client";
+import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
+import type { ContainerSection } from "@flotilla/units";
+import { NodeError } from "../../errors.js";
+import { limited } from "../../limited.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { instancesOf } from "../../state/instances.js";
+import { parseUnit } from "../../state/unit-models.js";
+import type { ResolveRequest } from "../../state/unit-resolver.js";
+import type { CatalogWriter } from "./catalog-writer.js";
+import { JobError, toJobError } from "./errors.js";
+import type { ImageSummary } from "./jobs.js";
+import { ACI_PIN, architecturesPin, imagePin, SIGNATURE_PIN } from "./pins.js";
+import {
+  canonical,
+  displayName,
+  isDigest,
+  mayBeDiscovered,
+  mayBeInRegistry,
+  parseReference,
+} from "./references.js";
+import { architecturesOf } from "./replicas.js";
+import type { Verifier } from "./trust/verifier.js";
+
+/** The parts that the resolver depends on. */
+export interface ResolverOptions {
+  readonly view: ClusterView;
+  readonly writer: Pick<CatalogWriter, "add" | "use" | "catchUp">;
+  /** Asks the registry for a canonical reference. */
+  readonly askRegistry: (reference: string, signal: AbortSignal) => Promise<ImageSummary>;
+  /** Copies an `aci://` image to the cluster, and tags it. */
+  readonly discover?: (reference: string, signal: AbortSignal) => Promise<Resolved>;
+  /** Refuses the images that lack a required signature. */
+  readonly verifier?: Pick<Verifier, "admit">;
+  /** How long the registry may take, in milliseconds. */
+  readonly timeoutMs?: number;
+}
+
+/** The facts that a unit pins. */
+export type Resolved = Pick<ImageSummary, "digest" | "platforms">;
+
+/** Less than the 10 s that clients wait by default, so that they get the reason. */
+const REGISTRY_MS = 8_000;
+
+/** Throws `wrong-platform` if no machine of the cluster has one of the image's architectures. */
+export function checkPlatform(view: ClusterView, name: string, platforms: readonly string[]): void {
+  const own = new Set([...view.machines.values()].flatMap(({ value }) => value.architecture ?? []));
+  if (architecturesOf(platforms).some((each) => own.size === 0 || own.has(each))) return;
+  const machines = [...own].map((architecture) => `linux/${architecture}`).join(", ");
+  const message = `${displayName(name)} is for ${platforms.join(", ")}, but the cluster has ${machines}`;
+  throw new JobError("wrong-platform", message, "use an image for one of the cluster's platforms");
+}
+
+/** Resolves the Image= of a unit to a digest, once per submission or deployment. */
+export class ImageResolver {
+  readonly #options: ResolverOptions;
+  /** Instances that are submitted together share one request to the registry. */
+  readonly #asking = new Map<string, Promise<Resolved>>();
+
+  constructor(options: ResolverOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the unit's pins. Throws `bad-unit` if its image cannot be found. */
+  async resolve({ name, model, pins, content }: ResolveRequest): Promise<Pins> {
+    if (model.container === undefined) return {};
+    if (!model.container.imageDependsOnInstance) return this.#pin(name, model.container, pins);
+    // A rollout gives this file to every instance, so it needs the pins of all of them.
+    const all = instancesOf(name, this.#options.view).map((instance) => {
+      const container = parseUnit(instance, content).model?.container;
+      return container === undefined ? {} : this.#pin(instance, container, pins);
+    });
+    return Object.assign({}, ...(await Promise.all(all)));
+  }
+
+  async #pin(unit: string, { image, pull }: ContainerSection, pins: Pins): Promise<Pins> {
+    const parsed = tryParseReference(image);
+    if (parsed === undefined) {
+      const hint = image.includes("%")
+        ? "Image= is resolved once for the whole cluster, so it cannot depend on the machine"
+        : "write Image=[REGISTRY/]NAME[:TAG][@DIGEST]";
+      throw new NodeError("bad-unit", `${unit}: ${referenceProblem(image)}`, { hint });
+    }
+    const reference = formatReference(parsed);
+    const keys = [imagePin(reference), architecturesPin(reference)] as const;
+    const pinned = pins[keys[0]] ?? "";
+    if (isDigest(pinned)) {
+      const kept = [...keys, SIGNATURE_PIN, ACI_PIN].flatMap((key) =>
+        key in pins ? [[key, pins[key]!]] : [],
+      );
+      return { ...Object.fromEntries(kept), ...(await this.#admit(unit, reference, pinned, pull)) };
+    }
+    try {
+      const began = performance.now();
+      const { digest, platforms } = await this.#find(parsed.scheme ? image : reference, pull);
+      checkPlatform(this.#options.view, reference, platforms);
+      const signature = await this.#admit(unit, reference, digest, pull, performance.now() - began);
+      const needs = { ...signature, ...(parsed.scheme === "aci" && { [ACI_PIN]: "required" }) };
+      return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...needs };
+    } catch (error) {
+      if (!(error instanceof JobError)) throw error;
+      const { hint = "build, load or pull the image first; flotilla image ls lists them" } = error;
+      const message = `${unit}: cannot resolve Image=${image}: ${error.message}`;
+      throw new NodeError("bad-unit", message, { hint, cause: error });
+    }
+  }
+
+  async #admit(
+    unit: string,
+    reference: string,
+    digest: string,
+    pull: ContainerSection["pull"] | undefined,
+    spentMs = 0,
+  ): Promise<Pins> {
+    try {
+      const options = { offline: pull === "never", spentMs };
+      const isSigned = await this.#options.verifier?.admit({ reference, digest }, options);
+      return isSigned ? { [SIGNATURE_PIN]: "required" } : {};
+    } catch (error) {
+      if (!(error instanceof JobError)) throw error;
+      const { message, hint } = error;
+      throw new NodeError("bad-unit", `${unit}: ${message}`, {
+        ...(hint && { hint }),
+        cause: error,
+      });
+    }
+  }
+
+  /** `name` is canonical, except that an ACI's may have the port to discover it at. */
+  async #find(name: string, pull: ContainerSection["pull"] | undefined): Promise<Resolved> {
+    const { view, writer } = this.#options;
+    const [reference, { digest }] = [canonical(name), parseReference(name)];
+    await writer.catchUp();
+    const tag = digest === undefined ? view.records.imageTag.get(reference)?.value : { digest };
+    const record = tag && view.records.image.get(tag.digest)?.value;
+    if (tag === undefined || record === undefined) {
+      if (
+        pull === "always" ||
+        (pull !== "never" && (mayBeInRegistry(name) || mayBeDiscovered(name)))
+      ) {
+        return this.#ask(name, digest === undefined);
+      }
+      const policy = pull === "never" ? ", and Pull=never is set" : "";
+      throw new JobError("not-found", `the cluster does not have it${policy}`);
+    }
+    const asksFirst = pull === "always" || pull === "newer" || (pull === undefined && tag.cached);
+    if (asksFirst && digest === undefined) {
+      try {
+        return await this.#ask(name, true);
+      } catch (error) {
+        if (pull === "always" || !(error instanceof JobError)) throw error;
+      }
+    }
+    await writer.use(tag.digest);
+    return { digest: tag.digest, platforms: record.platforms };
+  }
+
+  #ask(reference: string, isTag: boolean): Promise<Resolved> {
+    const asking =
+      this.#asking.get(reference) ??
+      this.#askAndRecord(reference, isTag).finally(() => this.#asking.delete(reference));
+    this.#asking.set(reference, asking);
+    return asking;
+  }
+
+  async #askAndRecord(reference: string, isTag: boolean): Promise<Resolved> {
+    const { view, writer, askRegistry, discover, timeoutMs = REGISTRY_MS } = this.#options;
+    const signal = limited(new AbortController().signal, timeoutMs);
+    const isAci = parseReference(reference).scheme === "aci";
+    const fail = (error: unknown): never => {
+      if (!signal.aborted) throw toJobError(error);
+      const hint = `flotilla image pull ${isAci ? reference : displayName(reference)} waits longer`;
+      const problem = isAci ? "the ACI did not arrive" : "no answer from the registry";
+      throw new JobError("unavailable", `${problem} in ${timeoutMs / 1000} s`, hint);
+    };
+    if (isAci && discover) return discover(reference, signal).catch(fail);
+    const image = await askRegistry(reference, signal).catch(fail);
+    checkPlatform(view, reference, image.platforms);
+    const known = view.records.imageTag.get(reference)?.value;
+    await writer.add(image, isTag ? [reference] : [], known === undefined || known.cached === true);
+    return image;
+  }
+}

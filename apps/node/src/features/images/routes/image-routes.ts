@@ -1,0 +1,166 @@
+import { pipeline } from "node:stream/promises";
+import type { ImageDetail } from "@flotilla/client";
+import { normalizeRegistry } from "@flotilla/image/reference";
+import { checked } from "../../../api/checked.js";
+import { sendJson } from "../../../api/http-errors.js";
+import { type Call, type Handler, inTime, type Router, readJson } from "../../../api/router.js";
+import { NodeError } from "../../../errors.js";
+import type { Catalog, FoundImage } from "../catalog.js";
+import type { CatalogWriter } from "../catalog-writer.js";
+import type { ClusterImages } from "../cluster-images.js";
+import { toNodeError } from "../errors.js";
+import type { ImageService } from "../image-service.js";
+import { bodyOf, splitUpload, streamJob } from "../job-stream.js";
+import type { ImageDescription, JobOptions } from "../jobs.js";
+import type { LocalImages } from "../local-images.js";
+import type { Logins } from "../logins.js";
+import { canonicalTag } from "../references.js";
+import { BODIES } from "./schemas.js";
+
+/** The parts that the image routes depend on. */
+export interface ImageRoutesOptions {
+  readonly catalog: Catalog;
+  readonly writer: CatalogWriter;
+  readonly cluster: ClusterImages;
+  readonly local: LocalImages;
+  readonly service: ImageService;
+  readonly logins: Logins;
+}
+
+/** Wraps a handler so that a failed job gives a fitting HTTP status. */
+export function withStatus(handler: (call: Call) => Promise<void>): Handler {
+  return (call) => handler(call).catch((error: unknown) => Promise.reject(toNodeError(error)));
+}
+
+/** Responds with a job's progress and result. The job is aborted if the client disconnects. */
+export function respondWithJob(
+  { response, signal }: Call,
+  work: (options: JobOptions) => Promise<unknown>,
+): Promise<void> {
+  return streamJob(response, (onProgress) => work({ signal, onProgress }));
+}
+
+/** Adds the routes that list, read and export images. */
+export function imageReadRoutes(router: Router, options: ImageRoutesOptions): void {
+  const { catalog, writer, local, service, logins } = options;
+
+  /** Without the store, the last known view is used. */
+  async function find(name: string): Promise<FoundImage> {
+    await writer.catchUp().catch(() => undefined);
+    return catalog.find(name);
+  }
+
+  async function describe({ parameters, signal }: Call): Promise<[string, ImageDescription]> {
+    const image = catalog.locate((await find(parameters["reference"] ?? "")).digest);
+    const credentials = await logins.for(image.origin);
+    return [image.digest, await service.run("describe", { image, credentials }, { signal })];
+  }
+
+  async function exportImages({ query, response, signal }: Call): Promise<void> {
+    const tagsByDigest = new Map<string, string[]>();
+    for (const name of new Set((query.get("images") ?? "").split(","))) {
+      const { digest, tag } = await find(name);
+      tagsByDigest.set(digest, [...(tagsByDigest.get(digest) ?? []), ...(tag ? [tag] : [])]);
+    }
+    for (const digest of tagsByDigest.keys()) await local.hold(digest, { signal });
+    const entries = [...tagsByDigest].map(([image, tags]) => ({ image, tags }));
+    await service.export(entries, signal, (archive) =>
+      pipeline(archive, response.writeHead(200, { "content-type": "application/x-tar" })),
+    );
+  }
+
+  async function exportAci({ query, response, signal }: Call): Promise<void> {
+    const name = query.get("image") ?? "";
+    const { digest, tag: reference } = await find(name);
+    if (reference === undefined) {
+      throw new NodeError("bad-request", `cannot save ${name} as an ACI: it is not a tag`, {
+        hint: `flotilla image tag ${name} aci://NAME:VERSION`,
+      });
+    }
+    await local.hold(digest, { signal });
+    await service.export({ digest, reference }, signal, (archive) =>
+      pipeline(archive, response.writeHead(200, { "content-type": "application/octet-stream" })),
+    );
+  }
+
+  router
+    .on("GET /flotilla/v1/aci", withStatus(exportAci))
+    .on("GET /flotilla/v1/images", ({ response }) => sendJson(response, 200, catalog.list()))
+    .on("GET /flotilla/v1/image-archive", withStatus(exportImages))
+    .on(
+      "GET /flotilla/v1/images/:reference",
+      withStatus(async (call) => {
+        const [digest, { history: _, ...description }] = await describe(call);
+        const detail: ImageDetail = { ...catalog.info(digest), ...description };
+        sendJson(call.response, 200, detail);
+      }),
+    )
+    .on(
+      "GET /flotilla/v1/images/:reference/history",
+      withStatus(async (call) => sendJson(call.response, 200, (await describe(call))[1].history)),
+    );
+}
+
+/** Adds the routes that change the cluster's images and logins. */
+export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): void {
+  const { catalog, writer, cluster, service, logins } = options;
+  router
+    .on("POST /flotilla/v1/images/pull", async (call) => {
+      const body = checked(BODIES.pull, await readJson(call.request));
+      await respondWithJob(call, (job) => cluster.pull(body, job));
+    })
+    .on("POST /flotilla/v1/images/push", async (call) => {
+      const body = checked(BODIES.push, await readJson(call.request));
+      await respondWithJob(call, (job) => cluster.push(body, job));
+    })
+    .on("POST /flotilla/v1/images/load", (call) =>
+      respondWithJob(call, (job) => cluster.load({ ...job, upload: bodyOf(call.request) })),
+    )
+    .on("POST /flotilla/v1/images/build", (call) =>
+      respondWithJob(call, async (job) => {
+        const { head, upload } = await inTime(call.request, splitUpload(call.request));
+        return cluster.build(checked(BODIES.build, head), { ...job, upload });
+      }),
+    )
+    .on("POST /flotilla/v1/aci", (call) =>
+      respondWithJob(call, async (job) => {
+        const { head, upload } = await inTime(call.request, splitUpload(call.request));
+        return cluster.loadAci(checked(BODIES.aci, head), { ...job, upload });
+      }),
+    )
+    .on("POST /flotilla/v1/images/tag", async ({ request, response }) => {
+      const { source, target } = checked(BODIES.tag, await readJson(request));
+      const tag = canonicalTag(target);
+      await writer.catchUp();
+      const { digest } = catalog.find(source);
+      await writer.use(digest, tag);
+      sendJson(response, 200, catalog.info(digest));
+    })
+    .on("DELETE /flotilla/v1/images/:reference", (call) =>
+      respondWithJob(call, (job) => cluster.remove(call.parameters["reference"] ?? "", job)),
+    )
+    .on("POST /flotilla/v1/images/prune", async (call) => {
+      const { all = false } = checked(BODIES.prune, await readJson(call.request));
+      await respondWithJob(call, (job) => cluster.prune(all, job));
+    })
+    .on(
+      "PUT /flotilla/v1/image-logins/:registry",
+      withStatus(async (call) => {
+        const registry = registryOf(call);
+        const credentials = checked(BODIES.login, await readJson(call.request));
+        await service.run("login", { registry, credentials }, { signal: call.signal });
+        await logins.put(registry, credentials);
+        call.response.writeHead(204).end();
+      }),
+    )
+    .on("DELETE /flotilla/v1/image-logins/:registry", async (call) => {
+      await logins.delete(registryOf(call));
+      call.response.writeHead(204).end();
+    });
+}
+
+function registryOf({ parameters }: Call): string {
+  const registry = normalizeRegistry(parameters["registry"] ?? "");
+  if (registry !== undefined) return registry;
+  throw new NodeError("bad-request", "the registry must be HOST or HOST:PORT");
+}

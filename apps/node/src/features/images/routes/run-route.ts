@@ -1,0 +1,174 @@
+import { randomBytes } from "node:crypto";
+import type { PostRun, RunResult } from "@flotilla/client";
+import { formatReference } from "@flotilla/image/reference";
+import { serviceNameOf } from "@flotilla/units";
+import type { Logger } from "pino";
+import { checked } from "../../../api/checked.js";
+import { type Router, readJson } from "../../../api/router.js";
+import { checkUnit, refuseRunningTemplate, unitName } from "../../../api/unit-routes.js";
+import { messageOf, NodeError } from "../../../errors.js";
+import { sleep } from "../../../sleep.js";
+import type { ClusterPlanner } from "../../../state/cluster-planner.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { Registry } from "../../../state/registry.js";
+import { resolveUnit } from "../../../state/unit-resolver.js";
+import type { Catalog } from "../catalog.js";
+import type { CatalogWriter } from "../catalog-writer.js";
+import type { ClusterImages } from "../cluster-images.js";
+import type { JobOptions } from "../jobs.js";
+import type { RunOnMachine } from "../machine-jobs.js";
+import { mayBeDiscovered, mayBeInRegistry, parseReference } from "../references.js";
+import type { ImageResolver } from "../resolver.js";
+import { runUnitFile } from "../run-unit.js";
+import type { Verifier } from "../trust/verifier.js";
+import { respondWithJob } from "./image-routes.js";
+import { BODIES } from "./schemas.js";
+
+/** The parts that a one-off container depends on. */
+export interface RunRouteOptions {
+  readonly view: ClusterView;
+  readonly planner: ClusterPlanner;
+  readonly registry: Registry;
+  readonly catalog: Catalog;
+  readonly writer: CatalogWriter;
+  readonly cluster: ClusterImages;
+  readonly resolver: ImageResolver;
+  readonly runOn: RunOnMachine;
+  readonly verifier: Pick<Verifier, "hasKeys">;
+  readonly log: Logger;
+}
+
+/** How long a machine may take to load the unit. */
+const PLACEMENT_MS = 60_000;
+const POLL_MS = 20;
+
+/** Adds the route that runs a container once, as a unit of its own. */
+export function runRoute(router: Router, options: RunRouteOptions): void {
+  router.on("POST /flotilla/v1/run", async (call) => {
+    const body = checked(BODIES.run, await readJson(call.request));
+    await respondWithJob(call, (job) => run(body, { ...job, signal: call.signal }, options));
+  });
+}
+
+async function run(
+  body: PostRun,
+  job: JobOptions & { readonly signal: AbortSignal },
+  options: RunRouteOptions,
+): Promise<RunResult> {
+  const { view, registry, resolver, log } = options;
+  const given = body.name ?? `run-${randomBytes(4).toString("hex")}`;
+  const file = /\.(service|container)$/.test(given) ? given : `${given}.service`;
+  const name = unitName({ name: serviceNameOf(file) });
+  const unit = name.name;
+  refuseRunningTemplate(name, "launched");
+  const source = runUnitFile(await findOrPull(body, job, options), body);
+  checkUnit(name, source);
+  const content = await resolveUnit([(request) => resolver.resolve(request)], unit, source);
+  job.signal.throwIfAborted();
+  const isNew =
+    !view.units.has(unit) &&
+    (await registry.putUnit(unit, content, "loaded", { replace: false })).created;
+  if (!isNew) {
+    throw new NodeError("unit-differs", `unit ${unit} exists already`, {
+      hint: "choose another name, or destroy it",
+    });
+  }
+  let hasStarted = false;
+  try {
+    await job.onProgress?.({ type: "created", unit });
+    const machine = await untilLoaded(unit, job.signal, options);
+    hasStarted = true;
+    return await follow(unit, machine, job, options);
+  } finally {
+    const keeps = hasStarted && !body.remove;
+    await (keeps ? registry.setDesired(unit, "loaded") : registry.destroy(unit)).catch((error) => {
+      if (view.units.has(unit))
+        log.warn({ unit, reason: messageOf(error) }, "cannot end a one-off");
+    });
+  }
+}
+
+/** Returns the value of Image=. */
+async function findOrPull(
+  { image: reference, credentials = {} }: PostRun,
+  job: JobOptions,
+  { view, catalog, writer, cluster, verifier }: RunRouteOptions,
+): Promise<string> {
+  await writer.catchUp();
+  try {
+    catalog.find(reference);
+  } catch (error) {
+    const isMissing = NodeError.is(error) && error.code === "not-found";
+    if (!isMissing || !(mayBeInRegistry(reference) || mayBeDiscovered(reference))) throw error;
+    await cluster.pull({ reference, credentials }, job, true);
+  }
+  const { tag, digest } = catalog.find(reference);
+  if (tag !== undefined) return tag;
+  // The name selects the keys, so a digest must not hide a name that is under a trusted prefix.
+  const given = reference.includes("@") ? reference : undefined;
+  const names = [given, ...catalog.tagsOf(digest), view.records.image.get(digest)?.value.origin];
+  const trusted = names.find((name) => name !== undefined && verifier.hasKeys(name));
+  const { tag: _, ...name } = parseReference(trusted ?? "localhost/untagged");
+  return formatReference({ ...name, digest });
+}
+
+async function untilLoaded(
+  unit: string,
+  signal: AbortSignal,
+  { view, planner, catalog }: RunRouteOptions,
+): Promise<string> {
+  const refusals = planner.current().explain(unit);
+  if (refusals.every((machine) => machine.refusals.length > 0)) {
+    const reasons = refusals.map(
+      ({ machine, refusals: [first] }) => `${catalog.nameOf(machine)}: ${first?.reason}`,
+    );
+    const isPortTaken = refusals.some(({ refusals: [first] }) => first?.option === "Ports");
+    throw new NodeError("failed", `no machine can run the container: ${reasons.join("; ")}`, {
+      hint: isPortTaken
+        ? "publish another port, or destroy the unit that has it"
+        : "flotillad's log names what a machine lacks to run containers",
+    });
+  }
+  const deadline = performance.now() + PLACEMENT_MS;
+  while (view.units.has(unit) && performance.now() < deadline) {
+    const machine = view.schedule.get(unit)?.value.machine;
+    if (machine !== undefined && view.states.get(unit)?.has(machine)) return machine;
+    await sleep(POLL_MS, signal);
+    signal.throwIfAborted();
+  }
+  throw new NodeError("failed", `no machine has loaded ${unit}`, { hint: "run flotilla doctor" });
+}
+
+/** Launches the unit once its machine is attached. Gives up if the unit leaves that machine. */
+async function follow(
+  unit: string,
+  machine: string,
+  { signal, onProgress }: JobOptions & { readonly signal: AbortSignal },
+  { view, registry, catalog, runOn }: RunRouteOptions,
+): Promise<RunResult> {
+  const moved = new AbortController();
+  const stopWatching = view.onChange(() => {
+    if (view.schedule.get(unit)?.value.machine === machine) return;
+    const reason = view.units.has(unit) ? `left ${catalog.nameOf(machine)}` : "was destroyed";
+    moved.abort(new NodeError("failed", `${unit} ${reason} before it finished`));
+  });
+  try {
+    const either = AbortSignal.any([signal, moved.signal]);
+    return await runOn(
+      machine,
+      "attach",
+      { unit },
+      {
+        signal: either,
+        async onProgress(event) {
+          if (event.type === "attached") await registry.setDesired(unit, "launched");
+          await onProgress?.(event);
+        },
+      },
+    );
+  } catch (error) {
+    throw moved.signal.aborted ? moved.signal.reason : error;
+  } finally {
+    stopWatching();
+  }
+}

@@ -1,0 +1,74 @@
+import * as v from "valibot";
+import { checked } from "../../../api/checked.js";
+import { sendJson } from "../../../api/http-errors.js";
+import { type Call, type Handler, type Router, readJson } from "../../../api/router.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { policyOf } from "../../../state/trust-policy.js";
+import type { PolicyWriter } from "../trust/policy-writer.js";
+import type { Signing } from "../trust/signing.js";
+import { withStatus } from "./image-routes.js";
+import { BODIES } from "./schemas.js";
+
+/** The parts that the trust routes depend on. */
+export interface TrustRoutesOptions {
+  readonly view: ClusterView;
+  readonly policy: PolicyWriter;
+  readonly signing: Signing;
+}
+
+/** The default message would quote the value, which may be a private key. */
+const upTo = (length: number) =>
+  v.pipe(v.string(), v.maxLength(length, `must have at most ${length} characters`));
+const { credentials } = BODIES.push.entries;
+
+const Key = v.strictObject({ prefix: v.string(), key: upTo(65_536) });
+const Settings = v.strictObject({ requireSignatures: v.boolean() });
+const Signature = v.strictObject({
+  format: v.picklist(["simple-signing", "bundle"]),
+  payload: upTo(8_192),
+  signature: upTo(2_048),
+});
+const Signatures = v.strictObject({
+  repository: v.string(),
+  digest: v.string(),
+  publicKey: upTo(8_192),
+  signatures: v.pipe(v.array(Signature), v.minLength(1), v.maxLength(2)),
+  upload: v.exactOptional(v.boolean()),
+  credentials,
+});
+
+/** Adds the routes for trusted keys and signatures. */
+export function trustRoutes(router: Router, { view, policy, signing }: TrustRoutesOptions): void {
+  const answer = (work: (call: Call) => unknown): Handler =>
+    withStatus(async (call) => sendJson(call.response, 200, await work(call)));
+  const taking = <T>(
+    schema: v.GenericSchema<unknown, T>,
+    work: (body: T, signal: AbortSignal) => unknown,
+  ): Handler =>
+    answer(async ({ request, signal }) => work(checked(schema, await readJson(request)), signal));
+  router
+    .on(
+      "GET /flotilla/v1/trust",
+      answer(() => policyOf(view)),
+    )
+    .on(
+      "POST /flotilla/v1/trust/keys",
+      taking(Key, (body, signal) => policy.addKey(body, signal)),
+    )
+    .on(
+      "DELETE /flotilla/v1/trust/keys",
+      answer(({ query, signal }) => policy.removeKeys(Object.fromEntries(query), signal)),
+    )
+    .on(
+      "PUT /flotilla/v1/trust/settings",
+      taking(Settings, (body, signal) => policy.configure(body, signal)),
+    )
+    .on(
+      "POST /flotilla/v1/signatures/target",
+      taking(BODIES.push, (body, signal) => signing.target(body, signal)),
+    )
+    .on(
+      "POST /flotilla/v1/signatures",
+      taking(Signatures, (body, signal) => signing.add(body, signal)),
+    );
+}

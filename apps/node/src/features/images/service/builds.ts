@@ -1,0 +1,128 @@
+import type { ImageProgress } from "@flotilla/client";
+import type { LocalRuntime } from "@flotilla/container";
+import { ImageError, type ImageStore } from "@flotilla/image";
+import type { BuildEvent } from "@flotilla/image/build";
+import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
+import { mayBeInRegistry, parseReference } from "../references.js";
+import { checkBaseImage } from "../trust/base-images.js";
+import type { JobContext } from "./handler.js";
+import { hold, summarize } from "./held.js";
+import { signatureHandlers } from "./signatures.js";
+import type { Transfers } from "./transfers.js";
+
+const BUILDS_MAX = 16;
+
+/** Builds images. RUN steps get a runtime of their own, which starts with the first of them. */
+export class Builds {
+  readonly #store: ImageStore;
+  readonly #transfers: Transfers;
+  readonly #settings: ServiceSettings;
+  #runtime: Promise<LocalRuntime> | undefined;
+  #running = 0;
+
+  constructor(store: ImageStore, transfers: Transfers, settings: ServiceSettings) {
+    this.#store = store;
+    this.#transfers = transfers;
+    this.#settings = settings;
+  }
+
+  async run(body: Jobs["build"]["takes"], context: JobContext): Promise<BuildResult> {
+    if (this.#running >= BUILDS_MAX) {
+      const message = `this machine is running ${BUILDS_MAX} builds already`;
+      throw new ImageError("unavailable", message, { hint: "wait, or use another machine" });
+    }
+    this.#running++;
+    try {
+      return await this.#build(body, context);
+    } finally {
+      this.#running--;
+    }
+  }
+
+  async #build(body: Jobs["build"]["takes"], context: JobContext): Promise<BuildResult> {
+    const { dockerfile, target, buildArgs, labels, noCache, network, platform } = body;
+    const { upload, lease, signal, report } = context;
+    const secrets = Object.entries(body.secrets ?? {});
+    const { buildImage, createRuntimeExecutor } = await import("@flotilla/image/build");
+    const bases: NamedImage[] = [];
+    const { image } = await buildImage({
+      ...{ dockerfile, target, buildArgs, labels, noCache, network, platform, lease, signal },
+      store: this.#store,
+      context: upload,
+      secrets: Object.fromEntries(secrets.map(([id, data]) => [id, Buffer.from(data, "base64")])),
+      transport: this.#transfers.transport,
+      executor: createRuntimeExecutor({
+        create: async (spec) => (await this.#open()).create(spec),
+      }),
+      resolveImage: (reference) => this.#fetchBase(reference, body, context, bases),
+      onProgress(event) {
+        const progress = progressOf(event);
+        if (progress !== undefined) void report(progress);
+      },
+    });
+    await hold(this.#store, image.digest);
+    return { image: summarize(image), bases };
+  }
+
+  async close(): Promise<void> {
+    await (await this.#runtime)?.[Symbol.asyncDispose]();
+  }
+
+  /** Fetches a base image from the cluster, or else from its registry. Adds pulled ones to `bases`. */
+  async #fetchBase(
+    reference: string,
+    { known, pull, credentials, trust }: Jobs["build"]["takes"],
+    context: JobContext,
+    bases: NamedImage[],
+  ): Promise<string> {
+    const { digest } = parseReference(reference);
+    let image = known[digest ?? reference];
+    if (image === undefined && !mayBeInRegistry(reference)) {
+      throw new ImageError("not-found", `the cluster has no image ${reference}`, {
+        hint: "flotilla image ls lists its images",
+      });
+    }
+    let pulled: NamedImage | undefined;
+    if (image === undefined || (pull && image.origin === reference)) {
+      const summary = await this.#transfers.resolve({ reference, credentials }, context.signal);
+      pulled = { ...summary, tags: digest === undefined ? [reference] : [] };
+      const holders = known[summary.digest]?.holders ?? [];
+      image = { digest: summary.digest, holders, origin: reference };
+    }
+    const base = { reference, digest: image.digest };
+    await checkBaseImage(trust, base, () =>
+      signatureHandlers(this.#transfers).findSignatures({ ...base, credentials }, context),
+    );
+    await this.#transfers.fetch({ image, credentials }, context);
+    if (pulled !== undefined) bases.push(pulled);
+    return image.digest;
+  }
+
+  async #open(): Promise<LocalRuntime> {
+    const { missing, buildRuntime } = this.#settings;
+    if (missing.length > 0) {
+      const message = `RUN needs a machine that can run containers; missing: ${missing.join("; ")}`;
+      throw new ImageError("build-failed", message);
+    }
+    this.#runtime ??= import("@flotilla/container")
+      .then(({ createRuntime }) => createRuntime(buildRuntime))
+      .catch((error: unknown) => {
+        this.#runtime = undefined;
+        throw error;
+      });
+    return this.#runtime;
+  }
+}
+
+function progressOf(event: BuildEvent): ImageProgress | undefined {
+  switch (event.type) {
+    case "step":
+      return { type: "status", text: `Step ${event.step}/${event.total}: ${event.instruction}` };
+    case "output":
+      return { type: "output", text: event.text };
+    case "warning":
+      return { type: "warning", text: event.message };
+    case "done":
+      return event.cached ? { type: "status", text: "  cached" } : undefined;
+  }
+}

@@ -1,0 +1,34 @@
+import type { Finding } from "@flotilla/client";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { policyOf } from "../../../state/trust-policy.js";
+import { displayName } from "../references.js";
+import type { Verifier } from "./verifier.js";
+
+/** Reports the units that cannot start again, and the machines that cannot verify signatures. */
+export async function trustFindings(view: ClusterView, verifier: Verifier): Promise<Finding[]> {
+  const policy = policyOf(view);
+  if (policy.keys.length === 0 && !policy.requireSignatures) return [];
+  const units = (await verifier.unverified(policy)).map(
+    ({ unit, image, reason }): Finding => ({
+      severity: "warning",
+      code: "image-untrusted",
+      where: unit,
+      what: `its next start fails, because image ${displayName(image)} is not trusted: ${reason}`,
+      hint: "sign the image with flotilla image sign, or deploy a signed one",
+    }),
+  );
+  const machines = [...view.machines.values()]
+    .filter(({ value: { capabilities = [] } }) => {
+      return capabilities.includes("containers") && !capabilities.includes("trust");
+    })
+    .map(
+      ({ value }): Finding => ({
+        severity: "warning",
+        code: "trust-unsupported",
+        where: value.name,
+        what: "this machine's version of Flotilla cannot verify image signatures",
+        hint: "update the machine; units that need a signature are placed elsewhere",
+      }),
+    );
+  return [...units, ...machines];
+}

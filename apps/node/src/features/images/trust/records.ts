@@ -1,0 +1,33 @@
+import * as v from "valibot";
+import { fields } from "../../../state/kinds/kind.js";
+
+const trustKey = fields({
+  /** `cosign` or `openpgp`. A key of an unknown type verifies nothing, but still protects its prefix. */
+  type: v.string(),
+  key: v.string(),
+  /** Milliseconds since the epoch. */
+  addedAt: v.number(),
+});
+
+const trustSettings = fields({ requireSignatures: v.boolean() });
+
+const signature = v.variant("format", [
+  fields({
+    format: v.picklist(["simple-signing", "bundle"]),
+    payload: v.string(),
+    signature: v.string(),
+    index: v.exactOptional(v.string()),
+  }),
+  /** A manager converted the image from a file, after it had verified the key's signature of that file. */
+  fields({ format: v.literal("verified") }),
+]);
+
+/** Record kinds for image trust. */
+export const TRUST_KINDS = {
+  /** By `PREFIX/FINGERPRINT`. */
+  trustKey: { folder: "trust-keys", schema: trustKey, writer: "manager" },
+  /** There is one, named `cluster`. */
+  trustSettings: { folder: "trust-settings", schema: trustSettings, writer: "manager" },
+  /** By `DIGEST/FINGERPRINT/FORMAT`. */
+  signature: { folder: "trust-signatures", schema: signature, writer: "manager" },
+} as const;

@@ -1,0 +1,70 @@
+import type { Logger } from "pino";
+import { messageOf } from "../../errors.js";
+import { PassLoop } from "../../pass-loop.js";
+import { sleep } from "../../sleep.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { LocalImages } from "./local-images.js";
+import type { Replicator } from "./replicator.js";
+
+/** The parts that a machine's background work depends on. */
+export interface UpkeepOptions {
+  readonly view: ClusterView;
+  readonly local: LocalImages;
+  readonly replicator: Replicator;
+  /** Deletes the writable layers of units that have left this machine. */
+  readonly sweep: () => Promise<void>;
+  /** Stops the work. */
+  readonly signal: AbortSignal;
+  readonly log: Logger;
+}
+
+const INTERVAL_MS = 5_000;
+/** The pause after a pass, so that a busy cluster causes few of them. */
+const PAUSE_MS = 250;
+/** The pause after a failed pass. */
+const RETRY_MS = 10_000;
+/** `rm` and `prune` delete copies themselves. This loop only catches up on those that it missed. */
+const GRACE_MS = 30_000;
+
+/** Keeps this machine's images and writable layers in line with the cluster's state. */
+export function startUpkeep(options: UpkeepOptions): void {
+  const { view, local, replicator, sweep, signal, log } = options;
+  let isChecked = false;
+  /** When each obsolete copy was first noticed. */
+  let obsolete = new Map<string, number>();
+  // Two loops, so that a slow deletion never delays a rollout.
+  const loops = [
+    loop(async () => {
+      if (!isChecked) await local.withdrawLost();
+      isChecked = true;
+      replicator.pass();
+    }),
+    loop(async () => {
+      await sweep();
+      const now = performance.now();
+      obsolete = new Map(local.obsolete().map((digest) => [digest, obsolete.get(digest) ?? now]));
+      await local.collect([...obsolete].flatMap(([key, ms]) => (now - ms > GRACE_MS ? key : [])));
+    }),
+  ];
+  const stopWatching = view.onChange(() => {
+    for (const each of loops) each.wake();
+  });
+  signal.addEventListener("abort", () => {
+    stopWatching();
+    for (const each of loops) void each[Symbol.asyncDispose]();
+  });
+
+  function loop(work: () => Promise<void>): PassLoop {
+    const pass = async (): Promise<void> => {
+      try {
+        if (view.connected) await work();
+      } catch (error) {
+        if (signal.aborted) return;
+        log.warn({ reason: messageOf(error) }, "image upkeep failed; retrying");
+        await sleep(RETRY_MS, signal);
+      }
+      await sleep(PAUSE_MS, signal);
+    };
+    return new PassLoop({ pass, intervalMs: INTERVAL_MS, log });
+  }
+}

@@ -1,0 +1,60 @@
+import { randomUUID } from "node:crypto";
+import { INGRESS_UNIT } from "@flotilla/client";
+import type { KeyValue } from "@flotilla/kv";
+import type { LeaderDuty } from "../../../engine/engine.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { encodeRecord } from "../../../state/records.js";
+import { deleteOp, putOp, sameCreation, unchanged, unitHash } from "../../../state/registry.js";
+import { unreadableOfUnit } from "../../../state/unreadable.js";
+import type { ClusterRoutes } from "../cluster-routes.js";
+import { caddyUnit } from "../proxy/caddy-unit.js";
+
+/** The parts of the daemon that {@link ProxyUnitController} uses. */
+export interface ProxyUnitControllerOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly routes: ClusterRoutes;
+}
+
+/**
+ * Creates Caddy's unit while a unit declares a host name, and removes it afterwards. It never replaces
+ * the file: that would restart all proxies at once, whenever a leader of another version took over.
+ */
+export class ProxyUnitController implements LeaderDuty {
+  readonly #options: ProxyUnitControllerOptions;
+
+  constructor(options: ProxyUnitControllerOptions) {
+    this.#options = options;
+  }
+
+  async run(leadership: number): Promise<undefined> {
+    const { store, keys, view, routes } = this.#options;
+    const isNeeded = routes.table().routes.length > 0;
+    const known = view.units.get(INGRESS_UNIT);
+    if (isNeeded === (known !== undefined)) return;
+    if (unreadableOfUnit(view, INGRESS_UNIT) !== undefined) return;
+    const content = caddyUnit();
+    const desired = encodeRecord("desired", { state: "launched", run: randomUUID() });
+    const success = isNeeded
+      ? [
+          putOp(
+            keys.unit(INGRESS_UNIT),
+            encodeRecord("unit", { content, hash: unitHash(content) }),
+          ),
+          putOp(keys.desired(INGRESS_UNIT), desired),
+        ]
+      : (["unit", "desired", "rollout", "failure"] as const).map((kind) =>
+          deleteOp(keys.of(kind, INGRESS_UNIT)),
+        );
+    const { revision } = await store.txn({
+      compare: [
+        sameCreation(keys.engine, leadership),
+        unchanged(keys.unit(INGRESS_UNIT), known?.modRevision ?? 0),
+      ],
+      success,
+    });
+    await view.reaches(revision);
+  }
+}

@@ -1,0 +1,101 @@
+import { type Finding, INGRESS_UNIT } from "@flotilla/client";
+import type { IngressRule } from "@flotilla/units";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { canBePublic } from "./certificates/next-action.js";
+import { wantedBy } from "./certificates/wanted.js";
+import type { ClusterRoutes } from "./cluster-routes.js";
+import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
+import { type Route, routeName, rulesByHost } from "./route-table.js";
+import { certificateOf } from "./status.js";
+
+/** A certificate is reported this long before it expires, or for the last quarter of a shorter life. */
+const EXPIRY_WARNING_MS = 21 * 86_400_000;
+
+/** The findings of `flotilla doctor` for ingress. There are none if no unit declares a host name. */
+export function ingressFindings(view: ClusterView, routes: ClusterRoutes, now: number): Finding[] {
+  const { routes: all, conflicts } = routes.table();
+  if (all.length === 0) return [];
+  return [
+    ...proxyFindings(view),
+    ...conflicts.map(({ claim, message, hint }): Finding => {
+      const what = `Ingress= is ignored: ${message}`;
+      return { severity: "error", code: "ingress-conflict", where: claim.unit, what, hint };
+    }),
+    ...all.flatMap((route) => backendFindings(view, routes, route)),
+    ...[...rulesByHost(all).values()].flatMap((rule) => certificateFindings(view, rule, now)),
+  ];
+}
+
+function proxyFindings(view: ClusterView): Finding[] {
+  const machines = [...view.machines.values()]
+    .map(({ value }) => value)
+    .filter(({ capabilities }) => capabilities?.includes(INGRESS_CAPABILITY));
+  if (machines.length === 0) {
+    const what = "units declare Ingress=, but no machine can run Caddy";
+    const hint =
+      "install the package caddy, then restart flotillad as root without --ingress=false";
+    return [{ severity: "error", code: "ingress-no-caddy", where: "cluster", what, hint }];
+  }
+  return machines.flatMap(({ id, name: where, availability = "active" }): Finding[] => {
+    const proxy = view.records.ingressProxy.get(id)?.value;
+    if (proxy?.problem !== undefined) {
+      const { code, message: what, hint } = proxy.problem;
+      return [{ severity: "error", code, where, what, hint }];
+    }
+    if (proxy !== undefined || availability !== "active") return [];
+    const what = "Caddy is not running, so this machine serves no host name";
+    const hint = `see flotilla status ${INGRESS_UNIT}`;
+    return [{ severity: "warning", code: "ingress-proxy-down", where, what, hint }];
+  });
+}
+
+function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route): Finding[] {
+  const backends = routes.backends(route);
+  const wanted = route.claims.find(
+    ({ unit }) => view.desired.get(unit)?.value.state === "launched",
+  );
+  if (wanted === undefined || backends.some(({ healthy }) => healthy)) return [];
+  const hint = backends.some(({ address }) => address === undefined)
+    ? "a container has no address: turn on flotillad's --network, or use Network=host"
+    : `see flotilla status ${wanted.unit}`;
+  const what = `${routeName(route.rule)} has no healthy backend`;
+  return [{ severity: "warning", code: "ingress-no-backend", where: wanted.owner, what, hint }];
+}
+
+const HINTS = {
+  acme: "check that the name resolves to a machine with ingress, that port 80 is open, and the settings of flotilla ingress acme; setting them again retries at once",
+  internal: "check that a manager has the cluster key",
+  secret: "store a valid certificate and key with flotilla secret set",
+};
+
+function certificateFindings(view: ClusterView, rule: IngressRule, now: number): Finding[] {
+  const { host: where } = rule;
+  const source = wantedBy(view, rule)?.source;
+  if (source === undefined) return [];
+  const hint = HINTS[source];
+  const { error } = certificateOf(view, rule, now) ?? {};
+  const issued = view.records.ingressCertificate.get(where)?.value.issued;
+  const findings: Finding[] = [];
+  if (error !== undefined) {
+    const severity = issued?.source === source ? "warning" : "error";
+    findings.push({ severity, code: "ingress-certificate-failing", where, what: error, hint });
+  }
+  const margin = issued && Math.min(EXPIRY_WARNING_MS, (issued.notAfter - issued.notBefore) / 4);
+  if (issued !== undefined && now > issued.notAfter - (margin ?? 0)) {
+    const isExpired = now >= issued.notAfter;
+    const date = new Date(issued.notAfter).toISOString().slice(0, 16);
+    const what = `the certificate ${isExpired ? "expired" : "expires"} at ${date}Z`;
+    const severity = isExpired ? "error" : "warning";
+    findings.push({ severity, code: "ingress-certificate-expiring", where, what, hint });
+  }
+  if (rule.tls === "auto" && source === "internal" && canBePublic(where)) {
+    findings.push({
+      severity: "warning",
+      code: "ingress-no-acme",
+      where,
+      what: "the certificate is from the ingress CA, which browsers do not trust",
+      hint: "run flotilla ingress acme --directory letsencrypt, or confirm it with tls=internal",
+    });
+  }
+  return findings;
+}

@@ -1,0 +1,70 @@
+import { resolve } from "node:path";
+import { findProgram } from "../../daemon/setup/prerequisites.js";
+import type { Feature, FeatureContext } from "../feature.js";
+import { networkOf } from "../network/index.js";
+import { deliveryOf, sealerOf } from "../secrets/index.js";
+import { CertificateStore } from "./certificates/certificate-store.js";
+import { Issuer } from "./certificates/issuer.js";
+import { ClusterRoutes } from "./cluster-routes.js";
+import { CertificateController } from "./controller/certificate-controller.js";
+import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
+import { ingressFindings } from "./findings.js";
+import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
+import { MachineProxy } from "./proxy/machine-proxy.js";
+import { ingressResolver } from "./resolver.js";
+import { rulesByHost } from "./route-table.js";
+import { ingressRoutes } from "./routes.js";
+
+/** Adds ingress to the daemon. It must be opened after secrets and the network. */
+export async function openIngress(context: FeatureContext): Promise<Feature> {
+  const { config, view, models } = context;
+  const log = context.log.child({ part: "ingress" });
+  const routes = new ClusterRoutes(view, models);
+  const parts = { ...context, routes, log };
+  const closing = new AbortController();
+  const delivery = deliveryOf(context);
+  delivery.addConsumer((machine) => {
+    if (!view.machines.get(machine)?.value.capabilities?.includes(INGRESS_CAPABILITY)) return [];
+    const hosts = [...rulesByHost(routes.table().routes).keys()];
+    return hosts.flatMap((host) => {
+      return view.records.ingressCertificate.get(host)?.value.issued?.key.id ?? [];
+    });
+  });
+
+  const mayServe = config.ingress && process.getuid?.() === 0;
+  const program = mayServe ? findProgram("caddy", process.env["PATH"] ?? "") : undefined;
+  const proxy =
+    program === undefined
+      ? undefined
+      : new MachineProxy({
+          ...parts,
+          network: networkOf(context),
+          program: resolve(program),
+          http: config["ingress-http"],
+          https: config["ingress-https"],
+          fetchKey: (id, signal) => delivery.fetch(id, signal),
+        });
+
+  return {
+    capabilities: proxy ? [INGRESS_CAPABILITY] : [],
+    hooks: proxy ? [proxy.hook] : [],
+    resolver: ingressResolver(view, routes),
+    checks: { cluster: () => ingressFindings(view, routes, Date.now()) },
+    start({ router, engine, presence, units }) {
+      ingressRoutes(router, parts);
+      proxy?.start(units.supervisor, () => presence.lease);
+      if (engine === undefined) return;
+      const read = (id: string): Promise<Uint8Array> => delivery.fetch(id, closing.signal);
+      const certificates = new CertificateStore({ ...parts, sealer: sealerOf(context), read });
+      const issuer = new Issuer({ view, certificates, read });
+      const controller = new CertificateController({ ...parts, certificates, issuer });
+      closing.signal.addEventListener("abort", () => controller.close());
+      engine.addDuty("ingress proxy", new ProxyUnitController(parts));
+      engine.addDuty("ingress certificates", controller);
+    },
+    async close() {
+      closing.abort();
+      await proxy?.close();
+    },
+  };
+}

@@ -1,0 +1,51 @@
+import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { type IncomingMessage, request } from "node:http";
+import { text } from "node:stream/consumers";
+import { promisify } from "node:util";
+import { limited } from "../../../limited.js";
+import { ADMIN_HOST, type CaddyConfig } from "./caddy-config.js";
+
+const REQUEST_MS = 15_000;
+
+/** Returns the configuration of a running Caddy. */
+export async function readConfig(socketPath: string, signal: AbortSignal): Promise<CaddyConfig> {
+  return (JSON.parse(await send(socketPath, "/config/", undefined, signal)) ?? {}) as CaddyConfig;
+}
+
+/** Replaces the configuration. Caddy keeps the old one if it cannot use the new one. */
+export async function loadConfig(
+  socketPath: string,
+  json: string,
+  signal: AbortSignal,
+): Promise<void> {
+  await send(socketPath, "/load", json, signal);
+}
+
+/** Tells whether a Caddy program has `stream_close_delay`, which came with 2.7. */
+export async function canKeepStreams(program: string): Promise<boolean> {
+  const { stdout } = await promisify(execFile)(program, ["version"], { timeout: REQUEST_MS });
+  const [, major = "0", minor = "0"] = /(\d+)\.(\d+)/.exec(stdout) ?? [];
+  return Number(major) > 2 || (Number(major) === 2 && Number(minor) >= 7);
+}
+
+async function send(
+  socketPath: string,
+  path: string,
+  body: string | undefined,
+  signal: AbortSignal,
+): Promise<string> {
+  const sent = request({
+    socketPath,
+    path,
+    method: body === undefined ? "GET" : "POST",
+    headers: { host: ADMIN_HOST, "content-type": "application/json" },
+    agent: false,
+    signal: limited(signal, REQUEST_MS),
+  });
+  sent.on("error", () => undefined).end(body);
+  const [response] = (await once(sent, "response")) as [IncomingMessage];
+  const answer = await text(response);
+  if (response.statusCode === 200) return answer;
+  throw new Error(/^\{"error":"(.*)"\}\s*$/s.exec(answer)?.[1] ?? answer.trim());
+}

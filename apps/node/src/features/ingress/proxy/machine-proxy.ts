@@ -1,0 +1,264 @@
+import { once } from "node:events";
+import { chmod, rm, symlink, writeFile } from "node:fs/promises";
+import { createServer } from "node:net";
+import { INGRESS_UNIT } from "@flotilla/client";
+import type { KeyValue } from "@flotilla/kv";
+import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
+import type { Logger } from "pino";
+import { messageOf } from "../../../errors.js";
+import { limited } from "../../../limited.js";
+import { PassLoop } from "../../../pass-loop.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { encodeRecord, type Records } from "../../../state/records.js";
+import type { ClusterRoutes } from "../cluster-routes.js";
+import { routeName, rulesByHost } from "../route-table.js";
+import { BackendFiles, makeReadable, routeId } from "./backend-files.js";
+import { canKeepStreams, loadConfig, readConfig } from "./caddy-admin.js";
+import { bootstrapConfig, caddyConfig } from "./caddy-config.js";
+import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
+import { KeyCache } from "./key-cache.js";
+
+/** The parts of the daemon that {@link MachineProxy} uses. */
+export interface MachineProxyOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly routes: ClusterRoutes;
+  readonly machineId: string;
+  /** The path of Caddy. */
+  readonly program: string;
+  /** Listen addresses, `[IP]:PORT`. */
+  readonly http: string;
+  readonly https: string;
+  /** Decrypts a private key, or gets it from a manager. */
+  readonly fetchKey: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
+  /** Notices a dead machine before its lease expires. Absent if container networks are off. */
+  readonly network: Reachability | undefined;
+  readonly log: Logger;
+}
+
+/** The machines that do not answer this one. */
+export interface Reachability {
+  readonly unreachable: ReadonlySet<string>;
+  onChange(listener: () => void): () => void;
+}
+
+type Problem = NonNullable<Records["ingressProxy"]["problem"]>;
+
+/** The state of one Caddy process. */
+interface Session {
+  readonly pid: number;
+  readonly keepsStreams: boolean;
+  listening: readonly string[];
+  loaded?: string;
+  thumbprint?: string | undefined;
+}
+
+const RETRY_MS = 2_000;
+const STORE_MS = 5_000;
+
+/**
+ * Configures this machine's Caddy. Backends and the configuration have separate loops, so that a slow
+ * reload or an unreachable manager never delays the removal of a backend.
+ */
+export class MachineProxy {
+  /** Prepares the files that Caddy's unit starts from. */
+  readonly hook: PreparationHook;
+  readonly #options: MachineProxyOptions;
+  readonly #paths: ProxyPaths;
+  readonly #files: BackendFiles;
+  readonly #keyCache: KeyCache;
+  readonly #closing = new AbortController();
+  #loops: PassLoop[] = [];
+  /** Caddy's process ID while its unit is active, otherwise 0. */
+  #pid = 0;
+  #session: Session | undefined;
+  #problem: Problem | undefined;
+  #retryAt = 0;
+
+  constructor(options: MachineProxyOptions) {
+    this.#options = options;
+    this.#paths = proxyPaths(options.machineId);
+    const offset = Number.parseInt(options.machineId.slice(0, 6), 16) || 0;
+    this.#files = new BackendFiles(this.#paths.backends, offset);
+    this.#keyCache = new KeyCache((id) => options.fetchKey(id, this.#closing.signal));
+    this.hook = {
+      name: "ingress",
+      applies: ({ name }) => name.name === INGRESS_UNIT,
+      prepare: () => this.#prepare(),
+      adopt: async () => undefined,
+      release: () => rm(this.#paths.shared, { recursive: true, force: true }),
+    };
+  }
+
+  /** Starts the background tasks. `lease` returns the machine's current lease. */
+  start(supervisor: Supervisor, lease: () => bigint | undefined): void {
+    const { view, network, log } = this.#options;
+    const passes = [() => this.#updateBackends(), () => this.#configure(lease)];
+    this.#loops = passes.map((pass) => new PassLoop({ pass, intervalMs: RETRY_MS, log }));
+    const wake = (): void => {
+      for (const loop of this.#loops) loop.wake();
+    };
+    const follow = (status: ReturnType<Supervisor["list"]>[number]): void => {
+      if (status.name !== INGRESS_UNIT) return;
+      this.#pid = status.active === "active" || status.active === "reloading" ? status.mainPid : 0;
+      wake();
+    };
+    const stops = [view.onChange(wake), supervisor.onChange(follow), network?.onChange(wake)];
+    this.#closing.signal.addEventListener("abort", () => {
+      for (const stop of stops) stop?.();
+    });
+    supervisor.list().forEach(follow);
+  }
+
+  /** Leaves Caddy and its files as they are. */
+  async close(): Promise<void> {
+    this.#closing.abort();
+    await Promise.all(this.#loops.map((loop) => loop[Symbol.asyncDispose]()));
+  }
+
+  async #prepare(): Promise<undefined> {
+    const { shared, program, bootstrap } = this.#paths;
+    await rm(shared, { recursive: true, force: true });
+    await makeReadable(shared);
+    await symlink(this.#options.program, program);
+    await writeFile(bootstrap, JSON.stringify(bootstrapConfig(this.#paths)));
+    await chmod(bootstrap, 0o644);
+    this.#files.forget();
+  }
+
+  async #updateBackends(): Promise<void> {
+    if (this.#pid === 0) return;
+    const { routes, network } = this.#options;
+    const addresses = routes.table().routes.map((route): [string, string[]] => {
+      const healthy = routes.backends(route).filter((backend) => backend.healthy);
+      const reachable = healthy.filter(({ machine }) => !network?.unreachable.has(machine));
+      // If none seems reachable, the probes may be wrong.
+      const used = reachable.length > 0 ? reachable : healthy;
+      return [routeId(routeName(route.rule)), used.flatMap(({ address }) => address ?? [])];
+    });
+    await this.#files.update(new Map(addresses));
+  }
+
+  async #configure(lease: () => bigint | undefined): Promise<void> {
+    const pid = this.#pid;
+    if (this.#session?.pid !== pid) this.#session = undefined;
+    if (pid !== 0 && performance.now() >= this.#retryAt) {
+      const problem = await this.#load(pid).catch((error: unknown) => ({
+        code: "ingress-config-failed",
+        message: `cannot configure Caddy: ${messageOf(error).slice(0, 500)}`,
+        hint: `see flotilla journal ${INGRESS_UNIT}`,
+      }));
+      if (this.#closing.signal.aborted) return;
+      if (problem !== undefined && problem.message !== this.#problem?.message) {
+        this.#options.log.warn({ reason: problem.message }, "ingress is not up to date");
+      }
+      this.#problem = problem;
+      if (problem !== undefined) this.#retryAt = performance.now() + RETRY_MS / 2;
+    }
+    await this.#publish(pid, lease());
+  }
+
+  async #load(pid: number): Promise<Problem | undefined> {
+    const { view, routes, http, https } = this.#options;
+    const { routes: all } = routes.table();
+    // Caddy's unit is about to be removed.
+    if (all.length === 0) return undefined;
+    this.#session ??= await this.#openSession(pid);
+    const session = this.#session;
+    const secure = [...rulesByHost(all)].filter(([, { tls }]) => tls !== "off");
+    const { pairs, error } = await this.#keyCache.resolve(
+      secure.map(([host]) => [host, view.records.ingressCertificate.get(host)?.value.issued]),
+    );
+    const thumbprint = view.records.ingressSigner.get("account")?.value.public;
+    const config = caddyConfig({
+      paths: this.#paths,
+      http,
+      https,
+      // A new host is added together with its certificate, which saves a reload.
+      rules: all
+        .map(({ rule }) => rule)
+        .filter(({ host, tls }) => tls === "off" || pairs.has(host)),
+      certificates: pairs,
+      thumbprint,
+      keepsStreams: session.keepsStreams,
+    });
+    const json = JSON.stringify(config);
+    if (json !== session.loaded) {
+      const listening = addressesOf(config);
+      for (const address of listening.filter((one) => !session.listening.includes(one))) {
+        const problem = await checkPort(address);
+        if (problem !== undefined) return problem;
+      }
+      await loadConfig(this.#paths.adminSocket, json, this.#closing.signal);
+      Object.assign(session, { loaded: json, listening, thumbprint });
+    }
+    if (error === undefined) return undefined;
+    const hint = "check that a manager with the cluster key is reachable";
+    return { code: "ingress-key-missing", message: error, hint };
+  }
+
+  /** An adopted Caddy already has a configuration, and its keys may not be available elsewhere. */
+  async #openSession(pid: number): Promise<Session> {
+    const [running, keepsStreams] = await Promise.all([
+      readConfig(this.#paths.adminSocket, this.#closing.signal),
+      canKeepStreams(this.#options.program),
+    ]);
+    this.#keyCache.adopt(running);
+    return { pid, keepsStreams, listening: addressesOf(running) };
+  }
+
+  async #publish(pid: number, lease: bigint | undefined): Promise<void> {
+    const { store, keys, view, machineId, http, https } = this.#options;
+    const known = view.records.ingressProxy.get(machineId)?.value;
+    if (lease === undefined || !view.connected) return;
+    const key = keys.of("ingressProxy", machineId);
+    if (pid === 0) {
+      if (known !== undefined) await store.delete(key, { signal: this.#limit() });
+      return;
+    }
+    const thumbprint = this.#session?.thumbprint;
+    const problem = this.#problem;
+    const record = encodeRecord("ingressProxy", {
+      http,
+      https,
+      ...(thumbprint && { thumbprint }),
+      ...(problem && { problem }),
+    });
+    if (known !== undefined && encodeRecord("ingressProxy", known) === record) return;
+    const signal = this.#limit();
+    await view.reaches((await store.put(key, record, { lease, signal })).revision, signal);
+  }
+
+  #limit(): AbortSignal {
+    return limited(this.#closing.signal, STORE_MS);
+  }
+}
+
+function addressesOf({ apps }: ReturnType<typeof caddyConfig>): string[] {
+  return Object.values(apps?.http?.servers ?? {}).flatMap(({ listen }) => listen);
+}
+
+/** Runs before a load, because Caddy 2.6 keeps the other listeners of a load that fails to bind one. */
+async function checkPort(address: string): Promise<Problem | undefined> {
+  const colon = address.lastIndexOf(":");
+  const host = address.slice(0, colon).replace(/^\[|\]$/g, "");
+  const server = createServer((socket) => socket.destroy());
+  try {
+    server.listen({ port: Number(address.slice(colon + 1)), ...(host && { host }) });
+    await once(server, "listening");
+    await once(server.close(), "close");
+    return undefined;
+  } catch (error) {
+    const isTaken = (error as NodeJS.ErrnoException).code === "EADDRINUSE";
+    const options = "set flotillad's --ingress-http and --ingress-https, or --ingress=false";
+    return {
+      code: isTaken ? "ingress-port-taken" : "ingress-config-failed",
+      message: `ingress cannot listen on ${address}: ${isTaken ? "the port is in use" : messageOf(error)}`,
+      hint: isTaken
+        ? `stop the other server (for Caddy's own service: systemctl disable --now caddy), or ${options}`
+        : options,
+    };
+  }
+}

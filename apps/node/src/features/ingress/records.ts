@@ -1,0 +1,72 @@
+import * as v from "valibot";
+import { fields } from "../../state/kinds/kind.js";
+
+/** A private key. It is stored encrypted, as the value of a secret is. */
+const storedKey = fields({
+  /** The ID of the value, such as `ingress:shop.example.com/9f2c1a7e`. */
+  id: v.string(),
+  /** The ID of the cluster key that encrypted it. After a reset of that key it is replaced. */
+  sealedWith: v.string(),
+});
+
+const schemas = {
+  acme: fields({
+    directory: v.exactOptional(v.string()),
+    email: v.exactOptional(v.string()),
+    ca: v.exactOptional(v.string()),
+  }),
+  signer: fields({
+    key: storedKey,
+    /** The CA's certificate (PEM), or the JWK thumbprint of the ACME account key. */
+    public: v.string(),
+  }),
+  certificate: fields({
+    issued: v.exactOptional(
+      fields({
+        source: v.picklist(["acme", "internal", "secret"]),
+        /** The ACME directory, the ID of the CA's key, or the versions of the secrets. */
+        origin: v.string(),
+        /** PEM, leaf first. */
+        chain: v.string(),
+        key: storedKey,
+        /** Milliseconds since the epoch. */
+        notBefore: v.number(),
+        notAfter: v.number(),
+      }),
+    ),
+    failure: v.exactOptional(
+      fields({
+        /** Identifies the inputs of the attempt. If they change, the backoff no longer applies. */
+        attempt: v.string(),
+        /** Consecutive failures. */
+        count: v.number(),
+        /** Milliseconds since the epoch. */
+        retryAt: v.number(),
+        error: v.string(),
+      }),
+    ),
+  }),
+  proxy: fields({
+    http: v.string(),
+    https: v.string(),
+    /** Caddy answers HTTP-01 challenges for the account with this thumbprint. */
+    thumbprint: v.exactOptional(v.string()),
+    problem: v.exactOptional(fields({ code: v.string(), message: v.string(), hint: v.string() })),
+  }),
+};
+
+/** Record kinds for ingress. The routes themselves are in the unit files. */
+export const INGRESS_KINDS = {
+  /** One record, `acme`. */
+  ingressSettings: { folder: "ingress-settings", schema: schemas.acme, writer: "manager" },
+  /** Two records, each created on first use: `ca` and `account`. */
+  ingressSigner: { folder: "ingress-signers", schema: schemas.signer, writer: "manager" },
+  /** By host name. */
+  ingressCertificate: {
+    folder: "ingress-certificates",
+    schema: schemas.certificate,
+    writer: "manager",
+  },
+  /** By machine ID, under its lease, while Caddy runs there. */
+  ingressProxy: { folder: "ingress-proxies", schema: schemas.proxy, writer: "machine" },
+} as const;

@@ -1,0 +1,45 @@
+import { readIngressRule } from "@flotilla/units";
+import { expect, it } from "vitest";
+import { claimsOf } from "./cluster-routes.js";
+import { buildRoutes, routeName } from "./route-table.js";
+
+/** Each line is a unit's name followed by its rule. */
+function table(...lines) {
+  const claims = lines.flatMap((line) => {
+    const [unit, ...words] = line.split(" ");
+    return claimsOf(`${unit}.service`, [readIngressRule(words)]);
+  });
+  return buildRoutes(claims);
+}
+
+it("orders exact hosts before wildcards, and longer paths first", () => {
+  const { routes } = table("a *.x.test 1", "b z.x.test 1", "c z.x.test/a 1", "d z.x.test/a/b 1");
+  expect(routes.map(({ rule }) => routeName(rule))).toEqual([
+    "z.x.test/a/b",
+    "z.x.test/a",
+    "z.x.test",
+    "*.x.test",
+  ]);
+});
+
+it.each([
+  [["web@1 x.test 1", "web@2 x.test 2"]],
+  [["web@1 x.test 1 tls=off", "web@2 x.test 1"]],
+  [["blue x.test 1 shared=yes", "green x.test 1 shared=yes"]],
+])("balances over %j", (lines) => {
+  expect(table(...lines)).toMatchObject({ routes: [{ claims: { length: 2 } }], conflicts: [] });
+});
+
+it.each([
+  [["a@1 x.test 1", "b x.test 1"], "already served by a@.service"],
+  [["a x.test/API 1", "b x.test/api/ 1"], "x.test/api is already served"],
+  [["a x.test 1", "b x.test 1 shared=yes"], "already served"],
+  [["a x.test 1", "a x.test 2"], "declared twice"],
+  [["a x.test/a 1 shared=yes", "b x.test/a 1 shared=yes strip=yes"], "another strip="],
+  [["a x.test 1", "b x.test/b 1 tls=off"], "serves x.test with tls=auto"],
+  [["a x.test 1 cert=c", "a x.test/b 1 cert=d"], "with cert=c key=c"],
+])("keeps the older of %j", (lines, message) => {
+  const { routes, conflicts } = table(...lines);
+  expect(routes).toEqual(table(lines[0]).routes);
+  expect(conflicts).toMatchObject([{ message: expect.stringContaining(message) }]);
+});

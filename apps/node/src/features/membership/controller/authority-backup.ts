@@ -1,0 +1,57 @@
+import type { KeyValue } from "@flotilla/kv";
+import type { Logger } from "pino";
+import { messageOf } from "../../../errors.js";
+import type { Authority } from "../../../pki/authority.js";
+import type { Enrollment } from "../../../pki/enrollment.js";
+import { sleep } from "../../../sleep.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import type { Sealer } from "../../secrets/key-ring.js";
+
+const LABEL = "pki/authority";
+const RETRY_MS_FIRST = 1_000;
+/** Also the interval between checks, because the cluster key can be reset. */
+const RETRY_MS_MAX = 600_000;
+
+/** Reads the CA from the store. Returns undefined if it has none, and rejects if the key is wrong. */
+export async function readAuthorityBackup(
+  store: KeyValue,
+  keys: RegistryKeys,
+  unseal: Sealer["unseal"],
+): Promise<Authority | undefined> {
+  const stored = await store.get(keys.privatePrefix + LABEL);
+  if (stored === null) return undefined;
+  return JSON.parse(Buffer.from(await unseal(LABEL, stored.value)).toString("utf8")) as Authority;
+}
+
+/**
+ * Keeps a copy of the CA in the store, encrypted with the cluster key, until the signal aborts. A backup
+ * and that key then restore the cluster with its CA. Never rejects.
+ */
+export async function backUpAuthority(options: {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly sealer: Sealer;
+  readonly enrollment: Enrollment;
+  readonly log: Logger;
+  readonly signal: AbortSignal;
+}): Promise<void> {
+  const { store, keys, sealer, enrollment, log, signal } = options;
+  let pauseMs = RETRY_MS_FIRST;
+  while (!signal.aborted) {
+    try {
+      const { authority } = enrollment;
+      const unseal: Sealer["unseal"] = (label, sealed) => sealer.unseal(label, sealed);
+      const stored = await readAuthorityBackup(store, keys, unseal).catch(() => undefined);
+      if (authority !== undefined && stored?.key !== authority.key && !signal.aborted) {
+        const sealed = await sealer.seal(LABEL, Buffer.from(JSON.stringify(authority)));
+        await store.put(keys.privatePrefix + LABEL, sealed, { signal });
+      }
+      pauseMs = RETRY_MS_MAX;
+    } catch (error) {
+      if (signal.aborted) return;
+      log.warn({ reason: messageOf(error) }, "cannot store the encrypted copy of the CA; retrying");
+      pauseMs = Math.min(pauseMs * 2, RETRY_MS_MAX);
+    }
+    await sleep(pauseMs, signal);
+  }
+}

@@ -1,0 +1,81 @@
+import { messageOf, NodeError } from "../../errors.js";
+import type { Authority } from "../../pki/authority.js";
+import { Enrollment } from "../../pki/enrollment.js";
+import { clearPendingRecords, readPendingRecords } from "../../pki/pending-records.js";
+import { sleep } from "../../sleep.js";
+import { MANAGER_CAPABILITY, MemberTable } from "../../state/member-table.js";
+import { knownMembers, managerAddresses } from "../../state/member-view.js";
+import type { Feature, FeatureContext } from "../feature.js";
+import { sealerOf } from "../secrets/index.js";
+import { backUpAuthority } from "./controller/authority-backup.js";
+import { VoterController } from "./controller/voter-controller.js";
+import { certificateRoutes } from "./routes/certificate-routes.js";
+import type { MembershipContext } from "./routes/context.js";
+import { enrollmentRoutes } from "./routes/enrollment-routes.js";
+import { joinTokenRoutes } from "./routes/join-token-routes.js";
+import { memberRoutes } from "./routes/member-routes.js";
+
+const RETRY_MS = 1_000;
+
+/** Adds join tokens, certificates and machine roles to the daemon. */
+export async function openMembership(context: FeatureContext): Promise<Feature> {
+  const { config, directory, store, keys, view } = context;
+  const log = context.log.child({ part: "membership" });
+  const enrollment = new Enrollment(directory.path);
+  const isEnrolled = config["api-cert-file"] === enrollment.certFile;
+  const member = isEnrolled ? context.member.member : undefined;
+  const table = new MemberTable(store, keys);
+  const closing = new AbortController();
+  let voters: VoterController | undefined;
+  let written: Promise<void> | undefined;
+
+  async function authority(): Promise<Authority> {
+    if (!isEnrolled) {
+      throw new NodeError("not-found", "this cluster was not created by flotillad init", {
+        hint: "it has no built-in CA; manage its store with `flotilla member`",
+      });
+    }
+    await written;
+    const found = member && enrollment.authority;
+    if (found !== undefined) return found;
+    const apis = managerAddresses(knownMembers(view)).map(({ api }) => api);
+    throw new NodeError("store-unavailable", `${config.name} is not a manager`, {
+      hint: `use a manager: ${apis.join(", ")}`,
+    });
+  }
+
+  async function writePendingRecords(): Promise<void> {
+    const { signal } = closing;
+    while (!signal.aborted) {
+      try {
+        for (const [key, value] of Object.entries(readPendingRecords(enrollment))) {
+          await store.put(key, value, { signal });
+        }
+        return clearPendingRecords(enrollment);
+      } catch (error) {
+        log.warn({ reason: messageOf(error) }, "cannot write the records of the set-up; retrying");
+        await sleep(RETRY_MS, signal);
+      }
+    }
+  }
+
+  return {
+    capabilities: member === undefined ? [] : [MANAGER_CAPABILITY],
+    start({ router }) {
+      const storeMembers = context.member.members;
+      const parts: MembershipContext = { ...context, storeMembers, table, log, authority };
+      for (const add of [enrollmentRoutes, memberRoutes, joinTokenRoutes, certificateRoutes]) {
+        add(router, parts);
+      }
+      if (member === undefined) return;
+      written = writePendingRecords();
+      voters = new VoterController({ member, table, view, log });
+      const sealer = sealerOf(context);
+      void backUpAuthority({ store, keys, sealer, enrollment, log, signal: closing.signal });
+    },
+    async close() {
+      closing.abort();
+      await Promise.all([voters?.[Symbol.asyncDispose](), written]);
+    },
+  };
+}

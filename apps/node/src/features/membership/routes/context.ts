@@ -1,0 +1,31 @@
+import type { KeyValue, MemberAdmin } from "@flotilla/kv";
+import type { Logger } from "pino";
+import type { Config } from "../../../config/options.js";
+import type { Authority } from "../../../pki/authority.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import type { Members, MemberTable } from "../../../state/member-table.js";
+import { type Seat, seatsOf } from "../controller/seats.js";
+
+/** What the membership routes work with. */
+export interface MembershipContext {
+  readonly config: Config;
+  readonly machineId: string;
+  readonly store: KeyValue;
+  readonly storeMembers: MemberAdmin;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly table: MemberTable;
+  readonly log: Logger;
+  /** Waits until this manager can serve. Throws on a worker, and in a cluster without a built-in CA. */
+  authority(): Promise<Authority>;
+}
+
+/** Lists the store's members with their machines. */
+export async function listSeats(
+  { storeMembers }: MembershipContext,
+  members: Members,
+  options: { readonly signal: AbortSignal; readonly serializable?: boolean },
+): Promise<Seat[]> {
+  return seatsOf((await storeMembers.list(options)).members, members);
+}

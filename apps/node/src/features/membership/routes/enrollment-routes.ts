@@ -1,0 +1,231 @@
+import type { KeyObject, X509Certificate } from "node:crypto";
+import type { IncomingMessage } from "node:http";
+import { TLSSocket } from "node:tls";
+import { isLoopback } from "../../../address.js";
+import { checked } from "../../../api/checked.js";
+import { sendJson } from "../../../api/http-errors.js";
+import { type Call, type Router, readJson } from "../../../api/router.js";
+import { NodeError } from "../../../errors.js";
+import { type Authority, issueCertificate, parsePublicKey } from "../../../pki/authority.js";
+import { keyFingerprint } from "../../../pki/fingerprint.js";
+import { isSecretOf, type JoinTokenRecord } from "../../../pki/join-token.js";
+import {
+  CA_ROUTE,
+  CHECK_IN_ROUTE,
+  CheckInRequestSchema,
+  type CheckInResponse,
+  certificateHosts,
+  isSameAddresses,
+  JOIN_ROUTE,
+  type JoinRequest,
+  JoinRequestSchema,
+  type JoinResponse,
+  type MachineAddresses,
+} from "../../../pki/protocol.js";
+import { claimOf } from "../../../state/identity.js";
+import {
+  decodeJoinToken,
+  joinTokenKey,
+  type MemberRecord,
+  type Members,
+} from "../../../state/member-table.js";
+import { managerAddresses } from "../../../state/member-view.js";
+import {
+  checkAddresses,
+  checkMachineId,
+  checkPromotion,
+  checkTokenUnused,
+  machineRemoved,
+  roleForToken,
+  uniqueName,
+} from "../controller/admission.js";
+import { storeRoleOf } from "../controller/seats.js";
+import { listSeats, type MembershipContext } from "./context.js";
+
+/** These routes are open to anyone who reaches the port, so their bodies are kept small. */
+const BODY_BYTES_MAX = 8_192;
+
+/** Adds the routes through which machines join and renew their certificates. */
+export function enrollmentRoutes(router: Router, context: MembershipContext): void {
+  const open = { anonymous: true };
+  router
+    .on(
+      CA_ROUTE,
+      async ({ response, signal }) => {
+        const { certificate } = await context.authority();
+        // Without a quorum this manager could not admit the machine, so another one should answer.
+        await context.store.get(context.keys.cluster, { signal });
+        sendJson(response, 200, { certificate });
+      },
+      open,
+    )
+    .on(JOIN_ROUTE, async (call) => sendJson(call.response, 200, await join(context, call)), open)
+    .on(
+      CHECK_IN_ROUTE,
+      async (call) => sendJson(call.response, 200, await checkIn(context, call)),
+      open,
+    );
+}
+
+async function join(context: MembershipContext, { request, signal }: Call): Promise<JoinResponse> {
+  const body = checked(JoinRequestSchema, await readSmallJson(request));
+  const authority = await context.authority();
+  const { role: granted, poolMachine } = await validToken(context, body, signal);
+  const { machineId: id, addresses } = body;
+  const publicKey = parsePublicKey(body.publicKey);
+  const fingerprint = keyFingerprint(publicKey);
+  const admit = async (members: Members): Promise<MemberRecord> => {
+    const known = members.get(id);
+    if (known?.removed || known?.removing) throw machineRemoved(known);
+    if (known !== undefined) {
+      // A join that was interrupted is repeated with the same key.
+      if (known.keyFingerprint === fingerprint && isSameAddresses(known, addresses)) return known;
+      throw new NodeError(
+        "duplicate-machine",
+        `machine ID ${id} belongs to ${known.name} (${known.api})`,
+        {
+          hint: "empty this data directory and join again",
+        },
+      );
+    }
+    checkTokenUnused(members, poolMachine);
+    checkMachineId(members, id);
+    checkAddresses(members, id, addresses, isSourceOf(request));
+    const now = Date.now();
+    const seats = await listSeats(context, members, { signal });
+    const record: MemberRecord = {
+      name: uniqueName(members, poolMachine ?? body.name, body.mayRename && !poolMachine),
+      role: roleForToken(granted, { members, seats, now }),
+      keyFingerprint: fingerprint,
+      ...addresses,
+      joinedAt: now,
+      ...(poolMachine !== undefined && { poolMachine }),
+    };
+    if (record.role === "manager") checkPromotion(members, record);
+    return record;
+  };
+  const { members, record } = await context.table.update(id, admit, signal);
+  const { name, role } = record;
+  context.log.info({ machine: id, machineName: name, role, token: body.tokenId }, "machine joined");
+  const { config } = context;
+  return {
+    name,
+    role,
+    certificate: await issue(context, authority, id, record, publicKey),
+    managers: managerAddresses(members),
+    options: {
+      "cluster-id": config["cluster-id"],
+      "key-prefix": config["key-prefix"],
+      domain: config.domain,
+      strategy: config.strategy,
+      "certificate-lifetime": `${config["certificate-lifetime"] / 1_000}s`,
+      // A v2 client picks any member of the store, so all managers must serve the API.
+      ...(config["enable-v2"] && { "enable-v2": "true" }),
+    },
+  };
+}
+
+async function validToken(
+  { store, keys }: MembershipContext,
+  { tokenId, secret }: JoinRequest,
+  signal: AbortSignal,
+): Promise<JoinTokenRecord> {
+  const stored = await store.get(joinTokenKey(keys, tokenId), { signal });
+  const token = stored === null ? undefined : decodeJoinToken(stored.value);
+  const hint = "create a new one on a manager: flotilla machine token";
+  if (token === undefined || !isSecretOf(token, secret)) {
+    throw new NodeError("unauthenticated", "the join token is unknown, revoked or expired", {
+      hint,
+    });
+  }
+  if (Date.now() < token.expiresAt) return token;
+  const message = `the join token expired at ${new Date(token.expiresAt).toISOString()}`;
+  throw new NodeError("unauthenticated", message, { hint });
+}
+
+async function checkIn(
+  context: MembershipContext,
+  { request, signal }: Call,
+): Promise<CheckInResponse> {
+  const presented = certificateOf(request);
+  const { addresses, renew } = checked(CheckInRequestSchema, await readSmallJson(request));
+  const authority = await context.authority();
+  // The certificate may be expired or forged. Only its key counts, which the handshake has proved.
+  const claim = claimOf(presented);
+  const { members, record } = await context.table.update(
+    claim.name,
+    (all) => {
+      const known = all.get(claim.name);
+      if (known === undefined || known.keyFingerprint !== claim.keyFingerprint) {
+        throw new NodeError("unauthenticated", "the cluster has no record of this machine", {
+          hint: "run `flotillad join TOKEN` with a token from `flotilla machine token`",
+        });
+      }
+      if (known.removed) throw machineRemoved(known);
+      if (isSameAddresses(known, addresses)) return known;
+      checkMove(context, claim.name, known, addresses);
+      checkAddresses(all, claim.name, addresses, isSourceOf(request));
+      return { ...known, ...addresses };
+    },
+    signal,
+  );
+  const seats = await listSeats(context, members, { signal });
+  const part = storeRoleOf(seats, claim.name);
+  // A demoted manager keeps its certificate while it has a vote: the peer port would refuse the new one.
+  const stays = record.role === "worker" && (part.store === "voter" || record.removing === true);
+  if (stays) throw new NodeError("store-unavailable", `${record.name} is still leaving the store`);
+  const isCurrent = claim.kind === "machine" && claim.role === record.role && !renew;
+  return {
+    role: record.role,
+    ...(isCurrent
+      ? {}
+      : { certificate: await issue(context, authority, claim.name, record, presented.publicKey) }),
+    ...(record.role === "manager" ? { caKey: authority.key } : {}),
+    managers: managerAddresses(members),
+    answeredAt: members.get(context.machineId)?.clientUrl ?? "",
+    ...part,
+  };
+}
+
+/** A worker may change its addresses while it is down. Otherwise the caller is a copy of it. */
+function checkMove(
+  { view }: MembershipContext,
+  id: string,
+  known: MemberRecord,
+  addresses: MachineAddresses,
+): void {
+  const live = view.machines.get(id)?.value;
+  if (known.role === "worker" && (live === undefined || live.handedOver)) return;
+  const message = `machine ID ${id} is in use by ${known.name} (${known.api}), not ${addresses.api}`;
+  throw new NodeError("duplicate-machine", message, {
+    hint: "if this data directory is a copy, empty it and run `flotillad join TOKEN`",
+  });
+}
+
+function issue(
+  { config }: MembershipContext,
+  authority: Authority,
+  id: string,
+  record: MemberRecord,
+  publicKey: KeyObject,
+): Promise<string> {
+  const lifetimeMs = config["certificate-lifetime"];
+  const subject = { name: id, role: record.role, hosts: certificateHosts(record) };
+  return issueCertificate(authority, { ...subject, publicKey, now: Date.now(), lifetimeMs });
+}
+
+function certificateOf({ socket }: IncomingMessage): X509Certificate {
+  const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
+  if (certificate !== undefined) return certificate;
+  throw new NodeError("unauthenticated", "a check-in requires the machine's certificate");
+}
+
+function isSourceOf({ socket }: IncomingMessage): (host: string) => boolean {
+  const source = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+  return (host) => host === source || isLoopback(source);
+}
+
+function readSmallJson(request: IncomingMessage): Promise<unknown> {
+  if (Number(request.headers["content-length"]) <= BODY_BYTES_MAX) return readJson(request);
+  throw new NodeError("bad-request", `content-length must be at most ${BODY_BYTES_MAX}`);
+}

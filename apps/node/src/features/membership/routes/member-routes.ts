@@ -1,0 +1,117 @@
+import type { MemberInfo } from "@flotilla/client";
+import * as v from "valibot";
+import { checked } from "../../../api/checked.js";
+import { sendJson } from "../../../api/http-errors.js";
+import { type Call, type Router, readJson } from "../../../api/router.js";
+import { NodeError } from "../../../errors.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import {
+  MANAGER_CAPABILITY,
+  type MemberRecord,
+  type Members,
+} from "../../../state/member-table.js";
+import { knownMembers, runningManagers } from "../../../state/member-view.js";
+import { checkDemotion, checkPromotion } from "../controller/admission.js";
+import { type Seat, storeRoleOf } from "../controller/seats.js";
+import { listSeats, type MembershipContext } from "./context.js";
+
+const RoleSchema = v.strictObject({ role: v.picklist(["manager", "worker"]) });
+
+/** Adds the routes that list, promote, demote and remove machines. */
+export function memberRoutes(router: Router, context: MembershipContext): void {
+  const { view } = context;
+  router
+    .on("GET /flotilla/v1/members", async ({ response, signal }) => {
+      const members = knownMembers(view);
+      const seats = await listSeats(context, members, { signal, serializable: true });
+      const infos = [...members].map(([id, record]) => infoOf(id, record, seats, view));
+      sendJson(
+        response,
+        200,
+        infos.sort((a, b) => a.name.localeCompare(b.name)),
+      );
+    })
+    .on("PUT /flotilla/v1/members/:id/role", async (call) => {
+      const { role } = checked(RoleSchema, await readJson(call.request));
+      await change(context, call, async (record, members) => {
+        if (record.removed) throw new NodeError("not-found", `machine ${record.name} was removed`);
+        if (record.role === role) return record;
+        if (role === "manager") checkPromotion(members, record);
+        else await checkLeaving(context, call, record, members);
+        // Promoting cancels a removal that has not completed.
+        const { removing: _, ...rest } = record;
+        return { ...rest, role };
+      });
+    })
+    .on("DELETE /flotilla/v1/members/:id", (call) =>
+      change(context, call, async (record, members) => {
+        if (record.removed) return record;
+        const seats = await listSeats(context, members, call);
+        const { store } = storeRoleOf(seats, idOf(call));
+        if (record.role === "worker" && store === undefined) return { ...record, removed: true };
+        if (record.role === "manager") await checkLeaving(context, call, record, members);
+        // Locking a voter out at once could cost the quorum that its removal needs.
+        return { ...record, role: "worker", removing: true };
+      }),
+    );
+}
+
+async function change(
+  context: MembershipContext,
+  call: Call,
+  decide: (record: MemberRecord, members: Members) => Promise<MemberRecord>,
+): Promise<void> {
+  const { signal, response, caller } = call;
+  const id = idOf(call);
+  await context.authority();
+  const { record, revision } = await context.table.update(
+    id,
+    (members) => {
+      const known = members.get(id);
+      if (known !== undefined) return decide(known, members);
+      throw new NodeError("not-found", `there is no machine ${id}`, {
+        hint: "flotilla machine ls lists them",
+      });
+    },
+    signal,
+  );
+  const { name: machineName, role, removed, removing } = record;
+  const what = { machineName, role, removed: removed ?? removing, by: caller.name };
+  if (revision > 0) context.log.info(what, "changed a machine's membership");
+  await context.view.reaches(revision);
+  response.writeHead(204).end();
+}
+
+async function checkLeaving(
+  context: MembershipContext,
+  call: Call,
+  record: MemberRecord,
+  members: Members,
+): Promise<void> {
+  const seats = await listSeats(context, members, call);
+  checkDemotion(idOf(call), record, seats, runningManagers(context.view));
+}
+
+function idOf({ parameters }: Call): string {
+  return parameters["id"] ?? "";
+}
+
+function infoOf(
+  id: string,
+  record: MemberRecord,
+  seats: readonly Seat[],
+  view: ClusterView,
+): MemberInfo {
+  const { name, role, ip, api, joinedAt } = record;
+  const part = storeRoleOf(seats, id);
+  const live = view.machines.get(id)?.value;
+  const isManager = role === "manager";
+  const isSettled =
+    !record.removing &&
+    live?.capabilities?.includes(MANAGER_CAPABILITY) === isManager &&
+    (part.store !== undefined) === isManager;
+  const running = isSettled && !live?.handedOver ? "up" : "changing";
+  const isDown = live === undefined || (isSettled && live.handedOver);
+  const state = record.removed ? "removed" : isDown ? "down" : running;
+  return { id, name, role, state, ...part, ip, api, joinedAt };
+}

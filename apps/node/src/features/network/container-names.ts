@@ -1,0 +1,117 @@
+import { join } from "node:path";
+import { domainPrefix, RecordCache } from "@flotilla/discovery/dns";
+import { DNS_PORT } from "@flotilla/network";
+import type { PreparationHook, UnitStatus } from "@flotilla/supervisor";
+import { attachmentOf } from "@flotilla/units";
+import type { ServingUnits } from "../../agent/serving-units.js";
+import { NodeError } from "../../errors.js";
+import { fileOn } from "../../state/file-on.js";
+import { networkRevision } from "../../state/network.js";
+import type { Feature, FeatureContext } from "../feature.js";
+import { networkOf } from "./index.js";
+import type { MachineNetwork } from "./machine-network.js";
+import { NameService } from "./names/name-service.js";
+import type { Update } from "./names/protocol.js";
+import { nameTable } from "./names/table.js";
+
+const HINT = `check --dns-forward, and that no other program uses UDP port ${DNS_PORT}`;
+
+/** Adds DNS for containers to the daemon, and puts healthy containers behind their service addresses. */
+export async function openContainerNames(context: FeatureContext): Promise<Feature> {
+  const network = networkOf(context);
+  if (network === undefined) return {};
+  const { config, directory, view, store } = context;
+  const log = context.log.child({ part: "names" });
+  const domain = config.domain.toLowerCase();
+  const pids = new Map<string, number>();
+  let records: RecordCache | undefined;
+  let service: NameService | undefined;
+  const changed = (): void => service?.changed();
+
+  network.onGateway(async (address) => {
+    await service?.close();
+    records ??= new RecordCache(store, domainPrefix(domain), changed);
+    const [forward, pidFile] = [config["dns-forward"], join(directory.path, "names.pid")];
+    const state = (): Update => stateOf(context, network, records!, [...pids.values()]);
+    service = new NameService({ address, port: DNS_PORT, domain, forward, pidFile }, state, log);
+    changed();
+  });
+  network.onChange(changed);
+  let revision = "";
+  view.onChange(() => {
+    const before = revision;
+    revision = networkRevision(view);
+    if (revision !== before) changed();
+  });
+
+  const hook: PreparationHook = {
+    name: "names",
+    applies: (model) => (attachmentOf(model)?.networks.length ?? 0) > 0,
+    async prepare({ model }) {
+      await service?.flush();
+      if (service?.problem === undefined || !attachmentOf(model)?.requiresNetwork) return undefined;
+      throw new NodeError("failed", `cannot start the name server: ${service.problem}`, {
+        hint: HINT,
+      });
+    },
+    adopt: async () => undefined,
+  };
+
+  return {
+    hooks: [hook],
+    checks: {
+      machine() {
+        if (service?.problem === undefined) return [];
+        const what = `containers cannot look up names: ${service.problem}`;
+        return [
+          { severity: "error", code: "container-dns-failed", where: config.name, what, hint: HINT },
+        ];
+      },
+    },
+    start({ units: { supervisor, serving } }) {
+      const follow = ({ name, address, mainPid }: UnitStatus): void => {
+        const pid = address === undefined || mainPid === 0 ? undefined : mainPid;
+        if (pid === pids.get(name)) return;
+        if (pid === undefined) pids.delete(name);
+        else pids.set(name, pid);
+        changed();
+      };
+      supervisor.onChange(follow);
+      for (const status of supervisor.list()) follow(status);
+      reportServing(serving, network);
+    },
+    async close() {
+      await service?.close();
+      await records?.[Symbol.asyncDispose]();
+    },
+  };
+}
+
+function stateOf(
+  { view, models, machineId }: FeatureContext,
+  network: MachineNetwork,
+  cache: RecordCache,
+  pids: readonly number[],
+): Update {
+  const resolversOf = (unit: string): readonly string[] => {
+    const file = fileOn(view, unit, machineId);
+    return (file && attachmentOf(models.get(unit, file).model)?.dns.servers) ?? [];
+  };
+  return {
+    table: nameTable({ view, machineId, local: network.local(), resolversOf }),
+    ...(cache.listed && { cluster: { records: [...cache.records], revision: cache.revision } }),
+    pids,
+  };
+}
+
+/** The network loads its attachments in the background, so a report may have come too early. */
+function reportServing(serving: ServingUnits, network: MachineNetwork): void {
+  serving.reportTo((unit, isServing) => network.setServing(unit, isServing));
+  const reconcile = (): void => {
+    for (const { unit, healthy } of network.local()) {
+      if (healthy !== serving.isServing(unit)) serving.report(unit);
+    }
+  };
+  network.onChange(reconcile);
+  reconcile();
+}

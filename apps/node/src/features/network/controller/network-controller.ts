@@ -1,0 +1,160 @@
+import type { KeyValue, RequestOp } from "@flotilla/kv";
+import { attachmentOf } from "@flotilla/units";
+import type { Logger } from "pino";
+import type { LeaderDuty } from "../../../engine/engine.js";
+import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { liveAttachments, networkRevision, SETTINGS_NAME } from "../../../state/network.js";
+import { encodeRecord, type Records } from "../../../state/records.js";
+import { deleteOp, putOp, touchOp, unchanged } from "../../../state/registry.js";
+import type { UnitModels } from "../../../state/unit-models.js";
+import type { ViewChanges } from "../../../state/view-changes.js";
+import { txnOpsMax } from "../../../store/txn-limit.js";
+import { type Leases, planLeases } from "./plan-leases.js";
+
+/** The parts of the daemon that {@link NetworkController} uses. */
+export interface NetworkControllerOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly log: Logger;
+}
+
+/** Operations in one transaction. The rest follow in the next pass, which the write starts. */
+const WRITES_MAX = 100;
+
+/** Chooses the cluster's range and backend, leases subnets and service addresses, and deletes stale records. */
+export class NetworkController implements LeaderDuty {
+  readonly #options: NetworkControllerOptions;
+  readonly #changes: ViewChanges;
+  /** The services of each unit that joins a network. */
+  readonly #servicesOf = new Map<string, readonly string[]>();
+  /** The network revision at which nothing was left to do. */
+  #settled: string | undefined;
+
+  constructor(options: NetworkControllerOptions) {
+    this.#options = options;
+    this.#changes = options.view.follow();
+  }
+
+  async run(leadership: number): Promise<undefined> {
+    const { store, keys, view } = this.#options;
+    if (view.records.networkPeer.size === 0 || view.engine?.createRevision !== leadership) return;
+    // Leasing around a record that this version cannot read could assign its value twice.
+    if ([...view.unreadable].some((key) => /^(network|subnets)\//.test(key))) return;
+    this.#readUnits();
+    const revision = networkRevision(view);
+    if (revision === this.#settled) return;
+    const writesMax = Math.min(WRITES_MAX, txnOpsMax(store) - 1);
+    const writes = [...this.#leaseWrites(), ...this.#cleanUpWrites()].slice(0, writesMax);
+    this.#settled = writes.length === 0 ? revision : undefined;
+    if (writes.length === 0) return;
+    // As for a plan: touching the engine's key refuses any earlier write that is still on its way.
+    const result = await store.txn({
+      compare: [unchanged(keys.engine, view.engine.modRevision)],
+      success: [...writes, touchOp(keys.engine)],
+    });
+    if (result.succeeded) await view.reaches(result.revision);
+  }
+
+  #readUnits(): void {
+    const { view, models } = this.#options;
+    const { everything, units } = this.#changes.take();
+    if (everything) this.#servicesOf.clear();
+    if (everything || units.size > 0) this.#settled = undefined;
+    for (const name of everything ? view.units.keys() : units) {
+      const file = view.units.get(name)?.value;
+      const networks = (file && attachmentOf(models.get(name, file).model)?.networks) ?? [];
+      if (networks.length === 0) this.#servicesOf.delete(name);
+      else this.#servicesOf.set(name, servicesIn(networks));
+    }
+  }
+
+  #leaseWrites(): RequestOp[] {
+    const { keys, view, log } = this.#options;
+    const { records } = view;
+    const current: Leases = {
+      settings: records.networkSettings.get(SETTINGS_NAME)?.value,
+      subnets: valuesOf(records.subnet, ({ subnet }) => subnet),
+      services: valuesOf(records.serviceAddress, ({ address }) => address),
+    };
+    if (current.settings === undefined && this.#servicesOf.size === 0) return [];
+    const attachments = liveAttachments(view);
+    const peers = [...records.networkPeer]
+      .filter(([id]) => !this.#isRemoved(id))
+      .sort(([, a], [, b]) => a.createRevision - b.createRevision);
+    const next = planLeases(current, {
+      peers: valuesOf(peers, (peer) => peer),
+      services: new Set([
+        ...[...this.#servicesOf.values()].flat(),
+        ...attachments.flatMap(({ networks }) => servicesIn(networks)),
+      ]),
+      isInUse: attachments.length > 0,
+    });
+    const writes = [
+      ...this.#differences("subnet", current.subnets, next.subnets, (subnet) => ({ subnet })),
+      ...this.#differences("serviceAddress", current.services, next.services, (address) => ({
+        address,
+      })),
+    ];
+    const { settings } = next;
+    if (settings !== undefined && JSON.stringify(settings) !== JSON.stringify(current.settings)) {
+      log.info(settings, "setting the container network's range and backend");
+      const key = keys.of("networkSettings", SETTINGS_NAME);
+      writes.unshift(putOp(key, encodeRecord("networkSettings", settings)));
+    }
+    return writes;
+  }
+
+  /** A machine that comes back publishes the attachments that it still has. */
+  #cleanUpWrites(): RequestOp[] {
+    const { keys, view } = this.#options;
+    const peers = [...view.records.networkPeer.keys()].filter((id) => this.#isRemoved(id));
+    const attachments = [...view.records.attachment.keys()].filter(
+      (key) => !view.machines.has(key.slice(key.lastIndexOf("/") + 1)),
+    );
+    return [
+      ...peers.map((id) => deleteOp(keys.of("networkPeer", id))),
+      ...attachments.map((key) => deleteOp(keys.of("attachment", key))),
+    ];
+  }
+
+  #isRemoved(machine: string): boolean {
+    const { view } = this.#options;
+    return view.records.member.get(machine)?.value.removed === true && !view.machines.has(machine);
+  }
+
+  #differences<Kind extends "subnet" | "serviceAddress">(
+    kind: Kind,
+    before: ReadonlyMap<string, string>,
+    after: ReadonlyMap<string, string>,
+    record: (value: string) => Records[Kind],
+  ): RequestOp[] {
+    const { keys } = this.#options;
+    const changed = [...after].filter(([name, value]) => before.get(name) !== value);
+    const removed = [...before.keys()].filter((name) => !after.has(name));
+    return [
+      ...changed.map(([name, value]) =>
+        putOp(keys.of(kind, name), encodeRecord(kind, record(value))),
+      ),
+      ...removed.map((name) => deleteOp(keys.of(kind, name))),
+    ];
+  }
+}
+
+/** A name with a specifier that only its machine can expand gets its address once it is attached. */
+function servicesIn(
+  networks: readonly { readonly name: string; readonly aliases: readonly string[] }[],
+): string[] {
+  return networks
+    .flatMap(({ name, aliases }) => aliases.map((alias) => `${name}/${alias}`))
+    .filter((service) => /^[\w.-]+\/[\w.-]+$/.test(service));
+}
+
+function valuesOf<T, U>(
+  records: Iterable<[string, Versioned<T>]>,
+  pick: (value: T) => U,
+): Map<string, U> {
+  return new Map([...records].map(([name, { value }]) => [name, pick(value)]));
+}

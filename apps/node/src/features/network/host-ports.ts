@@ -1,0 +1,71 @@
+import { createSocket } from "node:dgram";
+import { once } from "node:events";
+import { createServer } from "node:net";
+import type { PortMapping } from "@flotilla/units";
+import { NodeError } from "../../errors.js";
+import type { Records } from "../../state/records.js";
+
+export type HostPorts = Records["attachment"]["ports"][number];
+
+/** The ports from which one is picked if PublishPort= names none. They are below Linux's ephemeral range. */
+const PICKED = { first: 30_000, last: 32_767 };
+/** Of a longer range, only so many ports are checked for a listener on the host. */
+const CHECKS_MAX = 256;
+
+/** The host ports that are taken, each with a description of its user. */
+export type PortUsers = readonly (readonly [ports: HostPorts, user: string])[];
+
+/** Chooses the host ports of a container. Throws `address-in-use` if a mapping has no free ones. */
+export async function choosePorts(
+  mappings: readonly PortMapping[],
+  taken: PortUsers,
+  findObstacle: (ports: HostPorts) => Promise<string | undefined> = bindError,
+): Promise<HostPorts[]> {
+  const chosen: HostPorts[] = [];
+  for (const { ip, host, container, protocol } of mappings) {
+    if (protocol === "sctp") continue;
+    const count = container.last - container.first + 1;
+    const { first, last } = host ?? PICKED;
+    const users = [...taken, ...chosen.map((ports) => [ports, "used by the unit itself"] as const)];
+    let obstacle: string | undefined = "too few for the container's ports";
+    for (let port = first; obstacle !== undefined && port + count - 1 <= last; port++) {
+      const address = ip === undefined || ip === "0.0.0.0" ? {} : { ip };
+      const ports = { ...address, host: port, container: container.first, count, protocol };
+      obstacle = users.find(([other]) => collide(ports, other))?.[1] ?? (await findObstacle(ports));
+      if (obstacle === undefined) chosen.push(ports);
+    }
+    if (obstacle === undefined) continue;
+    const name = `${ip ? `${ip}:` : ""}${first}${last > first ? `-${last}` : ""}/${protocol}`;
+    throw new NodeError("address-in-use", `cannot publish port ${name}: it is ${obstacle}`, {
+      hint: "change the host side of PublishPort=, or leave it out to get a free port",
+    });
+  }
+  return chosen;
+}
+
+function collide(a: HostPorts, b: HostPorts): boolean {
+  const isSameAddress = a.ip === undefined || b.ip === undefined || a.ip === b.ip;
+  const overlap = a.host < b.host + b.count && b.host < a.host + a.count;
+  return a.protocol === b.protocol && isSameAddress && overlap;
+}
+
+/** NAT would silently take the port from a process on the host, such as sshd. */
+async function bindError({ ip, host, count, protocol }: HostPorts): Promise<string | undefined> {
+  for (let port = host; port < host + Math.min(count, CHECKS_MAX); port++) {
+    const address = ip ?? "0.0.0.0";
+    const socket =
+      protocol === "tcp"
+        ? createServer((connection) => connection.destroy()).listen(port, address)
+        : createSocket("udp4").bind(port, address);
+    try {
+      await once(socket, "listening");
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      if (code === "EADDRNOTAVAIL") return "on an address that this machine does not have";
+      return "used by a process on the host";
+    } finally {
+      socket.close(() => undefined);
+    }
+  }
+  return undefined;
+}

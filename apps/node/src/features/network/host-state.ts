@@ -1,0 +1,133 @@
+import { isIPv4 } from "node:net";
+import {
+  type Container,
+  contains,
+  type HostState,
+  overlaps,
+  type Peer,
+  serviceRange,
+} from "@flotilla/network";
+import {
+  type Attachment,
+  liveAttachments,
+  type NetworkView,
+  SETTINGS_NAME,
+} from "../../state/network.js";
+import type { Records } from "../../state/records.js";
+
+type Endpoint = HostState["protectedEndpoints"][number];
+
+/** This machine's own knowledge, which is newer than its records in the view. */
+export interface LocalFacts {
+  readonly machineId: string;
+  readonly peer: Records["networkPeer"];
+  readonly attachments: readonly Attachment[];
+  /** Machines that do not answer through the tunnel. */
+  readonly unreachable: ReadonlySet<string>;
+  /** The listeners of an external store. */
+  readonly storeEndpoints: readonly Endpoint[];
+}
+
+/** Returns the desired network of this machine, or undefined until it has a subnet. */
+export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | undefined {
+  const { machineId, peer: own, unreachable } = local;
+  const settings = view.records.networkSettings.get(SETTINGS_NAME)?.value;
+  const subnet = view.records.subnet.get(machineId)?.value.subnet;
+  if (settings === undefined || subnet === undefined || !overlaps(settings.range, subnet)) {
+    return undefined;
+  }
+  const { range, backend } = settings;
+  const attachments = [
+    ...local.attachments.filter(({ address }) => contains(subnet, address)),
+    ...liveAttachments(view).filter(({ machine }) => machine !== machineId),
+  ];
+  const peers: Peer[] = [];
+  for (const [id, { value }] of view.records.networkPeer) {
+    const leased = view.records.subnet.get(id)?.value.subnet;
+    if (id === machineId || leased === undefined || !overlaps(range, leased)) continue;
+    peers.push({ subnet: leased, endpoint: value.endpoint, wireguardKey: value.wireguardKey });
+  }
+  const containers = attachments.map(
+    (attachment): Container => ({
+      address: attachment.address,
+      networks: attachment.networks.map(({ name }) => name),
+      internal: isInternal(attachment),
+      ports: attachment.machine === machineId ? attachment.ports : undefined,
+      unreachable: unreachable.has(attachment.machine),
+    }),
+  );
+  const services = [...servicesOf(view, attachments, unreachable).values()]
+    .filter(({ address }) => contains(serviceRange(range), address))
+    .map(({ address, backends }) => ({ address, backends: backends.map((each) => each.address) }));
+  return {
+    range,
+    subnet,
+    endpoint: own.endpoint,
+    backend,
+    peers: backend === "wireguard" && own.wireguardKey === undefined ? [] : peers,
+    containers,
+    services,
+    protectedPorts: own.controlPorts,
+    protectedEndpoints: [...controlEndpoints(view), ...local.storeEndpoints],
+  };
+}
+
+/** A container has a way out if any of its networks has one. */
+export function isInternal({ networks }: Pick<Attachment, "networks">): boolean {
+  return networks.length > 0 && networks.every(({ internal }) => internal);
+}
+
+/** Returns each service's address and the instances that get its new connections, by `NETWORK/ALIAS`. */
+export function servicesOf(
+  view: NetworkView,
+  attachments: readonly Attachment[],
+  unreachable: ReadonlySet<string>,
+): Map<string, { readonly address: string; readonly backends: readonly Attachment[] }> {
+  const instances = new Map<string, Attachment[]>();
+  for (const attachment of attachments) {
+    for (const { name, aliases } of attachment.networks) {
+      for (const key of aliases.map((alias) => `${name}/${alias}`)) {
+        if (!instances.get(key)?.push(attachment)) instances.set(key, [attachment]);
+      }
+    }
+  }
+  return new Map(
+    [...view.records.serviceAddress].map(([key, { value }]) => {
+      const all = instances.get(key) ?? [];
+      const reachable = preferring(all, ({ machine }) => !unreachable.has(machine));
+      // Members of a clustered application must reach each other before any is healthy.
+      const backends = preferring(reachable, ({ healthy }) => healthy);
+      return [key, { address: value.address, backends }];
+    }),
+  );
+}
+
+function preferring<T>(all: readonly T[], isPreferred: (item: T) => boolean): readonly T[] {
+  const preferred = all.filter(isPreferred);
+  return preferred.length > 0 ? preferred : all;
+}
+
+/** Returns the API and store listeners of all machines, including those with networking off. */
+function controlEndpoints({ records, machines }: NetworkView): Endpoint[] {
+  const ofPeers = [...records.networkPeer.values()].flatMap(({ value }) =>
+    [value.endpoint, ...value.addresses].flatMap((address) =>
+      value.controlPorts.map((port) => ({ address, port })),
+    ),
+  );
+  const members = [...records.member.values()].filter(({ value }) => !value.removed);
+  return [
+    ...ofPeers,
+    ...members.flatMap(({ value }) =>
+      listeners(value.ip, value.api, value.clientUrl, value.peerUrl),
+    ),
+    ...[...machines.values()].flatMap(({ value }) => listeners(value.ip, value.api)),
+  ];
+}
+
+function listeners(ip: string, ...urls: string[]): Endpoint[] {
+  return urls.flatMap((url) => {
+    const [, host = "", port] = /^\w+:\/\/(.*):(\d+)$/.exec(url) ?? [];
+    if (!(Number(port) >= 1 && Number(port) <= 65_535)) return [];
+    return [ip, host].filter(isIPv4).map((address) => ({ address, port: Number(port) }));
+  });
+}

@@ -1,0 +1,103 @@
+import { join } from "node:path";
+import type { PreparationHook } from "@flotilla/supervisor";
+import { attachmentOf } from "@flotilla/units";
+import { unitStatus } from "../../agent/unit-status.js";
+import type { DataDirectory } from "../../config/data-directory.js";
+import { messageOf } from "../../errors.js";
+import type { Feature, FeatureContext, RunningParts } from "../feature.js";
+import { acquireHost } from "./availability.js";
+import { NetworkController } from "./controller/network-controller.js";
+import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
+import { MachineNetwork } from "./machine-network.js";
+import { networkRoutes } from "./routes.js";
+
+const CAPABILITY = "network";
+
+const networks = new WeakMap<DataDirectory, MachineNetwork>();
+
+/** The machine's container network, for features that open later. Undefined if it is off or unavailable. */
+export function networkOf({ directory }: FeatureContext): MachineNetwork | undefined {
+  return networks.get(directory);
+}
+
+/** Adds container networks to the daemon. With `network` off, it only leases addresses to other machines. */
+export async function openNetwork(context: FeatureContext): Promise<Feature> {
+  const { config, directory, view } = context;
+  const log = context.log.child({ part: "network" });
+  let lock: Disposable | undefined;
+  let unavailable: unknown;
+  try {
+    // Containers in a Docker Engine use its network.
+    if (config.network && config["docker-engine"] === "off") lock = await acquireHost(config);
+  } catch (error) {
+    unavailable = error;
+    log.warn(messageOf(unavailable));
+  }
+  const stateDirectory = join(directory.path, "network");
+  const network = lock && new MachineNetwork({ ...context, stateDirectory, log });
+  if (network !== undefined) networks.set(directory, network);
+
+  return {
+    capabilities: network === undefined ? [] : [CAPABILITY],
+    hooks: network === undefined ? [] : [networkHook(network), podAddressHook(network)],
+    checks: {
+      cluster: () => clusterFindings(view),
+      machine() {
+        if (network !== undefined) return machineFindings(network, view, config.name);
+        if (unavailable === undefined || process.getuid?.() !== 0) return [];
+        return [errorFinding("warning", "network-unavailable", config.name, unavailable)];
+      },
+    },
+    start(parts) {
+      networkRoutes(parts.router, view, network?.unreachable ?? new Set());
+      parts.engine?.addDuty("network", new NetworkController({ ...context, log }));
+      network?.onChange(() => advertise(context, parts, network));
+      network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
+    },
+    async close() {
+      await network?.close();
+      lock?.[Symbol.dispose]();
+    },
+  };
+}
+
+function networkHook(network: MachineNetwork): PreparationHook {
+  return {
+    name: "network",
+    applies: (model) => (attachmentOf(model)?.networks.length ?? 0) > 0,
+    async prepare({ name, model, signal, progress }) {
+      return { network: await network.attach({ ...attachmentOf(model)!, name, signal, progress }) };
+    },
+    adopt: async ({ name }) => ({ network: await network.adopt(name) }),
+    release: (name) => network.detach(name),
+  };
+}
+
+/** A container in a pod has the pod's address, for its probes and its service record. */
+function podAddressHook(network: MachineNetwork): PreparationHook {
+  return {
+    name: "pod-address",
+    applies: ({ container }) => container?.pod !== undefined,
+    prepare: async ({ model }) => ({ network: await network.find(model.container!.pod!.unit) }),
+  };
+}
+
+/** A machine that cannot connect containers gets none. One that still runs some keeps them. */
+function advertise(
+  { view, machineId }: FeatureContext,
+  { presence }: RunningParts,
+  network: MachineNetwork,
+): void {
+  const current = view.machines.get(machineId)?.value.capabilities;
+  const isUsable = network.failure === undefined || network.local().length > 0;
+  if (current === undefined || current.includes(CAPABILITY) === isUsable) return;
+  const others = current.filter((name) => name !== CAPABILITY);
+  const capabilities = isUsable ? [...others, CAPABILITY].sort() : others;
+  // The next heartbeat repeats an update that fails.
+  presence.update({ capabilities }, AbortSignal.timeout(5_000)).catch(() => undefined);
+}
+
+function isUp({ units }: RunningParts, unit: string): boolean {
+  const state = unitStatus(units.supervisor, unit)?.active;
+  return state !== undefined && state !== "inactive" && state !== "failed";
+}

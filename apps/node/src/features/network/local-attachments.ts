@@ -1,0 +1,61 @@
+import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "valibot";
+import type { Records } from "../../state/records.js";
+import { NETWORK_KINDS } from "./records.js";
+
+type AttachmentRecord = Records["attachment"];
+
+const Saved = v.object({
+  attachments: v.array(v.tuple([v.string(), NETWORK_KINDS.attachment.schema])),
+  lastAddress: v.optional(v.string()),
+});
+
+/**
+ * This machine's attachments, by unit. They are kept in a file, so that containers restart while the
+ * store is down and the next daemon adopts them. The file is not synced: a reboot ends them all anyway.
+ */
+export class LocalAttachments {
+  /** The address that was assigned last. */
+  lastAddress: string | undefined;
+  readonly #file: string;
+  #all = new Map<string, AttachmentRecord>();
+
+  constructor(directory: string) {
+    this.#file = join(directory, "attachments.json");
+  }
+
+  get all(): ReadonlyMap<string, AttachmentRecord> {
+    return this.#all;
+  }
+
+  /** Loads the attachments that still exist. If the file is missing or damaged, `fallback` replaces it. */
+  load(
+    fallback: Iterable<[string, AttachmentRecord]>,
+    exists: (record: AttachmentRecord) => boolean,
+  ): void {
+    let saved: v.InferOutput<typeof Saved>;
+    try {
+      saved = v.parse(Saved, JSON.parse(readFileSync(this.#file, "utf8")));
+    } catch {
+      saved = { attachments: [...fallback] };
+    }
+    this.#all = new Map(saved.attachments.filter(([, record]) => exists(record)));
+    this.lastAddress = saved.lastAddress;
+  }
+
+  /** Takes effect even if it throws because the file cannot be written. Undefined deletes. */
+  set(unit: string, record: AttachmentRecord | undefined): void {
+    if (record === undefined) this.#all.delete(unit);
+    else this.#all.set(unit, record);
+    const saved = { attachments: [...this.#all], lastAddress: this.lastAddress };
+    try {
+      writeFileSync(`${this.#file}.new`, JSON.stringify(saved));
+      renameSync(`${this.#file}.new`, this.#file);
+    } catch (error) {
+      // An outdated file would make the next daemon disconnect the containers that it lacks.
+      rmSync(this.#file, { force: true });
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,400 @@
+import { existsSync, mkdirSync } from "node:fs";
+import {
+  allocateAddress,
+  gatewayAddress,
+  HostNetwork,
+  type HostState,
+  NetworkError,
+  observeHost,
+  probePeer,
+  TUNNEL_PORTS,
+  vethName,
+} from "@flotilla/network";
+import type { PreparedNetwork } from "@flotilla/supervisor";
+import type { ContainerSection } from "@flotilla/units";
+import type { Logger } from "pino";
+import type { Config } from "../../config/options.js";
+import { messageOf, NodeError } from "../../errors.js";
+import { sleep } from "../../sleep.js";
+import { type Attachment, liveAttachments, networkRevision } from "../../state/network.js";
+import type { Records } from "../../state/records.js";
+import { choosePorts, type PortUsers } from "./host-ports.js";
+import { hostStateOf, isInternal } from "./host-state.js";
+import { HostSync } from "./host-sync.js";
+import { LocalAttachments } from "./local-attachments.js";
+import { loadWireguard, peerRecord, storeEndpoints, type Wireguard } from "./own-peer.js";
+import { PeerMonitor } from "./peer-monitor.js";
+import { publishRecords, type RecordTarget, storedAttachments } from "./publish-records.js";
+import { SingleFlight } from "./single-flight.js";
+
+/** The parts of the daemon that {@link MachineNetwork} uses. */
+export interface MachineNetworkOptions extends RecordTarget {
+  readonly config: Config;
+  /** For the network's own files. */
+  readonly stateDirectory: string;
+  readonly log: Logger;
+}
+
+/** A container to connect. */
+export interface AttachRequest
+  extends Partial<Pick<ContainerSection, "publishedPorts" | "links" | "instanceNames">> {
+  readonly name: string;
+  readonly networks: ContainerSection["networks"];
+  readonly signal?: AbortSignal;
+  readonly progress?: (text: string) => void;
+}
+
+/** How often the host is checked for changes by other programs. */
+const REPAIR_MS = 15_000;
+/** The pause before a failed write or pass is repeated. */
+const RETRY_MS = 500;
+/** How long a caller waits for the store. The write is retried after that. */
+const STORE_WAIT_MS = 2_000;
+/** How long a container waits for the leader to lease this machine a subnet. */
+const SUBNET_WAIT_MS = 120_000;
+
+/** This machine's part of the container network: its attachments, their records, and the kernel's state. */
+export class MachineNetwork {
+  readonly #options: MachineNetworkOptions;
+  readonly #abort = new AbortController();
+  readonly #attachments: LocalAttachments;
+  readonly #publishing = new SingleFlight(() => this.#publish());
+  readonly #monitor: PeerMonitor;
+  readonly #listeners = new Set<() => void>();
+  readonly #gatewayListeners: ((gateway: string) => Promise<void>)[] = [];
+  /** The names that this process attached or adopted. */
+  readonly #claimed = new Set<string>();
+  /** Addresses whose links are being removed. */
+  readonly #releasing = new Set<string>();
+  readonly #started: Promise<{ readonly host: HostNetwork; readonly kernel: HostSync }>;
+  #kernel: HostSync | undefined;
+  #wireguard: Wireguard | undefined;
+  #peer: Records["networkPeer"] | undefined;
+  #storeEndpoints: HostState["protectedEndpoints"] = [];
+  #boundPorts: readonly number[] = [];
+  #probeTargets = new Map<string, string>();
+  #gateway: string | undefined;
+  #revision = "";
+  #retry: NodeJS.Timeout | undefined;
+  #repair: NodeJS.Timeout | undefined;
+  #reserving: Promise<unknown> = Promise.resolve();
+  #startFailure: unknown;
+  #wasFailing = false;
+  #isUp: (unit: string) => boolean = () => true;
+
+  constructor(options: MachineNetworkOptions) {
+    this.#options = options;
+    this.#attachments = new LocalAttachments(options.stateDirectory);
+    this.#monitor = new PeerMonitor({
+      targets: () => this.#probeTargets,
+      probe: probePeer,
+      onChange: (machine, isReachable) => {
+        if (!isReachable) options.log.warn({ machine }, "no answer through the tunnel");
+        this.#wake();
+        this.#notify();
+      },
+    });
+    this.#started = this.#start();
+    this.#started.catch((error: unknown) => {
+      if (this.#abort.signal.aborted) return;
+      this.#startFailure = error;
+      options.log.error({ reason: messageOf(error) }, "cannot start the container network");
+      this.#notify();
+    });
+  }
+
+  /** The machines that run containers and do not answer through the tunnel. */
+  get unreachable(): ReadonlySet<string> {
+    return this.#monitor.unreachable;
+  }
+
+  /** The last state that was applied to the kernel. */
+  get applied(): HostState | undefined {
+    return this.#kernel?.applied;
+  }
+
+  /** The error that keeps this machine from connecting containers. */
+  get failure(): unknown {
+    if (this.applied?.backend === "wireguard" && this.#wireguard === undefined) {
+      return new NodeError("failed", "the cluster requires WireGuard, which this machine lacks", {
+        hint: "install wireguard-tools, and wireguard-go if the kernel has no WireGuard; then restart flotillad",
+      });
+    }
+    return this.#startFailure ?? this.#kernel?.failure;
+  }
+
+  /** This machine's attachments. Unlike the view, they are always current. */
+  local(): Attachment[] {
+    const machine = this.#options.machineId;
+    return [...this.#attachments.all].map(([unit, record]) => ({ ...record, unit, machine }));
+  }
+
+  /** Calls back when `local()`, `unreachable` or `failure` may have changed. Returns how to stop. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Calls back when the host has a new gateway address, before a container uses it. Register before the daemon is up. */
+  onGateway(listener: (gateway: string) => Promise<void>): void {
+    this.#gatewayListeners.push(listener);
+  }
+
+  /** Supplies what is known only once the daemon is up, and releases the attachments of units that have ended. */
+  up(facts: { readonly apiPort: number; readonly isUp: (unit: string) => boolean }): void {
+    this.#boundPorts = [facts.apiPort];
+    this.#isUp = facts.isUp;
+    void this.#started.then(() => this.#check(false)).catch(() => undefined);
+  }
+
+  /** Creates a container's network namespace, and resolves once its traffic can flow. */
+  async attach(request: AttachRequest): Promise<PreparedNetwork> {
+    const { name } = request;
+    const { host, kernel } = await this.#started;
+    if (this.#attachments.all.has(name)) await this.detach(name);
+    await this.#untilReady(kernel, request);
+    this.#claimed.add(name);
+    const reserved = this.#reserving.then(() => this.#reserve(request, kernel.applied!));
+    this.#reserving = reserved.catch(() => undefined);
+    try {
+      const record = await reserved;
+      // Creating the namespace takes longest, so it starts first.
+      const steps = [host.connect({ ...record, networks: [] }), kernel.sync()];
+      this.#wake();
+      await Promise.allSettled(steps);
+      await Promise.all(steps);
+      return this.#prepared(host, record.address);
+    } catch (error) {
+      await this.detach(name).catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Takes over the attachment of a running container. Returns undefined if it has none. */
+  async adopt(name: string): Promise<PreparedNetwork | undefined> {
+    this.#claimed.add(name);
+    const { host } = await this.#started;
+    const record = this.#attachments.all.get(name);
+    this.#notify();
+    return record && this.#prepared(host, record.address);
+  }
+
+  /** Returns the attachment that another unit has made. */
+  async find(name: string): Promise<PreparedNetwork | undefined> {
+    const started = await this.#started.catch(() => undefined);
+    const record = this.#attachments.all.get(name);
+    return started && record && this.#prepared(started.host, record.address);
+  }
+
+  /** Removes a container's link, namespace, rules and record. */
+  async detach(name: string): Promise<void> {
+    const { kernel } = await this.#started;
+    this.#claimed.delete(name);
+    const address = this.#attachments.all.get(name)?.address;
+    if (address === undefined) return;
+    this.#releasing.add(address);
+    this.#set(name, undefined);
+    await kernel.sync().finally(() => this.#releasing.delete(address));
+  }
+
+  /** Sets whether a unit gets new connections. Resolves when the cluster knows, or after 2 s. */
+  async setServing(unit: string, healthy: boolean): Promise<void> {
+    await this.#started.catch(() => undefined);
+    const record = this.#attachments.all.get(unit);
+    if (record === undefined) return;
+    if (record.healthy !== healthy) this.#set(unit, { ...record, healthy });
+    await this.#briefly(Promise.all([this.#publishing.run(), this.#kernel?.sync()]));
+  }
+
+  /** Leaves the kernel's state in place for running containers and for the next daemon. */
+  async close(): Promise<void> {
+    this.#abort.abort();
+    this.#monitor[Symbol.dispose]();
+    await this.#started.catch(() => undefined);
+    clearTimeout(this.#retry);
+    clearInterval(this.#repair);
+    await Promise.all([this.#kernel?.idle(), this.#publishing.idle()]);
+  }
+
+  async #start(): Promise<{ readonly host: HostNetwork; readonly kernel: HostSync }> {
+    const { view, machineId, config, stateDirectory: directory, log } = this.#options;
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    const [observed, wireguard] = await Promise.all([observeHost(), loadWireguard(directory)]);
+    await view.reaches(1, this.#abort.signal);
+    const id = machineId.slice(0, 12);
+    const host = new HostNetwork({ id, wireguardPrivateKey: wireguard?.privateKey });
+    const links = new Set(observed.links.map(({ name }) => name));
+    this.#attachments.load(
+      storedAttachments(this.#options),
+      ({ address }) => links.has(vethName(address)) && existsSync(host.namespacePath(address)),
+    );
+    this.#wireguard = wireguard;
+    this.#peer = peerRecord(config, observed, wireguard, this.#boundPorts);
+    this.#storeEndpoints = await storeEndpoints(config).catch(() => []);
+    const desired = (): HostState | undefined => this.#desired();
+    const onApplied = (state: HostState): Promise<void> => this.#onApplied(state);
+    const kernel = new HostSync({ host, directory, desired, onApplied, log });
+    this.#kernel = kernel;
+    view.onChange(() => {
+      const revision = networkRevision(view);
+      if (revision !== this.#revision) this.#wake();
+      this.#revision = revision;
+    });
+    this.#repair = setInterval(() => void this.#check(true).catch(() => undefined), REPAIR_MS);
+    this.#wake();
+    this.#notify();
+    return { host, kernel };
+  }
+
+  #desired(): HostState | undefined {
+    const { view, machineId } = this.#options;
+    return hostStateOf(view, {
+      machineId,
+      peer: this.#peer!,
+      attachments: this.local(),
+      unreachable: this.unreachable,
+      storeEndpoints: this.#storeEndpoints,
+    });
+  }
+
+  async #onApplied(state: HostState): Promise<void> {
+    const { view, machineId } = this.#options;
+    const others = liveAttachments(view).filter(({ machine }) => machine !== machineId);
+    const subnetOf = (machine: string): string => view.records.subnet.get(machine)!.value.subnet;
+    this.#probeTargets = new Map(others.map(({ machine }) => [machine, subnetOf(machine)]));
+    const gateway = gatewayAddress(state.subnet);
+    if (gateway === this.#gateway) return;
+    for (const listener of this.#gatewayListeners) await listener(gateway);
+    this.#gateway = gateway;
+  }
+
+  #wake(): void {
+    if (this.#abort.signal.aborted || this.#kernel === undefined) return;
+    const steps = [this.#kernel.sync(), this.#publishing.run()];
+    void Promise.allSettled(steps).then(([applied, published]) => {
+      const isFailing = this.failure !== undefined;
+      if (isFailing || this.#wasFailing) this.#notify();
+      this.#wasFailing = isFailing;
+      // A host that was never set up has a lasting fault, and waits for the next check.
+      const isTransient = applied?.status === "rejected" && this.applied !== undefined;
+      if (!(isTransient || published?.status === "rejected") || this.#abort.signal.aborted) return;
+      clearTimeout(this.#retry);
+      this.#retry = setTimeout(() => this.#wake(), RETRY_MS);
+    });
+  }
+
+  async #publish(): Promise<void> {
+    const { signal } = this.#abort;
+    try {
+      await publishRecords(this.#options, this.#peer!, this.#attachments.all, signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      this.#options.log.warn({ reason: messageOf(error) }, "cannot publish network records");
+      throw error;
+    }
+  }
+
+  /** Releases the attachments of units that ended while no daemon ran, and looks at the host again. */
+  async #check(repair: boolean): Promise<void> {
+    const { config } = this.#options;
+    for (const unit of [...this.#attachments.all.keys()]) {
+      if (!this.#claimed.has(unit) && !this.#isUp(unit)) await this.detach(unit);
+    }
+    this.#peer = peerRecord(config, await observeHost(), this.#wireguard, this.#boundPorts);
+    this.#storeEndpoints = await storeEndpoints(config).catch(() => this.#storeEndpoints);
+    if (this.#abort.signal.aborted) return;
+    this.#kernel?.sync({ repair }).catch(() => undefined);
+    this.#wake();
+  }
+
+  async #untilReady(kernel: HostSync, { signal, progress }: AttachRequest): Promise<void> {
+    const deadline = performance.now() + SUBNET_WAIT_MS;
+    for (let pauseMs = 10; ; pauseMs = Math.min(pauseMs * 2, 250)) {
+      const subnet = this.#options.view.records.subnet.get(this.#options.machineId)?.value.subnet;
+      const isReady = (): boolean =>
+        subnet !== undefined && gatewayAddress(subnet) === this.#gateway;
+      if (!isReady() || this.failure !== undefined) await kernel.sync().catch(() => undefined);
+      if (this.failure !== undefined) throw explained(this.failure);
+      if (isReady()) return;
+      if (performance.now() > deadline) {
+        throw new NodeError("failed", "cannot connect the container: this machine has no subnet", {
+          hint: "run flotilla doctor",
+        });
+      }
+      progress?.("waiting for a subnet");
+      await sleep(pauseMs, signal ?? this.#abort.signal);
+      signal?.throwIfAborted();
+      this.#abort.signal.throwIfAborted();
+    }
+  }
+
+  /** Calls must not overlap, or two containers could choose the same port. */
+  async #reserve(request: AttachRequest, { subnet }: HostState): Promise<Records["attachment"]> {
+    const networks = request.networks.map((each) => ({ ...each, aliases: [...each.aliases] }));
+    const mappings = isInternal({ networks }) ? [] : (request.publishedPorts ?? []);
+    const ports = await choosePorts(mappings, this.#portUsers());
+    const taken = new Set([...this.local().map(({ address }) => address), ...this.#releasing]);
+    const address = allocateAddress(subnet, taken, this.#attachments.lastAddress);
+    if (address === undefined) {
+      throw new NodeError("failed", `cannot connect the container: ${subnet} has no free address`, {
+        hint: "a machine runs at most 253 connected containers; add a machine",
+      });
+    }
+    const names = [...(request.instanceNames ?? [])];
+    const links = [...(request.links ?? [])];
+    const record = { address, networks, names, links, ports, healthy: false };
+    this.#attachments.lastAddress = address;
+    this.#save(request.name, record);
+    return record;
+  }
+
+  #portUsers(): PortUsers {
+    const reserved = (protocol: "tcp" | "udp", ports: readonly number[]): PortUsers =>
+      ports.map((host) => [{ host, container: host, count: 1, protocol }, "used by flotillad"]);
+    return [
+      ...reserved("tcp", this.#peer!.controlPorts),
+      ...reserved("udp", Object.values(TUNNEL_PORTS)),
+      ...this.local().flatMap(({ unit, ports }) =>
+        ports.map((each) => [each, `used by ${unit}`] as const),
+      ),
+    ];
+  }
+
+  #set(unit: string, record: Records["attachment"] | undefined): void {
+    this.#save(unit, record);
+    this.#wake();
+  }
+
+  #save(unit: string, record: Records["attachment"] | undefined): void {
+    try {
+      this.#attachments.set(unit, record);
+    } catch (error) {
+      // A full disk must not stop containers. The next daemon falls back on the store's records.
+      this.#options.log.warn({ reason: messageOf(error) }, "cannot save the attachments");
+    }
+    this.#notify();
+  }
+
+  #prepared(host: HostNetwork, address: string): PreparedNetwork {
+    const gateway = gatewayAddress(`${address}/24`);
+    return { namespacePath: host.namespacePath(address), address, gateway, dnsServers: [gateway] };
+  }
+
+  async #briefly(work: Promise<unknown>): Promise<void> {
+    const done = new AbortController();
+    await Promise.race([work.catch(() => undefined), sleep(STORE_WAIT_MS, done.signal)]);
+    done.abort();
+  }
+
+  #notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+/** Replaces the package's general hint for a clash with flotillad's option. */
+export function explained(error: unknown): unknown {
+  if (!NetworkError.is(error) || error.code !== "range-clash") return error;
+  return new NodeError("failed", error.message, {
+    hint: "remove that route, or stop all containers and restart flotillad with an unused --network-range",
+  });
+}

@@ -1,0 +1,61 @@
+// The name server of a machine's containers. It is a process of its own, so that lookups go on
+// while flotillad restarts and a flood of queries cannot delay a heartbeat.
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { messageOf } from "../../../errors.js";
+import { type Listeners, listen } from "./listeners.js";
+import type { Acknowledgement, ServerSettings, Update } from "./protocol.js";
+import { Responder } from "./responder.js";
+
+/** How often a server without a daemon checks that it is still needed, in milliseconds. */
+const CHECK_MS = 100;
+/** The time that a replaced server has to finish forwarded queries, in milliseconds. */
+const FINISH_MS = 5_000;
+
+const settings = JSON.parse(process.argv[2] ?? "") as ServerSettings;
+let responder: Responder | undefined;
+let listeners: Listeners | undefined;
+let pids: readonly number[] = [];
+
+/** The server listens only once it has names, because it takes over from one that has them. */
+async function apply({ table, cluster, pids: running = pids }: Update): Promise<void> {
+  responder ??= new Responder(settings);
+  if (table) responder.setTable(table);
+  if (cluster) responder.setClusterRecords(cluster);
+  pids = running;
+  if (listeners !== undefined) return;
+  listeners = await listen(responder, settings.address, settings.port);
+  try {
+    writeFileSync(`${settings.pidFile}.new`, `${process.pid}\n`);
+    renameSync(`${settings.pidFile}.new`, settings.pidFile);
+  } catch {
+    // A full disk must not stop lookups. The previous server keeps the TCP port.
+  }
+}
+
+function isReplaced(): boolean {
+  try {
+    return Number(readFileSync(settings.pidFile, "utf8")) !== process.pid;
+  } catch {
+    return true;
+  }
+}
+
+function exitWhenUnneeded(): void {
+  if (!pids.some((pid) => existsSync(`/proc/${pid}`))) process.exit(0);
+  if (!isReplaced()) return void setTimeout(exitWhenUnneeded, CHECK_MS);
+  listeners?.retire();
+  setTimeout(() => process.exit(0), FINISH_MS);
+}
+
+function acknowledge(message: Acknowledgement): void {
+  process.send?.(message, undefined, {}, () => message.error !== undefined && process.exit(1));
+}
+
+process.title = "flotilla-dns";
+process.on("message", (update: Update) => {
+  apply(update).then(
+    () => acknowledge({}),
+    (error: unknown) => acknowledge({ error: messageOf(error) }),
+  );
+});
+process.on("disconnect", exitWhenUnneeded);

@@ -1,0 +1,98 @@
+import type { Logger } from "pino";
+import { messageOf } from "../../../errors.js";
+import type { ServerSettings, Update } from "./protocol.js";
+import { ServerProcess } from "./server-process.js";
+
+/** Changes within this time are sent together, in milliseconds. */
+const COALESCE_MS = 20;
+const RETRY_MS_MIN = 100;
+const RETRY_MS_MAX = 10_000;
+
+/** Keeps a name server running and supplies it with the current state. */
+export class NameService {
+  /** The reason why the server does not work, if it does not. */
+  problem: string | undefined;
+  readonly #settings: ServerSettings;
+  readonly #state: () => Update;
+  readonly #log: Logger;
+  #server: ServerProcess | undefined;
+  #last: Promise<void> = Promise.resolve();
+  #next: Promise<void> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+  #retryMs = RETRY_MS_MIN;
+  #isClosed = false;
+
+  constructor(settings: ServerSettings, state: () => Update, log: Logger) {
+    this.#settings = settings;
+    this.#state = state;
+    this.#log = log;
+  }
+
+  /** Sends the state soon. */
+  changed(): void {
+    this.#flushIn(COALESCE_MS);
+  }
+
+  /** Resolves when the server answers with the present state, or has failed; see `problem`. */
+  flush(): Promise<void> {
+    this.#next ??= this.#last.then(() => {
+      this.#next = undefined;
+      return this.#send();
+    });
+    this.#last = this.#next;
+    return this.#next;
+  }
+
+  /** Sends the state a last time, and leaves the server to the containers that still run. */
+  async close(): Promise<void> {
+    if (this.#server !== undefined) await this.flush();
+    this.#isClosed = true;
+    clearTimeout(this.#timer);
+    this.#server?.detach();
+  }
+
+  async #send(): Promise<void> {
+    if (this.#isClosed) return;
+    try {
+      const state = this.#state();
+      // A machine that has never run a container needs no server.
+      if (this.#server !== undefined || state.table?.clients.length) {
+        this.#server ??= this.#start();
+        await this.#server.update(state);
+      }
+      this.problem = undefined;
+      this.#retryMs = RETRY_MS_MIN;
+    } catch (error) {
+      this.#fail(messageOf(error));
+    }
+  }
+
+  #start(): ServerProcess {
+    const server = new ServerProcess(this.#settings);
+    void server.exited.then((reason) => {
+      if (this.#server === server) this.#fail(reason);
+    });
+    return server;
+  }
+
+  #fail(reason: string): void {
+    if (this.#isClosed) return;
+    if (reason !== this.problem)
+      this.#log.warn({ reason }, "the name server failed; restarting it");
+    this.problem = reason;
+    this.#server?.detach();
+    this.#server = undefined;
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#flushIn(this.#retryMs);
+    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS_MAX);
+  }
+
+  #flushIn(ms: number): void {
+    if (this.#isClosed) return;
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined;
+      void this.flush();
+    }, ms);
+  }
+}

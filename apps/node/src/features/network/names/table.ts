@@ -1,0 +1,61 @@
+import type { CachedRecord } from "@flotilla/discovery/dns";
+import { type Attachment, liveAttachments, type NetworkView } from "../../../state/network.js";
+
+/** A container of this machine. Its address identifies it as the source of a query. */
+export interface Client extends Pick<Attachment, "address" | "networks" | "links"> {
+  /** DNS= of its unit. If empty, the machine's resolvers are used. */
+  readonly resolvers: readonly string[];
+}
+
+/** A container on any machine. */
+export type Instance = Pick<Attachment, "address" | "networks" | "names" | "healthy">;
+
+/** The names that the containers of one machine can look up. */
+export interface NameTable {
+  readonly clients: readonly Client[];
+  /** Only those that share a network with a client. */
+  readonly instances: readonly Instance[];
+  /** Virtual addresses by `NETWORK/ALIAS`. */
+  readonly services: readonly (readonly [key: string, address: string])[];
+  /** The cluster's address range. Reverse lookups in it are never forwarded. */
+  readonly range: string | undefined;
+}
+
+/** The records of service discovery. */
+export interface ClusterRecords {
+  readonly records: readonly (readonly [key: string, record: CachedRecord])[];
+  readonly revision: number;
+}
+
+/** The inputs of {@link nameTable}. */
+export interface TableSource {
+  readonly view: NetworkView;
+  readonly machineId: string;
+  /** This machine's attachments. They override the view, which lags and may be cut off. */
+  readonly local: readonly Attachment[];
+  readonly resolversOf: (unit: string) => readonly string[];
+}
+
+/** Selects the part of the cluster's state that this machine's name server needs. */
+export function nameTable({ view, machineId, local, resolversOf }: TableSource): NameTable {
+  const localUnits = new Set(local.map(({ unit }) => unit));
+  const stored = liveAttachments(view).filter(
+    ({ machine, unit }) => machine !== machineId || !localUnits.has(unit),
+  );
+  const all = [...new Map([...stored, ...local].map((each) => [each.address, each])).values()];
+  const own = all.filter(({ machine }) => machine === machineId);
+  const used = new Set(own.flatMap(({ networks }) => networks.map(({ name }) => name)));
+  const [settings] = view.records.networkSettings.values();
+  return {
+    clients: own.map(({ unit, address, networks, links }) => ({
+      ...{ address, networks, links, resolvers: resolversOf(unit) },
+    })),
+    instances: all
+      .filter(({ networks }) => networks.some(({ name }) => used.has(name)))
+      .map(({ address, networks, names, healthy }) => ({ address, networks, names, healthy })),
+    services: [...view.records.serviceAddress]
+      .filter(([key]) => used.has(key.slice(0, key.indexOf("/"))))
+      .map(([key, { value }]) => [key, value.address]),
+    range: settings?.value.range,
+  };
+}

@@ -1,0 +1,79 @@
+import * as v from "valibot";
+import { fields } from "../../state/kinds/kind.js";
+
+const ipv4 = v.pipe(v.string(), v.ipv4());
+const cidr = v.pipe(
+  v.string(),
+  v.check((text) => v.is(ipv4, /^(.*)\/(?:[12]?\d|3[012])$/.exec(text)?.[1])),
+);
+const port = v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535));
+const backend = v.picklist(["vxlan", "wireguard"]);
+
+/** The most addresses that a `networkPeer` record lists. */
+export const PEER_ADDRESSES_MAX = 64;
+
+const networkSettings = fields({
+  /** Contains all subnets and service addresses. */
+  range: cidr,
+  backend,
+});
+
+const networkPeer = fields({
+  /** The address at which other machines reach this machine's tunnel. */
+  endpoint: ipv4,
+  /** Base64. Absent if the machine cannot use WireGuard. */
+  wireguardKey: v.exactOptional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9+/]{43}=$/))),
+  /** The machine has only wireguard-go, which is too slow to be chosen automatically. */
+  wireguardUserspace: v.exactOptional(v.boolean()),
+  /** The machine's `network-backend` option, unless it is `auto`. */
+  requiredBackend: v.exactOptional(backend),
+  /** The machine's `network-range` option, unless it is `auto`. */
+  requiredRange: v.exactOptional(cidr),
+  /** The host's own addresses. Containers cannot reach `controlPorts` on them. */
+  addresses: v.pipe(v.array(ipv4), v.maxLength(PEER_ADDRESSES_MAX)),
+  /** The TCP ports of the API and the store. */
+  controlPorts: v.pipe(v.array(port), v.maxLength(16)),
+  /** The networks that the host already has routes to. */
+  routes: v.array(cidr),
+});
+
+const attachment = fields({
+  address: ipv4,
+  networks: v.array(
+    fields({ name: v.string(), aliases: v.array(v.string()), internal: v.boolean() }),
+  ),
+  /** Names that resolve to this container's own address. */
+  names: v.array(v.string()),
+  /** Additional service names that only this container sees. */
+  links: v.array(fields({ service: v.string(), alias: v.string() })),
+  /** Published ports. Each entry maps `count` consecutive ports. */
+  ports: v.array(
+    fields({
+      ip: v.exactOptional(ipv4),
+      host: port,
+      container: port,
+      count: port,
+      protocol: v.picklist(["tcp", "udp"]),
+    }),
+  ),
+  /** The container is active, passes its health checks and is not about to stop. */
+  healthy: v.boolean(),
+});
+
+/** Record kinds for container networks. None has a lease, so all outlast a restart of flotillad. */
+export const NETWORK_KINDS = {
+  /** One record, named `cluster`. It exists once a unit has needed a network. */
+  networkSettings: { folder: "network", schema: networkSettings, writer: "manager" },
+  /** By machine ID. A machine keeps its subnet until it is removed from the cluster. */
+  subnet: { folder: "subnets", schema: fields({ subnet: cidr }), writer: "manager" },
+  /** By machine ID. */
+  networkPeer: { folder: "network-peers", schema: networkPeer, writer: "machine" },
+  /** By `UNIT/MACHINE`. Read them with `liveAttachments`, which skips those of dead machines. */
+  attachment: { folder: "attachments", schema: attachment, writer: "machine" },
+  /** By `NETWORK/ALIAS`. */
+  serviceAddress: {
+    folder: "service-addresses",
+    schema: fields({ address: ipv4 }),
+    writer: "manager",
+  },
+} as const;

@@ -1,0 +1,58 @@
+import type { NetworkInfo, NetworkMachine } from "@flotilla/client";
+import { sendJson } from "../../api/http-errors.js";
+import type { Router } from "../../api/router.js";
+import { liveAttachments, type NetworkView, SETTINGS_NAME } from "../../state/network.js";
+import { chooseBackend } from "./controller/plan-leases.js";
+import { servicesOf } from "./host-state.js";
+
+/** Adds the route that describes the container network. */
+export function networkRoutes(
+  router: Router,
+  view: NetworkView,
+  unreachable: ReadonlySet<string>,
+): void {
+  router.on("GET /flotilla/v1/network", ({ response }) => {
+    sendJson(response, 200, networkInfo(view, unreachable));
+  });
+}
+
+function networkInfo(view: NetworkView, unreachable: ReadonlySet<string>): NetworkInfo {
+  const { records } = view;
+  const settings = records.networkSettings.get(SETTINGS_NAME)?.value;
+  const peers = [...records.networkPeer.values()].map(({ value }) => value);
+  const backend = settings?.backend ?? chooseBackend(peers);
+  const machines = [...records.networkPeer].map(([machine, { value }]): NetworkMachine => {
+    const name = (view.machines.get(machine) ?? records.member.get(machine))?.value.name;
+    const subnet = records.subnet.get(machine)?.value.subnet;
+    const reach = unreachable.has(machine) ? "unreachable" : "up";
+    return {
+      machine,
+      ...(name !== undefined && { name }),
+      ...(subnet !== undefined && { subnet }),
+      endpoint: value.endpoint,
+      state: view.machines.has(machine) ? reach : "down",
+      ...(value.wireguardKey && {
+        wireguard: value.wireguardUserspace ? "wireguard-go" : "kernel",
+      }),
+    };
+  });
+  const attachments = liveAttachments(view).sort(by(({ unit, machine }) => `${unit} ${machine}`));
+  const services = [...servicesOf(view, attachments, unreachable)].sort(by(([key]) => key));
+  return {
+    ...(settings && { range: settings.range }),
+    backend,
+    encrypted: backend === "wireguard",
+    machines: machines.sort(by(({ name, machine }) => name ?? machine)),
+    attachments: attachments.map(({ unit, machine, address, networks, ports, healthy }) => {
+      return { unit, machine, address, networks, ports, healthy };
+    }),
+    services: services.map(([key, { address, backends }]) => {
+      const [network = "", name = ""] = key.split("/");
+      return { network, name, address, backends: backends.map((backend) => backend.address) };
+    }),
+  };
+}
+
+function by<T>(keyOf: (item: T) => string): (a: T, b: T) => number {
+  return (a, b) => (keyOf(a) < keyOf(b) ? -1 : 1);
+}

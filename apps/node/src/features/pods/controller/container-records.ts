@@ -1,0 +1,76 @@
+import { type Pins, splitPins, withPins } from "@flotilla/client";
+import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import type { PodContainer, UnitModel } from "@flotilla/units";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { POD_PIN, podOf } from "../../../state/pods.js";
+import type { Desired, UnitRecord } from "../../../state/records.js";
+import { unitHash } from "../../../state/registry.js";
+import type { UnitModels } from "../../../state/unit-models.js";
+import { unreadableOfUnit } from "../../../state/unreadable.js";
+import { referencesOf } from "../../secrets/references.js";
+import { referenceOf } from "../../secrets/usage.js";
+
+/** The records that one container of a pod lacks. At least one of the two is present. */
+export interface ContainerChange {
+  readonly name: string;
+  readonly file: UnitRecord | undefined;
+  readonly desired: Desired | undefined;
+}
+
+/** Models are cached by their file's hash, and so these are too. */
+const files = new WeakMap<PodContainer, UnitRecord>();
+
+/**
+ * Returns the writes that bring a pod's containers in line with the pod. A container takes the pod's
+ * desired state whenever that is written. In between, it can be stopped and started alone.
+ */
+export function containerChanges(
+  pod: string,
+  view: ClusterView,
+  models: UnitModels,
+): ContainerChange[] {
+  const own = view.units.get(pod)?.value;
+  const model = own && models.get(pod, own).model;
+  if (own === undefined || model?.pod === undefined || model.name.isTemplate) return [];
+  const wanted = view.desired.get(pod);
+  return model.pod.containers.flatMap((container) => {
+    const { name } = container.model.name;
+    const stored = view.units.get(name)?.value;
+    const isOthers = stored !== undefined && podOf(stored.content)?.unit !== pod;
+    if (isOthers || unreadableOfUnit(view, name) !== undefined) return [];
+    const next = files.get(container) ?? containerFile(container, model, own);
+    files.set(container, next);
+    const file = next.hash === stored?.hash ? undefined : next;
+    const current = view.desired.get(name);
+    const state = wanted?.value.state ?? "inactive";
+    const isOptional = container.model.container?.pod?.startsWithPod === false;
+    const staysDown = isOptional && state === "launched" && current?.value.state !== "launched";
+    const isBehind = (current?.modRevision ?? -1) < (wanted?.modRevision ?? 0);
+    const desired = isBehind ? (staysDown ? "loaded" : state) : undefined;
+    return file === undefined && desired === undefined ? [] : { name, file, desired };
+  });
+}
+
+/** The pod's hash is part of the file, so every change of the pod replaces all of its containers. */
+function containerFile(container: PodContainer, pod: UnitModel, own: UnitRecord): UnitRecord {
+  const fencing = pod.flotilla.whenCutOff === "stop" ? "\n[X-Flotilla]\nWhenCutOff=stop\n" : "";
+  const content = withPins(splitPins(container.content).source + fencing, {
+    ...pinsOf(container.model, splitPins(own.content).pins),
+    [`${POD_PIN}${pod.name.name}`]: own.hash,
+  });
+  return { content, hash: unitHash(content) };
+}
+
+/** Leaves out the images and secrets of the pod's other containers. */
+function pinsOf(model: UnitModel, all: Pins): Pins {
+  const image = tryParseReference(model.container?.image ?? "");
+  const secrets = referencesOf(model).map(({ kind, name }) => referenceOf(kind, name));
+  const isOwn = ([key]: readonly [string, string]): boolean => {
+    const [kind = "", reference] = key.split(/:(.*)/s);
+    if (/^(?:image|architectures)$/.test(kind)) {
+      return image === undefined || reference === formatReference(image);
+    }
+    return !/^(?:secret|config)$/.test(kind) || secrets.includes(key);
+  };
+  return Object.fromEntries(Object.entries(all).filter(isOwn));
+}

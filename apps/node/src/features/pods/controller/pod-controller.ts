@@ -1,0 +1,97 @@
+import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { podNameOf } from "@flotilla/units";
+import type { Logger } from "pino";
+import { Attempts } from "../../../engine/attempts.js";
+import type { LeaderDuty } from "../../../engine/engine.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { podOf } from "../../../state/pods.js";
+import { encodeRecord } from "../../../state/records.js";
+import { desireOp, destroyOps, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { TrackedNames } from "../../../state/tracked-names.js";
+import type { UnitModels } from "../../../state/unit-models.js";
+import { unreadableOfUnit } from "../../../state/unreadable.js";
+import { containerChanges } from "./container-records.js";
+
+/** The parts of the daemon that {@link PodController} uses. */
+export interface PodControllerOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly log: Logger;
+}
+
+/** Keeps one unit in the cluster for each container in a pod's file, and no others. */
+export class PodController implements LeaderDuty {
+  readonly #options: PodControllerOptions;
+  readonly #pods: TrackedNames;
+  readonly #containers: TrackedNames;
+  readonly #attempts: Attempts;
+
+  constructor(options: PodControllerOptions) {
+    const { view, log } = options;
+    this.#options = options;
+    this.#attempts = new Attempts(log);
+    const isPod = (name: string): boolean => podNameOf(name) !== undefined && view.units.has(name);
+    this.#pods = new TrackedNames(view, "units", isPod);
+    this.#containers = new TrackedNames(view, "units", (name) => this.#podOf(name) !== undefined);
+  }
+
+  run(leadership: number): Promise<number | undefined> {
+    // Removals come first: another pod may be waiting for the name.
+    const removed = new Set([...this.#containers.current()].filter((one) => this.#isRemoved(one)));
+    return this.#attempts.each([...removed, ...this.#pods.current()], (name) =>
+      removed.has(name) ? this.#remove(name, leadership) : this.#update(name, leadership),
+    );
+  }
+
+  #podOf(name: string): string | undefined {
+    return podOf(this.#options.view.units.get(name)?.value.content)?.unit;
+  }
+
+  /** A pod that this version cannot read keeps its containers. */
+  #isRemoved(name: string): boolean {
+    const { view, models } = this.#options;
+    const pod = this.#podOf(name);
+    if (pod === undefined || unreadableOfUnit(view, pod) !== undefined) return false;
+    const file = view.units.get(pod)?.value;
+    if (file === undefined) return true;
+    const { model } = models.get(pod, file);
+    return (
+      model !== undefined && !model.pod?.containers.some((one) => one.model.name.name === name)
+    );
+  }
+
+  async #remove(name: string, leadership: number): Promise<undefined> {
+    const { keys } = this.#options;
+    const pod = this.#podOf(name);
+    if (pod === undefined || !this.#isRemoved(name)) return;
+    await this.#write(leadership, [pod, name], destroyOps(keys, name));
+  }
+
+  async #update(pod: string, leadership: number): Promise<undefined> {
+    const { keys, view, models } = this.#options;
+    const changes = containerChanges(pod, view, models);
+    if (changes.length === 0) return;
+    const success = changes.flatMap(({ name, file, desired }) => [
+      ...(file ? [putOp(keys.unit(name), encodeRecord("unit", file))] : []),
+      ...(desired ? [desireOp({ keys, view }, name, desired)] : []),
+    ]);
+    await this.#write(leadership, [pod, ...changes.map(({ name }) => name)], success);
+  }
+
+  /** Writes only if this engine leads and none of these units has changed. */
+  async #write(leadership: number, units: readonly string[], success: RequestOp[]): Promise<void> {
+    const { store, keys, view, log } = this.#options;
+    const guards = units.flatMap((name): Compare[] => [
+      unchanged(keys.unit(name), view.units.get(name)?.modRevision ?? 0),
+      unchanged(keys.desired(name), view.desired.get(name)?.modRevision ?? 0),
+    ]);
+    const compare = [sameCreation(keys.engine, leadership), ...guards];
+    const { succeeded, revision } = await store.txn({ compare, success });
+    const [pod, ...containers] = units;
+    if (succeeded) log.info({ pod, containers }, "updated the containers of a pod");
+    await view.reaches(revision);
+  }
+}

@@ -1,0 +1,53 @@
+import type { LeaderDuty } from "../../../engine/engine.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { deleteOp, sameCreation } from "../../../state/registry.js";
+import { deletionsMax } from "../../../store/txn-limit.js";
+import type { PoolWriterOptions } from "./pool-writer.js";
+
+const SWEEP_MS = 60_000;
+
+/**
+ * Returns the keys that machines have left behind after a pool deleted them. The member record locks
+ * a machine out, so it goes last, and only when the machine's certificate has expired.
+ */
+export function leftoverKeys(
+  { records }: ClusterView,
+  keys: RegistryKeys,
+  expiredBefore: number,
+): string[] {
+  const deleted = new Map<string, number>();
+  for (const [id, { value }] of records.member) {
+    const { removedAt, poolMachine = "" } = value;
+    if (removedAt !== undefined && !records.poolMachine.has(poolMachine))
+      deleted.set(id, removedAt);
+  }
+  if (deleted.size === 0) return [];
+  const owned = (["override", "imageCopy", "volumeCopy"] as const).flatMap((kind) =>
+    [...records[kind].keys()]
+      .filter((name) => deleted.has(name.split("/").at(-1) ?? ""))
+      .map((name) => keys.of(kind, name)),
+  );
+  const expired = [...deleted].filter(([, removedAt]) => removedAt < expiredBefore);
+  return [...owned, ...expired.map(([id]) => keys.of("member", id))];
+}
+
+/** Deletes {@link leftoverKeys}, so that the store does not grow with each machine that comes and goes. */
+export function leftoverSweeper(options: PoolWriterOptions, certificateMs: number): LeaderDuty {
+  const { store, keys, view } = options;
+  let dueAt = 0;
+  return {
+    async run(leadership) {
+      if (performance.now() < dueAt) return undefined;
+      const found = leftoverKeys(view, keys, Date.now() - certificateMs);
+      if (found.length === 0) {
+        dueAt = performance.now() + SWEEP_MS;
+        return undefined;
+      }
+      const success = found.slice(0, deletionsMax(store)).map(deleteOp);
+      const compare = [sameCreation(keys.engine, leadership)];
+      await view.reaches((await store.txn({ compare, success })).revision);
+      return 0;
+    },
+  };
+}

@@ -1,0 +1,50 @@
+import type { Machine } from "@flotilla/scheduler";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import { machineOf } from "../../state/cluster-state.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { launchOf } from "../../state/launch.js";
+import { withFacts } from "../../state/machine-facts.js";
+import { MANAGER_CAPABILITY } from "../../state/member-table.js";
+import type { ForecastOptions } from "./forecast.js";
+import { isPending, labelsOf, POOLS_CAPABILITY } from "./record-helpers.js";
+
+/** Assumed until a machine has joined. Too few would keep the pool from ever creating its first. */
+const USUAL_CAPABILITIES = ["containers", "images", "network", "secrets", "volumes"];
+
+/** Collects the facts for a pool's forecast. */
+export function forecastInput(
+  pool: string,
+  view: ClusterView,
+  planner: ClusterPlanner,
+): ForecastOptions {
+  const live = [...view.machines.values()].map(({ value }) => value);
+  const names = new Set(live.map(({ name }) => name));
+  const pending = [...view.records.poolMachine].filter(
+    ([name, { value }]) => isPending(value) && !names.has(name),
+  );
+  return {
+    scheduler: planner.current(),
+    machines: new Map(live.map((record) => [record.id, machineOf(record)])),
+    pending: pending.map(([, { value }]) => newMachine(value.pool, view)),
+    model: newMachine(pool, view),
+    isFailing(unit) {
+      const failure = view.failures.get(unit)?.value;
+      return failure !== undefined && failure.launch === launchOf(view, unit);
+    },
+  };
+}
+
+function newMachine(name: string, view: ClusterView): Omit<Machine, "id"> {
+  const pool = view.records.pool.get(name)?.value;
+  if (pool === undefined) return { metadata: {}, availability: "leaving" };
+  const metadata = labelsOf(name, pool);
+  const { model } = view.records.poolStatus.get(name)?.value ?? {};
+  if (model?.generation === pool.generation) {
+    return { metadata: withFacts({ ...model, metadata }), capacity: model.capacity };
+  }
+  const leader = view.machines.get(view.engine?.value ?? "")?.value;
+  const capabilities = [...USUAL_CAPABILITIES, ...(leader?.capabilities ?? [])].filter(
+    (each) => each !== MANAGER_CAPABILITY && each !== POOLS_CAPABILITY,
+  );
+  return { metadata: withFacts({ ...leader, capabilities, metadata }), capacity: pool.size };
+}

@@ -1,0 +1,178 @@
+import { requestsOf } from "@flotilla/scheduler";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { isBatch, isFinished, launchOf } from "../../state/launch.js";
+import { MANAGER_CAPABILITY } from "../../state/member-table.js";
+import type { MachineRecord } from "../../state/records.js";
+import { isSticky, modelOf } from "../../state/ties.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import { imageUsers } from "../images/pins.js";
+import { machinesOfPool, type PoolMachine } from "./record-helpers.js";
+
+/** A machine is busy if its units request at least this share of its CPU or memory. */
+const BUSY_SHARE = 0.5;
+
+/** A pool's machine together with the cluster's facts about it. */
+export interface ObservedMachine {
+  readonly name: string;
+  readonly record: PoolMachine;
+  /** The machine's ID, once it has used its token. */
+  readonly id?: string | undefined;
+  /** It is locked out of the cluster. */
+  readonly isRemoved: boolean;
+  /** Present while it is up. */
+  readonly live?: MachineRecord | undefined;
+  /** Why it must never be deleted. */
+  readonly protection?: string | undefined;
+  /** Why it is not idle, even if its units fit elsewhere. */
+  readonly busy?: string | undefined;
+  /** A batch unit that has not finished. It delays a removal, but the machine still counts as idle. */
+  readonly job?: string | undefined;
+  /** The number of units that a drain has to move. */
+  readonly placed: number;
+  /** The number of units that it has loaded, including global ones. */
+  readonly loaded: number;
+  /** It has the only copy of an image that cannot be pulled again. */
+  readonly hasLastImageCopy: boolean;
+}
+
+/** Returns a pool's machines, oldest first. */
+export function observeMachines(
+  pool: string,
+  view: ClusterView,
+  models: UnitModels,
+): ObservedMachine[] {
+  const ids = new Map([...view.records.member].map(([id, { value }]) => [value.poolMachine, id]));
+  const usage = new Usage(view, models);
+  const isJob = (unit: string): boolean => {
+    const model = modelOf(unit, view, models);
+    return model !== undefined && isBatch(model) && launchOf(view, unit) !== undefined;
+  };
+  return machinesOfPool(pool, view).map(([name, record]) => {
+    const id = ids.get(name);
+    const unused = { name, record, id, placed: 0, loaded: 0, hasLastImageCopy: false };
+    if (id === undefined) return { ...unused, isRemoved: false };
+    const live = view.machines.get(id)?.value;
+    const units = usage.placed.get(id) ?? [];
+    const isLeaving = record.state === "draining" || record.state === "stopping";
+    return {
+      ...unused,
+      isRemoved: view.records.member.get(id)?.value.removed === true,
+      live,
+      protection: protectionOf(id, units, view, models),
+      busy:
+        live &&
+        usage.whyBusy(
+          live,
+          units.filter((unit) => !isJob(unit)),
+        ),
+      job: units.find(isJob),
+      placed: units.length,
+      loaded: usage.loaded.get(id) ?? 0,
+      hasLastImageCopy: isLeaving && hasLastImageCopy(id, view),
+    };
+  });
+}
+
+function protectionOf(
+  id: string,
+  units: readonly string[],
+  view: ClusterView,
+  models: UnitModels,
+): string | undefined {
+  const { member, volume, volumeCopy, volumeMove, sticky } = view.records;
+  const { role, removing, removed } = member.get(id)?.value ?? {};
+  const runsStore = view.machines.get(id)?.value.capabilities?.includes(MANAGER_CAPABILITY);
+  if (!removed && (role === "manager" || removing || runsStore)) return "it is a manager";
+  for (const [name, { value }] of volume) {
+    if (value.machine === id) return `it holds the volume ${name}`;
+  }
+  for (const [key, { value }] of volumeCopy) {
+    if (!key.endsWith(`/${id}`) || value.discard || value.error !== undefined) continue;
+    return `it holds a copy of the volume ${key.split("@")[0]}`;
+  }
+  for (const { value } of volumeMove.values()) {
+    if (value.to === id && value.failure === undefined) return "data is being moved to it";
+  }
+  for (const [unit, { value }] of sticky) {
+    const model = value.machine === id ? modelOf(unit, view, models) : null;
+    // The record outlives a destroyed unit, whose data is still there.
+    if (model === undefined || (model && isSticky(model)))
+      return `it holds the sticky unit ${unit}`;
+  }
+  const unbound = units.find((unit) => {
+    const model = modelOf(unit, view, models);
+    return model !== undefined && isSticky(model);
+  });
+  return unbound && `it holds the sticky unit ${unbound}`;
+}
+
+function hasLastImageCopy(id: string, view: ClusterView): boolean {
+  const { image, imageCopy, imageTag } = view.records;
+  const tagged = [...imageTag.values()].map(({ value }) => value.digest);
+  const others = [...view.machines.values()].filter(
+    ({ value }) => value.id !== id && value.availability !== "draining",
+  );
+  return [...tagged, ...imageUsers(view).keys()].some((digest) => {
+    const holds = (machine: string): boolean => {
+      const copy = imageCopy.get(`${digest}/${machine}`)?.value;
+      return copy !== undefined && copy.error === undefined;
+    };
+    const isLocal = image.get(digest)?.value.origin === undefined;
+    return isLocal && holds(id) && !others.some(({ value }) => holds(value.id));
+  });
+}
+
+/** The units of all machines, from one pass over the view. */
+class Usage {
+  readonly placed = new Map<string, string[]>();
+  readonly loaded = new Map<string, number>();
+  /** The number of active instances of each template. */
+  readonly #instances = new Map<string, number>();
+  readonly #view: ClusterView;
+  readonly #models: UnitModels;
+
+  constructor(view: ClusterView, models: UnitModels) {
+    this.#view = view;
+    this.#models = models;
+    for (const [unit, { value }] of view.schedule) {
+      if (isFinished(view, unit)) continue;
+      if (!this.placed.get(value.machine)?.push(unit)) this.placed.set(value.machine, [unit]);
+      const template = modelOf(unit, view, models)?.name.template;
+      if (template !== undefined && this.#isActive(unit, value.machine)) {
+        this.#instances.set(template, (this.#instances.get(template) ?? 0) + 1);
+      }
+    }
+    for (const states of view.states.values()) {
+      for (const id of states.keys()) this.loaded.set(id, (this.loaded.get(id) ?? 0) + 1);
+    }
+  }
+
+  whyBusy(machine: MachineRecord, units: readonly string[]): string | undefined {
+    const [view, models] = [this.#view, this.#models];
+    const requested = { cpu: 0, memory: 0 };
+    for (const unit of units) {
+      const record = view.units.get(unit)?.value;
+      const { model, placement } = record ? models.get(unit, record) : {};
+      if (model === undefined || placement === undefined) return `${unit} cannot be read`;
+      const { cpu = 0, memory = 0 } = requestsOf(model, placement);
+      requested.cpu += cpu;
+      requested.memory += memory;
+      if (view.desired.get(unit)?.value.state !== "launched") continue;
+      const others =
+        (this.#instances.get(model.name.template ?? "") ?? 0) -
+        Number(this.#isActive(unit, machine.id));
+      if (others <= 0) return `moving ${unit} would interrupt it: it has no other active instance`;
+    }
+    for (const resource of ["cpu", "memory"] as const) {
+      const share = requested[resource] / (machine.capacity?.[resource] ?? Infinity);
+      const what = resource === "cpu" ? "CPU" : resource;
+      if (share >= BUSY_SHARE) return `units request ${Math.round(share * 100)}% of its ${what}`;
+    }
+    return undefined;
+  }
+
+  #isActive(unit: string, machine: string): boolean {
+    const { active, health = "healthy" } = this.#view.states.get(unit)?.get(machine)?.value ?? {};
+    return active === "active" && health === "healthy";
+  }
+}

@@ -1,0 +1,39 @@
+import { parseUnitName } from "@flotilla/units";
+import { checkUnit } from "../../api/unit-routes.js";
+import { parseUnit } from "../../state/unit-models.js";
+import { resolveUnit } from "../../state/unit-resolver.js";
+import type { Feature, FeatureContext } from "../feature.js";
+import { AutoscaleController } from "./controller/autoscale-controller.js";
+import { checkPolicy, Policies } from "./policy.js";
+import { autoscalerRoutes } from "./routes/autoscaler-routes.js";
+import { scaleRoutes } from "./routes/scale-routes.js";
+import { usageRoute } from "./routes/usage-route.js";
+import { Scaler } from "./scaler.js";
+
+/** Adds the scale route and service autoscaling. Nothing is sampled until a template has a policy. */
+export async function openScaling(context: FeatureContext): Promise<Feature> {
+  const policies = new Policies(context.view, context.models);
+  return {
+    async resolver({ name, model, content }) {
+      const { autoscale } = model.flotilla;
+      if (autoscale !== undefined) checkPolicy(name, autoscale, parseUnit(name, content));
+      return {};
+    },
+    start({ router, engine, units, resolvers }) {
+      const admit = (name: string, content: string): Promise<string> => {
+        checkUnit(parseUnitName(name), content);
+        return resolveUnit(resolvers, name, content);
+      };
+      const parts = { ...context, policies, scaler: new Scaler({ ...context, admit }) };
+      const controller = new AutoscaleController({
+        ...parts,
+        usage: usageRoute(router, { ...context, supervisor: units.supervisor }),
+        log: context.log.child({ part: "autoscale" }),
+        now: () => performance.now(),
+      });
+      scaleRoutes(router, parts);
+      autoscalerRoutes(router, { ...parts, statuses: () => controller.statuses() });
+      engine?.addDuty("autoscaling", controller);
+    },
+  };
+}

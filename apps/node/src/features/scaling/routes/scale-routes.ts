@@ -1,0 +1,57 @@
+import type { ScalePlan } from "@flotilla/client";
+import * as v from "valibot";
+import { checked } from "../../../api/checked.js";
+import { sendJson } from "../../../api/http-errors.js";
+import { numberOption } from "../../../api/query.js";
+import { type Router, readJson } from "../../../api/router.js";
+import { NodeError } from "../../../errors.js";
+import { countOf, numberedInstances, planRange } from "../instances.js";
+import type { ScaleChange } from "../scaler.js";
+import { applyChange, type ScalingContext, templateOf } from "./context.js";
+
+const INSTANCES_MAX = 99_999;
+
+const ScaleSchema = v.strictObject({
+  count: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(INSTANCES_MAX)),
+  keepTemplate: v.optional(v.boolean(), false),
+});
+
+/** Adds the routes that plan and set the number of instances of a template. */
+export function scaleRoutes(router: Router, context: ScalingContext): void {
+  router
+    .on("GET /flotilla/v1/units/:name/scale", (call) => {
+      const { count } = checked(ScaleSchema, { count: numberOption(call.query, "count") });
+      sendJson(call.response, 200, manualChange(templateOf(call), count, context).plan);
+    })
+    .on("PUT /flotilla/v1/units/:name/scale", async (call) => {
+      const template = templateOf(call);
+      const { count, keepTemplate } = checked(ScaleSchema, await readJson(call.request));
+      const attempts = await applyChange(context, () => ({
+        ...manualChange(template, count, context),
+        keepTemplate: keepTemplate && count === 0,
+      }));
+      // An attempt that was overtaken may have written a part of its plan.
+      const all = (list: keyof ScalePlan): string[] => [
+        ...new Set(attempts.flatMap(({ plan }) => plan?.[list] ?? [])),
+      ];
+      sendJson(call.response, 200, { start: all("start"), remove: all("remove") });
+    });
+}
+
+function manualChange(template: string, count: number, context: ScalingContext): ScaleChange {
+  const instances = numberedInstances(template, context.view);
+  const plan = planRange(template, instances, count);
+  const policy = context.policies.of(template)?.policy;
+  if (policy === undefined) return { template, plan };
+  const { min, max } = policy;
+  if (count !== 0 && (count < min || count > max)) {
+    const message = `cannot scale ${template} to ${count}: it is autoscaled between ${min} and ${max} instances`;
+    const option = count < min ? "--min" : "--max";
+    throw new NodeError("bad-request", message, {
+      hint: `change the bounds first: flotilla autoscale ${template} ${option} ${count}`,
+    });
+  }
+  const from = countOf(instances);
+  const decision = { kind: "manual", from, to: count, reason: "scaled manually" };
+  return { template, plan, decision: from === count ? undefined : decision };
+}

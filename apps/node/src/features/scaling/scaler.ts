@@ -1,0 +1,178 @@
+import { randomUUID } from "node:crypto";
+import { setImmediate } from "node:timers/promises";
+import type { AutoscaleDecision, AutoscalePolicy, ScalePlan } from "@flotilla/client";
+import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { NodeError } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { type GuardedWrite, nested, outcomes, transactions } from "../../state/guarded-writes.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { refusePodContainer } from "../../state/pods.js";
+import { encodeRecord } from "../../state/records.js";
+import {
+  destroyOps,
+  isThere,
+  noneUnder,
+  putOp,
+  unchanged,
+  unitHash,
+} from "../../state/registry.js";
+import { refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
+import { REQUEST_BYTES } from "../../store/node-store.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
+import { fileOf } from "./instances.js";
+
+const DECISIONS_MAX = 10;
+/** Instances that are prepared and written together. */
+const BATCH = 500;
+
+/** The parts of the daemon that {@link Scaler} uses. */
+export interface ScalerOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  /** Validates and pins the file of a new instance, as the API does. Throws NodeError to refuse it. */
+  readonly admit: (name: string, content: string) => Promise<string>;
+}
+
+/** One change of a template's instances, policy or both. */
+export interface ScaleChange {
+  readonly template: string;
+  readonly plan?: ScalePlan;
+  readonly decision?: Omit<AutoscaleDecision, "at"> | undefined;
+  /** Stored with the decision. `null` removes the stored policy. */
+  readonly policy?: AutoscalePolicy | null;
+  /** Submits the instances' file as the template if the cluster lacks it. */
+  readonly keepTemplate?: boolean;
+  /** A condition of every transaction, such as the engine's leadership. */
+  readonly fence?: Compare;
+}
+
+/** Writes changes of the count, for the scale route and the autoscaler alike. */
+export class Scaler {
+  readonly #options: ScalerOptions;
+
+  constructor(options: ScalerOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Applies a change that was planned from the view in this turn of the event loop. Resolves to
+   * false if another change came first; the caller must then plan again. The decision is written
+   * with the first instances, and only a large plan takes several transactions.
+   */
+  async apply(change: ScaleChange): Promise<boolean> {
+    const { store, view } = this.#options;
+    const { template, plan: { start = [], remove = [] } = {} } = change;
+    for (const name of [...start, ...remove]) refusePodContainer(name, view);
+    const fence = change.fence ? [change.fence] : [];
+    const source = fileOf(template, view)?.unit.content;
+    let head: GuardedWrite | undefined = this.#head(change, source);
+    const isNew = new Set(start.filter((name) => !view.units.has(name)));
+    const contentOf = this.#contents(template, source);
+    const removed = new Set(remove);
+    const names = [...start, ...remove];
+    for (let at = 0; at < names.length || head !== undefined; at += BATCH) {
+      const writes: GuardedWrite[] = [];
+      for (const name of names.slice(at, at + BATCH)) {
+        if (removed.has(name)) writes.push(this.#removal(name));
+        else if (isNew.has(name)) writes.push(this.#creation(name, await contentOf(name)));
+        else writes.push(this.#launch(name));
+      }
+      // Half of a request is left for the template and the record.
+      const parts = transactions(writes, REQUEST_BYTES / 2, txnOpsMax(store));
+      for (const part of parts.length > 0 ? parts : [[]]) {
+        const own = head?.success ?? [];
+        const result = await store.txn({
+          compare: [...fence, ...(head?.compare ?? [])],
+          success: [...nested(part), ...own],
+        });
+        await view.reaches(result.revision);
+        if (!result.succeeded || outcomes(part.length, result).includes(false)) return false;
+        head = undefined;
+      }
+    }
+    return true;
+  }
+
+  /** The conditions and operations that concern the template as a whole. */
+  #head(change: ScaleChange, source: string | undefined): GuardedWrite {
+    const { keys, view } = this.#options;
+    const { template, decision, keepTemplate } = change;
+    const unreadable = `autoscalers/${template}`;
+    refuseUnreadable(view.unreadable.has(unreadable) ? unreadable : undefined);
+    refuseUnreadable(unreadableOfUnit(view, template));
+    const key = keys.of("autoscaler", template);
+    const known = view.records.autoscaler.get(template);
+    const instances = noneUnder(keys.desired(template.slice(0, template.indexOf("@") + 1)));
+    const compare: Compare[] = [
+      unchanged(key, known?.modRevision ?? 0),
+      unchanged(keys.unit(template), view.units.get(template)?.modRevision ?? 0),
+      unchanged(keys.rollout(template), view.rollouts.get(template)?.modRevision ?? 0),
+      { ...instances, target: "mod", result: "less", revision: view.revision + 1 },
+    ];
+    const success: RequestOp[] = [];
+    if (decision !== undefined) {
+      const { policy: stored, decisions = [], ...rest } = known?.value ?? {};
+      const policy = change.policy === undefined ? stored : change.policy;
+      const newest = [{ ...decision, at: Date.now() }, ...decisions].slice(0, DECISIONS_MAX);
+      const record = { ...rest, ...(policy && { policy }), decisions: newest };
+      success.push(putOp(key, encodeRecord("autoscaler", record)));
+    }
+    if (keepTemplate && source !== undefined && !view.units.has(template)) {
+      const desired = encodeRecord("desired", { state: "inactive" });
+      success.push(this.#putFile(template, source), putOp(keys.desired(template), desired));
+    }
+    return { compare, success };
+  }
+
+  /** Returns the source of the new instances' files. A file without specifiers is admitted once. */
+  #contents(template: string, source: string | undefined): (name: string) => Promise<string> {
+    let shared: string | undefined;
+    return async (name) => {
+      if (source === undefined) {
+        throw new NodeError("unknown-unit", `template ${template} is not in the cluster`, {
+          hint: "submit its file first",
+        });
+      }
+      if (shared !== undefined) return shared;
+      // Parsing many files must not delay heartbeats.
+      await setImmediate();
+      const content = await this.#options.admit(name, source);
+      if (!source.includes("%")) shared = content;
+      return content;
+    };
+  }
+
+  #creation(name: string, content: string): GuardedWrite {
+    const { keys, view } = this.#options;
+    refuseUnreadable(unreadableOfUnit(view, name));
+    const desired = encodeRecord("desired", { state: "launched", run: randomUUID() });
+    return {
+      compare: [unchanged(keys.unit(name), 0)],
+      success: [this.#putFile(name, content), putOp(keys.desired(name), desired)],
+    };
+  }
+
+  #launch(name: string): GuardedWrite {
+    const { keys, view } = this.#options;
+    refuseUnreadable(unreadableOfUnit(view, name));
+    const known = view.desired.get(name);
+    const desired = { ...known?.value, state: "launched", run: randomUUID() } as const;
+    return {
+      compare: [isThere(keys.unit(name)), unchanged(keys.desired(name), known?.modRevision ?? 0)],
+      success: [putOp(keys.desired(name), encodeRecord("desired", desired))],
+    };
+  }
+
+  /** The instance's machine takes it out of discovery and ingress before it stops it. */
+  #removal(name: string): GuardedWrite {
+    const { keys, view } = this.#options;
+    const revision = view.units.get(name)?.modRevision ?? 0;
+    return { compare: [unchanged(keys.unit(name), revision)], success: destroyOps(keys, name) };
+  }
+
+  #putFile(name: string, content: string): RequestOp {
+    const record = encodeRecord("unit", { content, hash: unitHash(content) });
+    return putOp(this.#options.keys.unit(name), record);
+  }
+}

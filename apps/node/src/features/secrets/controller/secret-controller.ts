@@ -1,0 +1,143 @@
+import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { isValidUnitName, parseUnitName } from "@flotilla/units";
+import type { Logger } from "pino";
+import { Attempts } from "../../../engine/attempts.js";
+import type { LeaderDuty } from "../../../engine/engine.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { instancesOf } from "../../../state/instances.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { newRollout } from "../../../state/new-rollout.js";
+import { podOf } from "../../../state/pods.js";
+import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
+import { deleteOp, putOp, sameCreation, unchanged, unitHash } from "../../../state/registry.js";
+import { deletionsMax } from "../../../store/txn-limit.js";
+import { currentVersion, referenceOf, type Use, usesOf, valueId } from "../usage.js";
+import { noNewUses, valueKey } from "../vault.js";
+import { nextUpdate, type UnitGroup } from "./next-update.js";
+
+/** The parts of the daemon that {@link SecretController} uses. */
+export interface SecretControllerOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly log: Logger;
+}
+
+/** The defaults of `flotilla deploy`. */
+const STRATEGY = { atOnce: 1, healthyMs: 5_000, deadlineMs: 300_000 };
+
+/** Rolls units whose secrets changed, and deletes versions that nothing needs. It needs no key. */
+export class SecretController implements LeaderDuty {
+  readonly #options: SecretControllerOptions;
+  readonly #attempts: Attempts;
+  #cached: { readonly version: number; readonly uses: Map<string, Use[]> } | undefined;
+
+  constructor(options: SecretControllerOptions) {
+    this.#options = options;
+    this.#attempts = new Attempts(options.log);
+  }
+
+  async run(leadership: number): Promise<number | undefined> {
+    const { view } = this.#options;
+    if (view.records.secret.size + view.records.config.size === 0) return undefined;
+    const groups = new Set<string>();
+    for (const [reference, uses] of this.#uses()) {
+      const current = currentVersion(view, reference);
+      for (const { by, name, version } of uses) {
+        // A pod has the pins of its containers, and is updated in their place.
+        const isDue = by === "unit" && version !== current && isValidUnitName(name);
+        if (isDue && podOf(view.units.get(name)?.value.content) === undefined) {
+          groups.add(parseUnitName(name).template ?? name);
+        }
+      }
+    }
+    const wait = await this.#attempts.each(groups, (name) => this.#update(name, leadership));
+    await this.#collect(leadership);
+    return wait;
+  }
+
+  /** Finding the uses reads every unit file, so it is repeated only after one has changed. */
+  #uses(): Map<string, Use[]> {
+    const { view } = this.#options;
+    const version = view.versionOf("unit", "rollout");
+    if (this.#cached?.version !== version) this.#cached = { version, uses: usesOf(view) };
+    return this.#cached.uses;
+  }
+
+  #group(name: string): UnitGroup {
+    const { view } = this.#options;
+    const { isTemplate } = parseUnitName(name);
+    const names = [name, ...(isTemplate ? instancesOf(name, view) : [])];
+    const files = new Map<string, string>();
+    for (const unit of names) {
+      const content = view.units.get(unit)?.value.content;
+      if (content !== undefined) files.set(unit, content);
+    }
+    const rollouts = names.flatMap((unit) => view.rollouts.get(unit)?.value ?? []);
+    return { name, isTemplate, files, rollouts };
+  }
+
+  async #update(group: string, leadership: number): Promise<undefined> {
+    const { keys, view, log } = this.#options;
+    const update = nextUpdate(this.#group(group), (reference) => currentVersion(view, reference));
+    if (update === undefined) return;
+    const { type, name, content, changed } = update;
+    const put =
+      type === "rewrite"
+        ? putOp(keys.unit(name), encodeRecord("unit", { content, hash: unitHash(content) }))
+        : putOp(keys.rollout(name), encodeRecord("rollout", this.#rollout(name, content, changed)));
+    const exists = unchanged(keys.unit(name), view.units.get(name)?.modRevision ?? 0);
+    if (await this.#write(leadership, [exists], [put])) {
+      log.info({ unit: name, changed }, "updating a unit whose secrets changed");
+    }
+  }
+
+  /** Keeps the pace of the unit's last deployment, but never waits for a promotion. */
+  #rollout(name: string, content: string, changed: readonly string[]): RolloutRecord {
+    const { view } = this.#options;
+    const last = view.rollouts.get(name)?.value.strategy ?? STRATEGY;
+    const strategy = { ...last, canaries: 0, revert: true };
+    const reason = `${changed.map((reference) => reference.replace(":", " ")).join(", ")} changed`;
+    return { ...newRollout(parseUnitName(name), content, strategy, view), reason };
+  }
+
+  /** Deletes the unused versions of one secret. The write starts the next pass. */
+  async #collect(leadership: number): Promise<void> {
+    const { keys, view } = this.#options;
+    for (const kind of ["secret", "config"] as const) {
+      for (const [name, { value, modRevision }] of view.records[kind]) {
+        // An unreadable unit or rollout may use any version.
+        if (value.versions.length === 1 || hasUnreadableUsers(view)) continue;
+        const uses = this.#uses();
+        const reference = referenceOf(kind, name);
+        const needed = new Set(uses.get(reference)?.map(({ version }) => version));
+        const old = value.versions.slice(0, -1);
+        const unused = old
+          .filter((version) => !needed.has(version))
+          .slice(0, deletionsMax(this.#options.store));
+        if (unused.length === 0) continue;
+        const versions = value.versions.filter((version) => !unused.includes(version));
+        const key = keys.of(kind, name);
+        const success = [
+          putOp(key, encodeRecord(kind, { ...value, versions })),
+          ...unused.map((version) => deleteOp(valueKey(keys, valueId(reference, version)))),
+        ];
+        await this.#write(leadership, [unchanged(key, modRevision)], success);
+        return;
+      }
+    }
+  }
+
+  /** Writes only if this engine leads and no unit or rollout changed since the decision. */
+  async #write(leadership: number, guards: Compare[], success: RequestOp[]): Promise<boolean> {
+    const { store, keys, view } = this.#options;
+    const compare = [sameCreation(keys.engine, leadership), ...noNewUses(keys, view), ...guards];
+    const { succeeded, revision } = await store.txn({ compare, success });
+    await view.reaches(revision);
+    return succeeded;
+  }
+}
+
+function hasUnreadableUsers(view: ClusterView): boolean {
+  return [...view.unreadable].some((key) => /^(units|rollouts)\//.test(key));
+}

@@ -1,0 +1,119 @@
+import { isUtf8 } from "node:buffer";
+import type {
+  PreparationHook,
+  PreparationRequest,
+  Prepared,
+  PreparedFile,
+} from "@flotilla/supervisor";
+import type { SecretReference, UnitModel } from "@flotilla/units";
+import { messageOf, NodeError } from "../../errors.js";
+import { sleep } from "../../sleep.js";
+import type { MemoryDirectory } from "./memory-directory.js";
+import { referencesOf, usesSecrets } from "./references.js";
+import { referenceOf, secretPins, valueId } from "./usage.js";
+
+/** The sources of values for {@link SecretHook}. */
+export interface SecretHookOptions {
+  readonly memory: MemoryDirectory;
+  /** Gets a value from a manager. */
+  readonly fetch: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
+}
+
+/** Linux's MAX_ARG_STRLEN, which includes the name, `=` and the final NUL. */
+const VARIABLE_BYTES_MAX = 128 * 1024;
+const RETRY_MS = { first: 100, max: 3_000 };
+
+/** Gives a unit its secrets and config files before it starts. */
+export class SecretHook implements PreparationHook {
+  readonly name = "secrets";
+  /** The units that were prepared or adopted and not yet released. */
+  readonly active: Set<string> = new Set();
+  readonly #options: SecretHookOptions;
+
+  constructor(options: SecretHookOptions) {
+    this.#options = options;
+  }
+
+  applies(model: UnitModel): boolean {
+    return usesSecrets(model);
+  }
+
+  async prepare(request: PreparationRequest): Promise<Prepared> {
+    this.active.add(request.name);
+    // A run that ended while no daemon ran has left its files.
+    await this.#options.memory.removeUnit(request.name);
+    return await this.adopt(request);
+  }
+
+  async adopt(request: PreparationRequest): Promise<Prepared> {
+    this.active.add(request.name);
+    return await this.#collect(request);
+  }
+
+  async release(name: string): Promise<void> {
+    this.active.delete(name);
+    await this.#options.memory.removeUnit(name);
+  }
+
+  async #collect(request: PreparationRequest): Promise<Prepared> {
+    const pins = secretPins(request.content);
+    const variables: [string, string][] = [];
+    const credentials: [string, Uint8Array][] = [];
+    const mounts: PreparedFile[] = [];
+    for (const reference of referencesOf(request.model)) {
+      const { kind, name, type, target, uid, gid, mode } = reference;
+      const version = pins[referenceOf(kind, name)];
+      if (version === undefined) {
+        throw new NodeError("bad-unit", `the unit has no pinned version of ${kind} ${name}`, {
+          hint: "submit it again through an up-to-date machine: flotilla start --replace FILE",
+        });
+      }
+      const content = await this.#value(valueId(referenceOf(kind, name), version), request);
+      if (type === "env") variables.push([target, variableText(reference, content)]);
+      else if (type === "credential") credentials.push([target, content]);
+      else mounts.push({ path: target, content, uid, gid, mode });
+    }
+    const environment = Object.fromEntries(variables);
+    if (credentials.length + mounts.length === 0) return { environment };
+    const directory = await this.#options.memory.unitDirectory(request.name);
+    const named = credentials.length === 0 ? undefined : Object.fromEntries(credentials);
+    return { environment, files: { directory, credentials: named, mounts } };
+  }
+
+  /** Waits for a manager until the unit is stopped: failing would only use up its restarts. */
+  async #value(id: string, { signal, progress }: PreparationRequest): Promise<Uint8Array> {
+    const { memory, fetch } = this.#options;
+    const cached = await memory.read(id);
+    if (cached !== undefined) return cached;
+    for (let pause = RETRY_MS.first; ; pause = Math.min(pause * 2, RETRY_MS.max)) {
+      const value = await fetch(id, signal).catch((error: unknown) => {
+        signal.throwIfAborted();
+        const isFinal = NodeError.is(error) && ["not-found", "bad-request"].includes(error.code);
+        if (isFinal) throw error;
+        progress(`waiting for ${id.replace(":", " ").split("/")[0]}: ${withHint(error)}`);
+      });
+      if (value !== undefined) {
+        await memory.write(id, value);
+        return value;
+      }
+      await sleep(pause, signal);
+      signal.throwIfAborted();
+    }
+  }
+}
+
+function withHint(error: unknown): string {
+  const hint = NodeError.is(error) ? error.hint : undefined;
+  return hint === undefined ? messageOf(error) : `${messageOf(error)}; hint: ${hint}`;
+}
+
+function variableText({ kind, name, target }: SecretReference, value: Uint8Array): string {
+  const refuse = (reason: string): never => {
+    throw new NodeError("bad-unit", `cannot put ${kind} ${name} into $${target}: ${reason}`, {
+      hint: "use type=mount or type=credential",
+    });
+  };
+  if (value.includes(0) || !isUtf8(value)) refuse("it is not UTF-8 text");
+  if (target.length + value.length + 2 > VARIABLE_BYTES_MAX) refuse("it is larger than 128 KiB");
+  return Buffer.from(value).toString("utf8");
+}

@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { unitStatus } from "../../agent/unit-status.js";
+import type { DataDirectory } from "../../config/data-directory.js";
+import { PassLoop } from "../../pass-loop.js";
+import type { Feature, FeatureContext, RunningParts } from "../feature.js";
+import { clusterKeyPath } from "./cluster-key.js";
+import { SecretController } from "./controller/secret-controller.js";
+import { Delivery } from "./delivery.js";
+import { SecretHook } from "./hook.js";
+import { KeyRing, type Sealer } from "./key-ring.js";
+import { findTmpfs, MemoryDirectory } from "./memory-directory.js";
+import { secretResolver } from "./references.js";
+import { askThrough, secretPeerRoutes } from "./routes/peer-routes.js";
+import { secretRoutes } from "./routes/secret-routes.js";
+import { Vault } from "./vault.js";
+
+/** How soon values that no unit on this machine needs are deleted from tmpfs. */
+const PRUNE_MS = 2_000;
+
+/** Features open in a fixed order, and all of them share their daemon's one key ring. */
+const rings = new WeakMap<DataDirectory, KeyRing>();
+
+const deliveries = new WeakMap<DataDirectory, Delivery>();
+
+function ringOf(context: FeatureContext): KeyRing {
+  const { config, directory, member, peers, log } = context;
+  const external = config.engine && !member.isWorker ? "engine" : "worker";
+  const ring =
+    rings.get(directory) ??
+    new KeyRing({
+      ...context,
+      file: clusterKeyPath(directory.path),
+      role: config.store === "embedded" ? "member" : external,
+      memberCount: () => member.describe().members.length,
+      ask: askThrough(peers),
+      log: log.child({ part: "secrets" }),
+    });
+  rings.set(directory, ring);
+  return ring;
+}
+
+/** The cluster key, for other features. */
+export function sealerOf(context: FeatureContext): Sealer {
+  return ringOf(context);
+}
+
+/** The delivery of decrypted values, for features that are opened after secrets. */
+export function deliveryOf({ directory }: FeatureContext): Delivery {
+  const delivery = deliveries.get(directory);
+  assert(delivery !== undefined, "secrets must be opened first");
+  return delivery;
+}
+
+/** Adds secrets and config files to the daemon. */
+export async function openSecrets(context: FeatureContext): Promise<Feature> {
+  const { view, peers, machineId } = context;
+  const log = context.log.child({ part: "secrets" });
+  let running: RunningParts | undefined;
+  let pruning: PassLoop | undefined;
+  const lease = (): bigint | undefined => running?.presence.lease;
+  const ring = ringOf(context);
+  const vault = new Vault({ ...context, sealer: ring });
+  const delivery = new Delivery({ ...context, ring, vault, ask: askThrough(peers), lease });
+  deliveries.set(context.directory, delivery);
+  const tmpfs = findTmpfs();
+  if (tmpfs === undefined)
+    log.warn("no tmpfs on /run or /dev/shm: units with secrets run elsewhere");
+  const memory = new MemoryDirectory(tmpfs, machineId);
+  const hook = new SecretHook({ memory, fetch: (id, signal) => delivery.fetch(id, signal) });
+
+  /** A unit that is up keeps its files even before its hook has adopted it. */
+  function isUp(unit: string): boolean {
+    if (hook.active.has(unit)) return true;
+    const state = running && unitStatus(running.units.supervisor, unit)?.active;
+    return state !== undefined && state !== "inactive" && state !== "failed";
+  }
+
+  async function prune(): Promise<void> {
+    await memory.prune("units", isUp);
+    // A machine whose lease expired still runs its units, and needs their values to restart them.
+    if (!view.machines.has(machineId)) return;
+    let needed: Set<string> | undefined;
+    await memory.prune("values", (id) => {
+      needed ??= delivery.neededOn(machineId);
+      return needed.has(id);
+    });
+  }
+
+  return {
+    capabilities: tmpfs === undefined ? [] : ["secrets"],
+    hooks: [hook],
+    resolver: secretResolver(view),
+    start(parts) {
+      running = parts;
+      ring.start(lease);
+      secretRoutes(parts.router, { view, vault, ring });
+      secretPeerRoutes(parts.router, { view, ring, delivery });
+      parts.engine?.addDuty("secrets", new SecretController({ ...context, log }));
+      pruning = new PassLoop({ pass: prune, intervalMs: PRUNE_MS, log });
+    },
+    async close() {
+      await Promise.all([ring[Symbol.asyncDispose](), pruning?.[Symbol.asyncDispose]()]);
+      if (running === undefined) return;
+      // Units that were handed over to the next daemon are still up.
+      if ((await memory.prune("units", isUp)) + hook.active.size === 0) await memory.remove();
+    },
+  };
+}

@@ -1,0 +1,39 @@
+import * as v from "valibot";
+import { fields } from "../../state/kinds/kind.js";
+
+const metadata = fields({
+  /**
+   * The stored versions, oldest first; the last is current. Each is a counter and a random suffix, as
+   * in `3-9f2c1a7e`, so that it names one value even after a removal or a restore.
+   */
+  versions: v.pipe(v.array(v.string()), v.minLength(1)),
+  /** In bytes. Only config files have it. */
+  size: v.exactOptional(v.number()),
+  createdAt: v.number(),
+  updatedAt: v.number(),
+});
+
+const schemas = {
+  /** One record, `current`: the ID of the key that encrypts new values. */
+  key: fields({ id: v.string() }),
+  /** By machine ID, under its lease. Workers cannot write it, so it proves that a machine is a manager. */
+  manager: fields({
+    /** X25519, of this process. */
+    publicKey: v.string(),
+    /** The machine is a member of the store. */
+    embedded: v.boolean(),
+    /** The ID of the cluster key on its disk. */
+    keyId: v.exactOptional(v.string()),
+  }),
+  /** By machine ID, under its lease: the X25519 key to which managers encrypt its units' secrets. */
+  recipient: fields({ publicKey: v.string() }),
+};
+
+/** Record kinds for secrets and config files. The encrypted values are under the private prefix. */
+export const SECRET_KINDS = {
+  secret: { folder: "secrets", schema: metadata, writer: "manager" },
+  config: { folder: "configs", schema: metadata, writer: "manager" },
+  secretKey: { folder: "secret-keys", schema: schemas.key, writer: "manager" },
+  secretManager: { folder: "secret-managers", schema: schemas.manager, writer: "manager" },
+  secretRecipient: { folder: "secret-recipients", schema: schemas.recipient, writer: "machine" },
+} as const;

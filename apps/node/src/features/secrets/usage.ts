@@ -1,0 +1,79 @@
+import { type Pins, type SecretKind, splitPins } from "@flotilla/client";
+import type { ClusterView, Versioned } from "../../state/cluster-view.js";
+import type { Records, RolloutRecord } from "../../state/records.js";
+
+/** The metadata of a secret or config file. */
+export type SecretRecord = Records["secret"];
+
+/** The name of a secret or config file in a unit's pins: `secret:db-password`. */
+export function referenceOf(kind: SecretKind, name: string): string {
+  return `${kind}:${name}`;
+}
+
+/** Identifies one value: `secret:db-password/3-9f2c1a7e`. */
+export function valueId(reference: string, version: string): string {
+  return `${reference}/${version}`;
+}
+
+/** The metadata for a reference. */
+export function recordOf(
+  view: ClusterView,
+  reference: string,
+): Versioned<SecretRecord> | undefined {
+  const [kind, name = ""] = reference.split(":");
+  return kind === "secret" || kind === "config" ? view.records[kind].get(name) : undefined;
+}
+
+/** The newest version of a reference; undefined if it does not exist. */
+export function currentVersion(view: ClusterView, reference: string): string | undefined {
+  return recordOf(view, reference)?.value.versions.at(-1);
+}
+
+/** The pins of a stored unit file that name secrets and config files. */
+export function secretPins(content: string): Pins {
+  const all = Object.entries(splitPins(content).pins);
+  return Object.fromEntries(all.filter(([reference]) => /^(secret|config):/.test(reference)));
+}
+
+/** The values that a stored unit file needs. */
+export function valueIdsOf(content: string): string[] {
+  return Object.entries(secretPins(content)).map(([name, version]) => valueId(name, version));
+}
+
+/** Tells whether a rollout may still change units without a further command. */
+export function isActive({ phase }: RolloutRecord): boolean {
+  return phase === "running" || phase === "paused" || phase === "reverting";
+}
+
+/** One use of a version by a unit, a rollout in progress, or a possible rollback. */
+export interface Use {
+  readonly by: "unit" | "rollout" | "rollback";
+  readonly name: string;
+  readonly version: string;
+}
+
+/** All uses in the cluster, by reference. */
+export function usesOf(view: Pick<ClusterView, "units" | "rollouts">): Map<string, Use[]> {
+  const uses = new Map<string, Use[]>();
+  const add = (by: Use["by"], name: string, content: string): void => {
+    for (const [reference, version] of Object.entries(secretPins(content))) {
+      const list = uses.get(reference) ?? [];
+      uses.set(reference, list);
+      list.push({ by, name, version });
+    }
+  };
+  for (const [name, { value }] of view.units) add("unit", name, value.content);
+  for (const [name, { value }] of view.rollouts) {
+    const hasFile = (unit: string): boolean => view.units.get(unit)?.value.hash === value.hash;
+    if (value.phase === "reverted" && !value.units.some(hasFile)) continue;
+    // Machines keep the file that a failed rollout of a global unit gave them.
+    const inUse = isActive(value) || (value.phase === "failed" && value.given !== undefined);
+    if (!inUse && ![name, ...value.units].some((unit) => view.units.has(unit))) continue;
+    const hashes = inUse
+      ? Object.keys(value.contents)
+      : new Set([...Object.values(value.before), value.previous ?? ""]);
+    for (const hash of hashes)
+      add(inUse ? "rollout" : "rollback", name, value.contents[hash] ?? "");
+  }
+  return uses;
+}

@@ -1,0 +1,193 @@
+import { randomBytes, timingSafeEqual } from "node:crypto";
+import { SECRET_BYTES_MAX, type SecretInfo, type SecretKind } from "@flotilla/client";
+import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { NodeError } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
+import type { Sealer } from "./key-ring.js";
+import { referenceOf, type SecretRecord, type Use, usesOf, valueId } from "./usage.js";
+
+/** The parts of the daemon that {@link Vault} uses. */
+export interface VaultOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly sealer: Sealer;
+}
+
+/** How often a write is tried if other writes overtake it. */
+const ATTEMPTS = 10;
+
+/** The store key of an encrypted value. */
+export function valueKey(keys: RegistryKeys, id: string): string {
+  return `${keys.privatePrefix}values/${id}`;
+}
+
+/** Conditions that hold if no unit or rollout was written after the view's revision. */
+export function noNewUses(keys: RegistryKeys, view: ClusterView): Compare[] {
+  return [keys.unit(""), keys.rollout("")].map((prefix) => ({
+    ...noneUnder(prefix),
+    target: "mod",
+    result: "less",
+    revision: view.revision + 1,
+  }));
+}
+
+/** The error for a secret or config file that does not exist. */
+export function unknownSecret(kind: SecretKind, name: string): NodeError {
+  return new NodeError("not-found", `${kind} ${name} does not exist`, {
+    hint: `\`flotilla ${kind} ls\` lists them`,
+  });
+}
+
+/** The cluster's secrets and config files: metadata in ordinary records, values encrypted beside them. */
+export class Vault {
+  readonly #options: VaultOptions;
+
+  constructor(options: VaultOptions) {
+    this.#options = options;
+  }
+
+  /** Lists the metadata by name. Works on any machine. */
+  list(kind: SecretKind): SecretInfo[] {
+    const { view } = this.#options;
+    const uses = usesOf(view);
+    return [...view.records[kind]]
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([name, { value }]) => describe(name, value, uses.get(referenceOf(kind, name))));
+  }
+
+  /** Decrypts one version. Throws NodeError if it is gone or the key is missing. */
+  async read(id: string, signal?: AbortSignal): Promise<Uint8Array> {
+    const { store, keys, sealer } = this.#options;
+    const found = await store.get(valueKey(keys, id), signal && { signal });
+    if (found !== null) return await sealer.unseal(id, found.value);
+    throw new NodeError("not-found", `${id} was removed`, {
+      hint: "set it again; the units that use it are then updated",
+    });
+  }
+
+  /** Stores a new version, unless the current one has this value. */
+  async set(
+    kind: SecretKind,
+    name: string,
+    value: Uint8Array,
+  ): Promise<{ readonly info: SecretInfo; readonly changed: boolean }> {
+    const { store, keys, view, sealer } = this.#options;
+    if (value.length > SECRET_BYTES_MAX) {
+      const message = `${kind} ${name} has ${value.length} bytes; the limit is ${SECRET_BYTES_MAX}`;
+      throw new NodeError("bad-request", message, { hint: "put large files into an image" });
+    }
+    const reference = referenceOf(kind, name);
+    const key = keys.of(kind, name);
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const known = view.records[kind].get(name);
+      const last = known?.value.versions.at(-1);
+      const changed = last === undefined || !(await this.#equals(valueId(reference, last), value));
+      const version = `${Number.parseInt(last ?? "0", 10) + 1}-${randomBytes(4).toString("hex")}`;
+      const id = valueId(reference, version);
+      const now = Date.now();
+      const record: SecretRecord = {
+        createdAt: now,
+        ...known?.value,
+        versions: [...(known?.value.versions ?? []), version],
+        updatedAt: now,
+        ...(kind === "config" ? { size: value.length } : {}),
+      };
+      const success: RequestOp[] = [];
+      if (changed) {
+        const sealed = await sealer.seal(id, value);
+        success.push(putOp(key, encodeRecord(kind, record)), {
+          type: "put",
+          request: { key: Buffer.from(valueKey(keys, id)), value: sealed },
+        });
+      }
+      const compare = [unchanged(key, known?.modRevision ?? 0)];
+      const result = await store.txn({ compare, success });
+      await (result.succeeded && !changed ? undefined : view.reaches(result.revision));
+      if (!result.succeeded) continue;
+      const stored = changed || known === undefined ? record : known.value;
+      return { info: describe(name, stored, usesOf(view).get(reference)), changed };
+    }
+    throw contended(kind, name);
+  }
+
+  /** Removes all versions. Throws NodeError if a unit uses it or, without `force`, a rollback would. */
+  async remove(kind: SecretKind, name: string, force: boolean): Promise<void> {
+    const { store, keys, view } = this.#options;
+    const reference = referenceOf(kind, name);
+    const key = keys.of(kind, name);
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      await view.refresh();
+      const known = view.records[kind].get(name);
+      if (known === undefined) throw unknownSecret(kind, name);
+      const [pool] = [...view.records.pool].find(([, { value }]) => value.secret === name) ?? [];
+      if (kind === "secret" && pool !== undefined) {
+        throw new NodeError("pool-conflict", `cannot remove secret ${name}: used by pool ${pool}`, {
+          hint: `flotilla pool rm ${pool} removes both`,
+        });
+      }
+      refuseInUse(`${kind} ${name}`, usesOf(view).get(reference) ?? [], force);
+      const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));
+      const result = await store.txn({
+        compare: [unchanged(key, known.modRevision), ...noNewUses(keys, view)],
+        success: [
+          deleteOp(key),
+          { type: "delete", request: { key: start, ...(rangeEnd && { rangeEnd }) } },
+        ],
+      });
+      if (result.succeeded) return await view.reaches(result.revision);
+    }
+    throw contended(kind, name);
+  }
+
+  /** A version that cannot be decrypted differs from every value, so that `set` repairs it. */
+  async #equals(id: string, value: Uint8Array): Promise<boolean> {
+    const current = await this.read(id).catch((error: unknown) => {
+      if (!NodeError.is(error)) throw error;
+    });
+    return current?.length === value.length && timingSafeEqual(current, value);
+  }
+}
+
+function describe(name: string, record: SecretRecord, uses: readonly Use[] = []): SecretInfo {
+  const { versions, size, createdAt, updatedAt } = record;
+  const current = versions.at(-1) ?? "";
+  const units = uses.filter(({ by }) => by === "unit");
+  return {
+    name,
+    version: Number.parseInt(current, 10),
+    ...(size === undefined ? {} : { size }),
+    createdAt,
+    updatedAt,
+    units: namesOf(units),
+    outdated: namesOf(units.filter(({ version }) => version !== current)),
+  };
+}
+
+function namesOf(uses: readonly Use[]): string[] {
+  return [...new Set(uses.map(({ name }) => name))].sort();
+}
+
+function refuseInUse(what: string, uses: readonly Use[], force: boolean): void {
+  const listed = (some: readonly Use[]): string => {
+    const names = namesOf(some);
+    return names.slice(0, 5).join(", ") + (names.length > 5 ? ` and ${names.length - 5} more` : "");
+  };
+  const current = uses.filter(({ by }) => by !== "rollback");
+  if (current.length > 0) {
+    throw new NodeError("unit-differs", `cannot remove ${what}: used by ${listed(current)}`, {
+      hint: "destroy those units, or deploy them without it",
+    });
+  }
+  if (uses.length === 0 || force) return;
+  const message = `cannot remove ${what}: a rollback of ${listed(uses)} would need it`;
+  throw new NodeError("unit-differs", message, { hint: "use --force to remove it anyway" });
+}
+
+function contended(kind: SecretKind, name: string): NodeError {
+  const message = `cannot change ${kind} ${name}: too many concurrent changes`;
+  return new NodeError("unit-differs", message, { hint: "try again" });
+}

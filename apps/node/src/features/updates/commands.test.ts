@@ -1,0 +1,40 @@
+import { expect, it } from "vitest";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { rollback, start } from "./commands.js";
+import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
+
+const OLD = { id: "old", version: "1.0.0", format: 1 };
+const NEW = { id: "new", version: "1.1.0", format: 1 };
+const PLATFORM = { architecture: "amd64", kind: "directory" };
+const POLICY = { channel: "stable", selector: {} } as Update["policy"];
+const REQUEST = { version: NEW.version, policy: POLICY, allowDowngrade: false };
+
+const table = (entries: Record<string, unknown>): Map<string, unknown> =>
+  new Map(Object.entries(entries).map(([key, value]) => [key, { value }]));
+
+/** Two machines, in the zones a and b, that run the new release. */
+function viewOf(update: Update): ClusterView {
+  const machine = (zone: string) => ({ metadata: { zone }, capabilities: [UPDATES_CAPABILITY] });
+  const report = { ...PLATFORM, current: NEW, step: "idle", failed: {} };
+  return {
+    machines: table({ a: machine("a"), b: machine("b") }),
+    records: {
+      roster: table({}),
+      storedFormat: table({}),
+      release: table({ new: { ...PLATFORM, ...NEW, readsFormat: 1 } }),
+      updateReport: table({ a: report, b: report }),
+      update: table({ [LATEST]: update }),
+    },
+  } as unknown as ClusterView;
+}
+
+it.each([
+  [{}, { a: OLD, b: OLD }],
+  [{ zone: "b" }, { b: OLD }],
+])("rolls back after start is repeated with the selector %j", (selector, restore) => {
+  const turn = { at: 1, outcome: "done", release: NEW.id, from: OLD } as const;
+  const turns = { a: turn, b: turn };
+  const first: Update = { ...REQUEST, phase: "done", reason: "", startedAt: 0, skipped: [], turns };
+  const second = start(viewOf(first), { ...REQUEST, policy: { ...POLICY, selector } }, 2);
+  expect(rollback(viewOf(second), 3).restore).toEqual(restore);
+});

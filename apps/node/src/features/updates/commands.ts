@@ -1,0 +1,160 @@
+// An operator's changes to the latest update. Each returns the next record, or throws.
+import { isSelected } from "@flotilla/update";
+import { NodeError } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { encodeRecord } from "../../state/records.js";
+import { putOp, unchanged } from "../../state/registry.js";
+import {
+  conflict,
+  LATEST,
+  latestUpdate,
+  storedFormat,
+  type Update,
+  type UpdateContext,
+} from "./context.js";
+import { type KnownMachine, knownMachines, type Standing, standingOf } from "./progress.js";
+
+const ATTEMPTS_MAX = 10;
+
+/** Applies a command to the newest state of the cluster. */
+export async function changeUpdate(
+  { store, keys, view }: UpdateContext,
+  command: (view: ClusterView) => Update,
+): Promise<void> {
+  const key = keys.of("update", LATEST);
+  await view.refresh();
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const { succeeded, revision } = await store.txn({
+      compare: [unchanged(key, view.records.update.get(LATEST)?.modRevision ?? 0)],
+      success: [putOp(key, encodeRecord("update", command(view)))],
+    });
+    await view.reaches(revision);
+    if (succeeded) return;
+  }
+  throw conflict("cannot change the update: too many concurrent changes", "try again");
+}
+
+/** Whether an update is running, or still has a machine in progress. */
+export function isUnderWay(update: Update | undefined): boolean {
+  const hasTurn = Object.values(update?.turns ?? {}).some(({ outcome }) => outcome === undefined);
+  return hasTurn || update?.phase === "running";
+}
+
+export function start(
+  view: ClusterView,
+  request: Pick<Update, "version" | "policy" | "allowDowngrade">,
+  now: number,
+): Update {
+  const { version, policy } = request;
+  const latest = latestUpdate(view);
+  if (isUnderWay(latest)) {
+    const hint = "wait for it, or run flotilla update pause and wait for its current machines";
+    throw conflict("another update is in progress", hint);
+  }
+  if (![...view.records.release.values()].some(({ value }) => value.version === version)) {
+    const hint = "flotilla update releases lists the published versions";
+    throw new NodeError("not-found", `release ${version} is not published`, { hint });
+  }
+  const update: Update = { ...request, ...fresh(now) };
+  const machines = knownMachines(view).map((machine) => ({
+    ...machine,
+    ...standingOf(machine, update, view),
+  }));
+  const failed = machines.find(({ progress }) => progress === "failed");
+  if (failed !== undefined) {
+    const message = `release ${version} has failed on ${failed.name} (${failed.reason})`;
+    throw conflict(message, "publish a fixed release under a new version");
+  }
+  const selected = machines.filter(({ record }) => record && isSelected(policy, record.metadata));
+  const newer = selected.find(({ refusal }) => refusal === "downgrade");
+  if (newer !== undefined) {
+    throw conflict(`${newer.name}: ${newer.reason}`, "give --allow-downgrade to install it anyway");
+  }
+  if (selected.some(({ progress }) => progress !== "excluded")) {
+    return { ...update, turns: keptTurns(latest, update, machines) };
+  }
+  const [first] = selected;
+  if (first === undefined) {
+    const message = `no machine of channel ${policy.channel} is selected`;
+    throw conflict(message, "check --channel and --selector against flotilla list-machines");
+  }
+  const hint = first.report
+    ? "publish a release that fits the machines"
+    : "install the archive that includes Node, and repeat flotillad init or join; see docs/updates.md";
+  throw conflict(`no machine can be updated: ${first.name}: ${first.reason}`, hint);
+}
+
+/**
+ * Returns the finished turns of an earlier update to the same version. A rollback restores only the
+ * machines that have a turn, so repeating `start` must not forget them.
+ */
+function keptTurns(
+  earlier: Update | undefined,
+  { version, policy }: Update,
+  machines: readonly (KnownMachine & Standing)[],
+): Update["turns"] {
+  if (earlier?.version !== version || earlier.restore !== undefined) return {};
+  if (earlier.policy.channel !== policy.channel) return {};
+  const kept = machines.flatMap(({ id, record, progress }) => {
+    const turn = earlier.turns[id];
+    const takesPart = record === undefined || isSelected(policy, record.metadata);
+    return turn?.outcome === "done" && progress === "done" && takesPart
+      ? [[id, turn] as const]
+      : [];
+  });
+  return Object.fromEntries(kept);
+}
+
+export function pause(view: ClusterView): Update {
+  const update = required(view);
+  return update.phase === "failed" ? update : { ...update, phase: "paused", reason: "" };
+}
+
+export function resume(view: ClusterView, skipFailed: boolean): Update {
+  const update = required(view);
+  if (update.phase === "running" || update.phase === "done") return update;
+  const resumed: Update = { ...update, phase: "running", reason: "" };
+  const failed = knownMachines(view).filter(
+    (machine) => standingOf(machine, resumed, view).progress === "failed",
+  );
+  if (failed.length > 0 && !skipFailed) {
+    throw conflict(
+      `the release has failed on ${failed.map(({ name }) => name).join(", ")}`,
+      "run flotilla update rollback, or give --skip-failed to try it on the other machines",
+    );
+  }
+  return { ...resumed, skipped: [...update.skipped, ...failed.map(({ id }) => id)] };
+}
+
+export function rollback(view: ClusterView, now: number): Update {
+  const update = required(view);
+  if (update.restore !== undefined) {
+    const hint =
+      "flotilla update resume continues it, and flotilla update start installs any version";
+    throw conflict("the latest update is a rollback", hint);
+  }
+  const restore = Object.entries(update.turns).map(([id, { from }]) => [id, from] as const);
+  const tooOld = restore.find(([, { format }]) => format < storedFormat(view));
+  if (tooOld !== undefined) {
+    const message = `release ${tooOld[1].version} cannot read stored format ${storedFormat(view)}, which is in use`;
+    throw conflict(message, "update to a fixed release, or restore a backup");
+  }
+  const policy = { ...update.policy, windows: [] };
+  return {
+    ...update,
+    ...fresh(now),
+    restore: Object.fromEntries(restore),
+    allowDowngrade: true,
+    policy,
+  };
+}
+
+function fresh(now: number): Pick<Update, "phase" | "reason" | "startedAt" | "skipped" | "turns"> {
+  return { phase: "running", reason: "", startedAt: now, skipped: [], turns: {} };
+}
+
+function required(view: ClusterView): Update {
+  const update = latestUpdate(view);
+  if (update !== undefined) return update;
+  throw conflict("no update was started", "flotilla update start VERSION starts one");
+}

@@ -1,0 +1,30 @@
+import type { Finding } from "@flotilla/client";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { updateStatus } from "./progress.js";
+
+/** Problems with the latest update and with the channels. */
+export function updateFindings(view: ClusterView): Finding[] {
+  const { update, machines, channels } = updateStatus(view);
+  const findings: Finding[] = [];
+  const warn = (code: string, where: string, what: string, hint: string): void => {
+    findings.push({ severity: "warning", code, where, what, hint });
+  };
+  const name = `the ${update?.isRollback ? "rollback of" : "update to"} ${update?.version}`;
+  if (update?.phase === "failed") {
+    const hint = "run flotilla update rollback, or fix the cause and run flotilla update resume";
+    warn("update-failed", "cluster", `${name} has stopped: ${update.reason}`, hint);
+  } else if (update?.phase === "paused") {
+    warn("update-paused", "cluster", `${name} is paused`, "run flotilla update resume");
+  }
+  for (const machine of update?.isRollback ? [] : machines) {
+    if (machine.state !== "skipped") continue;
+    const what = `${name} leaves this machine out: ${machine.reason}`;
+    warn("update-skipped", machine.name, what, "see docs/updates.md");
+  }
+  for (const { name: channel, error } of channels) {
+    if (error === undefined) continue;
+    const hint = "check the server, or run flotilla update unfollow";
+    warn("update-channel", "cluster", `cannot follow channel ${channel}: ${error}`, hint);
+  }
+  return findings;
+}

@@ -1,0 +1,101 @@
+import { existsSync } from "node:fs";
+import { resolve } from "node:path";
+import type { Finding } from "@flotilla/client";
+import { ociArchitecture } from "@flotilla/update";
+import type { ChannelSource } from "@flotilla/update/channels";
+import { PassLoop } from "../../pass-loop.js";
+import type { Records } from "../../state/records.js";
+import type { Feature, FeatureContext } from "../feature.js";
+import { Logins } from "../images/logins.js";
+import { sealerOf } from "../secrets/index.js";
+import { bootedSlots } from "./booted-slots.js";
+import { UPDATES_CAPABILITY } from "./context.js";
+import { ChannelController } from "./controller/channel-controller.js";
+import { UpdateController } from "./controller/update-controller.js";
+import { updateFindings } from "./findings.js";
+import { launchedSlots, launcherPath } from "./launcher.js";
+import { ReleaseStore } from "./release-store.js";
+import { releasePeers, updateRoutes } from "./routes/update-routes.js";
+import { UpdateAgent } from "./update-agent.js";
+
+const COLLECT_MS = 600_000;
+
+/** Adds updates of Flotilla itself to the daemon. It must be opened after secrets. */
+export async function openUpdates(given: FeatureContext): Promise<Feature> {
+  const { view, directory, peers, member } = given;
+  const context = { ...given, log: given.log.child({ part: "updates" }) };
+  const slots = launchedSlots(directory.path) ?? (await bootedSlots(directory.path));
+  const releases = new ReleaseStore(
+    context,
+    resolve(directory.path, "releases"),
+    releasePeers(peers, view),
+  );
+  const closing = new AbortController();
+  const tasks: AsyncDisposable[] = [];
+  return {
+    capabilities: slots ? [UPDATES_CAPABILITY] : [],
+    checks: {
+      cluster: () => updateFindings(view),
+      machine: () => (slots ? [] : bypassFindings(given)),
+    },
+    start({ router, engine, presence, units }) {
+      updateRoutes(router, context, releases);
+      const pass = (): Promise<void> => releases.collect();
+      tasks.push(new PassLoop({ pass, intervalMs: COLLECT_MS, log: context.log }));
+      if (slots !== undefined) {
+        const isJoined = (): boolean => presence.validMs > 0;
+        const statuses = () => units.supervisor.list();
+        tasks.push(new UpdateAgent({ ...context, slots, releases, isJoined, statuses }));
+      }
+      engine?.addDuty("updates", new UpdateController(context, () => member.describe()));
+      const channels = new ChannelController({
+        ...context,
+        releases,
+        connect: (name, { source }, signal) => connect(given, name, source, signal),
+        signal: closing.signal,
+      });
+      engine?.addDuty("update channels", channels);
+    },
+    async close() {
+      closing.abort();
+      await Promise.all(tasks.map((task) => task[Symbol.asyncDispose]()));
+    },
+  };
+}
+
+function bypassFindings({ config, directory }: FeatureContext): Finding[] {
+  const launcher = launcherPath(directory.path);
+  if (!existsSync(launcher)) return [];
+  const what =
+    "flotillad was not started by its launcher, so it may be outdated and gets no updates";
+  const hint = `start it with ${launcher} --data-dir ${directory.path}`;
+  return [{ severity: "warning", code: "launcher-bypassed", where: config.name, what, hint }];
+}
+
+async function connect(
+  context: FeatureContext,
+  track: string,
+  source: Records["updateChannel"]["source"],
+  signal: AbortSignal,
+): Promise<ChannelSource> {
+  const { config } = context;
+  const { ociChannel, omahaChannel } = await import("@flotilla/update/channels");
+  if (source.type === "omaha") {
+    const architecture = ociArchitecture(process.arch);
+    return omahaChannel({
+      ...source,
+      track,
+      instanceId: `${config["cluster-id"]}-${track}`,
+      architecture,
+    });
+  }
+  const { createRegistryClient, proxyFromEnvironment } = await import("@flotilla/image/registry");
+  const logins = await new Logins({ ...context, sealer: sealerOf(context) }).for(source.reference);
+  const client = createRegistryClient({
+    proxy: proxyFromEnvironment(process.env),
+    insecure: config["insecure-registries"],
+    credentials: (host) => (Object.hasOwn(logins, host) ? logins[host] : undefined),
+  });
+  signal.addEventListener("abort", () => void client.close().catch(() => undefined));
+  return ociChannel(client.repository(source.reference));
+}

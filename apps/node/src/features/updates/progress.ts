@@ -1,0 +1,151 @@
+import type { MachineUpdate, UpdateStatus } from "@flotilla/client";
+import {
+  checkRelease,
+  isSelected,
+  type RolloutMachine,
+  type SlotRelease,
+  UpdateError,
+} from "@flotilla/update";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { Records } from "../../state/records.js";
+import {
+  latestUpdate,
+  type Report,
+  storedFormat,
+  UPDATES_CAPABILITY,
+  type Update,
+} from "./context.js";
+
+/** A machine that is up or down, and has not been removed. */
+export interface KnownMachine {
+  readonly id: string;
+  readonly name: string;
+  /** Absent while it is down. */
+  readonly record: Records["machine"] | undefined;
+  /** Absent if it has no slots. */
+  readonly report: Report | undefined;
+}
+
+/** A machine's position in an update. */
+export interface Standing extends Pick<RolloutMachine, "progress" | "reason"> {
+  /** The release that it should have. */
+  readonly target?: SlotRelease;
+  /** The cause of `excluded`, if the release was refused. */
+  readonly refusal?: UpdateError["code"];
+}
+
+export function knownMachines({ machines, records }: ClusterView): KnownMachine[] {
+  return [...new Set([...machines.keys(), ...records.roster.keys()])]
+    .map((id) => {
+      const record = machines.get(id)?.value;
+      const hasSlots = record === undefined || record.capabilities?.includes(UPDATES_CAPABILITY);
+      const name = record?.name ?? records.roster.get(id)?.value.name ?? id;
+      return {
+        id,
+        name,
+        record,
+        report: hasSlots ? records.updateReport.get(id)?.value : undefined,
+      };
+    })
+    .sort((a, b) => a.name.localeCompare(b.name));
+}
+
+/** Whether a machine is between two releases, or between two daemons for another reason. */
+export function isBusy({ record, report }: KnownMachine): boolean {
+  return (
+    record?.handedOver === true || report?.step === "restarting" || report?.step === "verifying"
+  );
+}
+
+export function standingOf(machine: KnownMachine, update: Update, view: ClusterView): Standing {
+  const { id, report } = machine;
+  const excluded = (reason: string): Standing => ({ progress: "excluded", reason });
+  if (report === undefined) return excluded("it was not started by the launcher");
+  const target = update.restore ? update.restore[id] : releaseFor(report, update, view);
+  if (target === undefined) {
+    if (update.restore) return excluded("the update did not change it");
+    const release = report.kind === "os" ? "OS release" : "release";
+    return excluded(`no ${release} ${update.version} for ${report.architecture} is published`);
+  }
+  if (report.current.id === target.id && !isBusy(machine)) return { progress: "done", target };
+  const rolledBack = report.failed[target.id];
+  if (rolledBack !== undefined) {
+    const progress = update.skipped.includes(id) ? "excluded" : "failed";
+    return { progress, reason: `rolled back: ${rolledBack}`, target };
+  }
+  const turn = update.turns[id];
+  // A resumed update gives a machine that could not install the release another turn.
+  const isOpen = turn !== undefined && (turn.outcome === undefined || update.phase === "failed");
+  if (isOpen && report.error?.at === turn.at) {
+    return { progress: "failed", reason: report.error.message, target };
+  }
+  try {
+    const { architecture, kind, current } = report;
+    const { allowDowngrade } = update;
+    const format = storedFormat(view);
+    checkRelease(
+      { architecture, kind, ...target },
+      { architecture, kind, version: current.version, format, allowDowngrade },
+    );
+    return { progress: "pending", target };
+  } catch (error) {
+    if (!UpdateError.is(error)) return excluded(`its version ${report.current.version} is invalid`);
+    return { ...excluded(error.message), refusal: error.code };
+  }
+}
+
+function releaseFor(report: Report, update: Update, view: ClusterView): SlotRelease | undefined {
+  const found = [...view.records.release.values()].find(
+    ({ value: { version, architecture, kind } }) =>
+      version === update.version && architecture === report.architecture && kind === report.kind,
+  )?.value;
+  return found && { id: found.id, version: found.version, format: found.readsFormat };
+}
+
+export function updateStatus(view: ClusterView): UpdateStatus {
+  const update = latestUpdate(view);
+  const { release, updateKey, updateChannel } = view.records;
+  return {
+    ...(update && {
+      update: {
+        version: update.version,
+        isRollback: update.restore !== undefined,
+        phase: update.phase,
+        reason: update.reason,
+        startedAt: update.startedAt,
+        policy: update.policy,
+      },
+    }),
+    machines: knownMachines(view).map((machine) => ({
+      id: machine.id,
+      name: machine.name,
+      version: machine.report?.current.version ?? machine.record?.version ?? "",
+      ...stateOf(machine, update, view),
+    })),
+    releases: [...release.values()]
+      .map(({ value: { id, version, architecture, size, key, publishedAt } }) => {
+        return { id, version, architecture, size, key, publishedAt };
+      })
+      .sort((a, b) => b.publishedAt - a.publishedAt),
+    keys: [...updateKey.keys()].sort(),
+    channels: [...updateChannel].map(([name, { value }]) => {
+      const { source, intervalMs, policy, error } = value;
+      return { name, source, intervalMs, policy, ...(error && { error }) };
+    }),
+    format: storedFormat(view),
+  };
+}
+
+function stateOf(
+  machine: KnownMachine,
+  update: Update | undefined,
+  view: ClusterView,
+): Pick<MachineUpdate, "state" | "reason"> {
+  const { record, report } = machine;
+  if (record === undefined) return { state: "down" };
+  if (report !== undefined && report.step !== "idle") return { state: report.step };
+  if (update === undefined || !isSelected(update.policy, record.metadata)) return { state: "idle" };
+  const { progress, reason } = standingOf(machine, update, view);
+  const state = progress === "pending" ? "waiting" : progress === "excluded" ? "skipped" : progress;
+  return { state, ...(reason && { reason }) };
+}

@@ -1,0 +1,23 @@
+import { expect, it } from "vitest";
+import { ClusterView } from "../../state/cluster-view.js";
+import { registryKeys } from "../../state/keys.js";
+import { UnitModels } from "../../state/unit-models.js";
+import { unitProblem } from "./unit-health.js";
+
+it.each([
+  ["Sticky=yes", "active", "db.service is not scheduled"],
+  ["Sticky=yes", "draining", undefined],
+  ["Sticky=no", "active", undefined],
+])(
+  "judges an unscheduled unit with %s on a rebooted machine that is %s",
+  (key, availability, problem) => {
+    const view = new ClusterView({ store: undefined, keys: registryKeys("/flotilla/") });
+    const content = `[Service]\nExecStart=/bin/db\n[X-Flotilla]\n${key}\n`;
+    view.units.set("db.service", { value: { content, hash: "1" } });
+    view.desired.set("db.service", { value: { state: "launched" } });
+    view.records.sticky.set("db.service", { value: { machine: "m1", machineName: "n1" } });
+    view.machines.set("m1", { value: { name: "n1", availability } });
+    const units = { view, models: new UnitModels(), machineId: "m1", statuses: [] };
+    expect(unitProblem(["db.service"], units)).toBe(problem);
+  },
+);

@@ -1,0 +1,51 @@
+import type { UnitStatus } from "@flotilla/supervisor";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { modelOf, waitsFor } from "../../state/ties.js";
+import type { UnitModels } from "../../state/unit-models.js";
+
+/** This machine's units, as the supervisor and the cluster see them. */
+export interface LocalUnits {
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly machineId: string;
+  readonly statuses: readonly Pick<UnitStatus, "name" | "active" | "restarts">[];
+}
+
+/** The units that are active and healthy, and that a new release must therefore keep so. */
+export function healthyUnits(units: LocalUnits): string[] {
+  return units.statuses
+    .filter(({ name, active }) => active === "active" && healthOf(name, units) === "healthy")
+    .map(({ name }) => name);
+}
+
+/** Describes the first expected unit that is not healthy. Units that were stopped or moved do not count. */
+export function unitProblem(expected: readonly string[], units: LocalUnits): string | undefined {
+  const { view, machineId, statuses } = units;
+  const activeStates = new Map(statuses.map(({ name, active }) => [name, active]));
+  for (const name of expected) {
+    if (view.desired.get(name)?.value.state !== "launched") continue;
+    const state = view.states.get(name)?.get(machineId)?.value;
+    const active = activeStates.get(name);
+    const place = view.schedule.get(name)?.value.machine;
+    if (active === undefined && place !== machineId && state === undefined) {
+      if (view.failures.get(name)?.value.on.includes(machineId)) return `${name} has failed`;
+      if (place === undefined && isAwaited(name, units)) return `${name} is not scheduled`;
+      continue;
+    }
+    if (active === "inactive" && (state?.done || state?.ended !== undefined)) continue;
+    if (active !== "active") return `${name} is ${active ?? "not loaded"}`;
+    if (healthOf(name, units) !== "healthy") return `${name} is ${state?.health}`;
+  }
+  return undefined;
+}
+
+/** Whether a unit can run only on this machine, and so has to return to it after a reboot. */
+function isAwaited(name: string, { view, models, machineId }: LocalUnits): boolean {
+  const model = modelOf(name, view, models);
+  const { availability = "active" } = view.machines.get(machineId)?.value ?? {};
+  return model !== undefined && availability === "active" && waitsFor(model, machineId, view);
+}
+
+function healthOf(name: string, { view, machineId }: LocalUnits): string {
+  return view.states.get(name)?.get(machineId)?.value.health ?? "healthy";
+}

@@ -1,0 +1,80 @@
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { NodeError } from "../../errors.js";
+import { runProgram, startProgram } from "./run-program.js";
+
+/** ACLs are among the extended attributes. SELinux labels belong to the machine. */
+const METADATA = [
+  "--numeric-owner",
+  "--xattrs",
+  "--xattrs-include=*",
+  "--xattrs-exclude=security.selinux",
+];
+/** A tar archive ends with two blocks of zeros. */
+const END_BYTES = 1_024;
+
+/** Returns the command that writes a directory as a POSIX tar archive, in a fixed order. */
+export function packCommand(directory: string): string[] {
+  const format = ["--format=posix", "--sort=name", "--blocking-factor=128", ...METADATA];
+  return ["tar", "--create", "--file=-", ...format, `--directory=${directory}`, "."];
+}
+
+/**
+ * Streams a directory as a tar archive, and throws at the end if it is incomplete. With `isLive`, files
+ * may change while they are read.
+ */
+export async function* pack(
+  directory: string,
+  signal: AbortSignal,
+  isLive = false,
+): AsyncGenerator<Uint8Array> {
+  const tar = startProgram([...packCommand(directory), "--sparse"], signal, isLive ? [0, 1] : [0]);
+  tar.stdin.end();
+  yield* tar.stdout;
+  await tar.done;
+}
+
+/** Extracts a tar archive into an empty directory and syncs it. Rejects if the archive is truncated. */
+export async function unpack(
+  archive: AsyncIterable<Uint8Array>,
+  directory: string,
+  signal: AbortSignal,
+): Promise<void> {
+  let tail = Buffer.alloc(0);
+  let size = 0;
+  async function* watched(): AsyncGenerator<Uint8Array> {
+    for await (const chunk of archive) {
+      size += chunk.length;
+      tail = Buffer.concat([tail, chunk.subarray(-END_BYTES)]).subarray(-END_BYTES);
+      yield chunk;
+    }
+  }
+  const options = [
+    "--same-permissions",
+    "--delay-directory-restore",
+    "--ignore-zeros",
+    ...METADATA,
+  ];
+  const command = ["tar", "--extract", "--file=-", ...options, `--directory=${directory}`];
+  const tar = startProgram(command, signal);
+  tar.stdout.resume();
+  const fed = pipeline(watched(), tar.stdin, { signal });
+  const [input, result] = await Promise.allSettled([fed, tar.done]);
+  // If tar gave up, its own message says more than the broken pipe.
+  const code = input.status === "rejected" ? String(input.reason?.code) : "";
+  if (input.status === "rejected" && !/EPIPE|PREMATURE|DESTROYED/.test(code)) throw input.reason;
+  if (result.status === "rejected") throw result.reason;
+  if (input.status === "rejected") throw input.reason;
+  // tar itself accepts an archive that stops between two members.
+  if (size % 512 !== 0 || tail.length < END_BYTES || tail.some((byte) => byte !== 0)) {
+    throw new NodeError("bad-request", "the archive is incomplete: its end marker is missing");
+  }
+  await runProgram(["sync", "--file-system", directory], signal);
+}
+
+/** Hashes the contents and metadata of a directory, in another process. */
+export function digestOf(directory: string, signal: AbortSignal): Promise<string> {
+  const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
+  return runProgram([process.execPath, join(root, "dist/volume-digest.js"), directory], signal);
+}

@@ -1,0 +1,126 @@
+import type { KeyValue } from "@flotilla/kv";
+import type { UnitModel } from "@flotilla/units";
+import type { Logger } from "pino";
+import type { ClusterPlanner } from "../../../state/cluster-planner.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { encodeRecord, type Records } from "../../../state/records.js";
+import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import {
+  activeMove,
+  connectedGroup,
+  hasHome,
+  isSticky,
+  modelOf,
+  usersByVolume,
+  volumesOf,
+} from "../../../state/ties.js";
+import { TrackedNames } from "../../../state/tracked-names.js";
+import type { UnitModels } from "../../../state/unit-models.js";
+import { keptCopies, newCopyId } from "../../../state/volume-copies.js";
+import { homeOfGroup, machineForAll, volumeMachines } from "./homes.js";
+
+/** The parts that the volume controllers depend on. */
+export interface VolumeControllerOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly planner: ClusterPlanner;
+  readonly log: Logger;
+}
+
+/** Returns the record that keeps a sticky unit on a machine. */
+export function stickyRecord(view: ClusterView, machine: string): Records["sticky"] {
+  const { name = machine.slice(0, 8), directoryId } = view.machines.get(machine)?.value ?? {};
+  return { machine, machineName: name, ...(directoryId && { directoryId }) };
+}
+
+/**
+ * Records the machine of each new volume and sticky unit once the scheduler has chosen one. It runs
+ * before each plan, so no plan moves such a unit first. The unit does not start until the record names
+ * its machine. If units that share a volume were placed apart, the next plan brings them together.
+ */
+export class Binder {
+  readonly #options: VolumeControllerOptions;
+  readonly #withHome: TrackedNames;
+
+  constructor(options: VolumeControllerOptions) {
+    this.#options = options;
+    this.#withHome = new TrackedNames(options.view, "units", (name) => {
+      const model = this.#model(name);
+      return model !== undefined && hasHome(model);
+    });
+  }
+
+  async run(leadership: number): Promise<void> {
+    const { view, keys, store } = this.#options;
+    for (const name of [...this.#withHome.current()]) await this.#bind(name, leadership);
+    for (const [name, { modRevision }] of [...view.records.sticky]) {
+      const model = this.#model(name);
+      if (model === undefined || isSticky(model)) continue;
+      const key = keys.of("sticky", name);
+      const compare = [sameCreation(keys.engine, leadership), unchanged(key, modRevision)];
+      await view.reaches((await store.txn({ compare, success: [deleteOp(key)] })).revision);
+    }
+  }
+
+  async #bind(unit: string, leadership: number): Promise<void> {
+    const { view } = this.#options;
+    const model = this.#model(unit);
+    const placed = view.schedule.get(unit)?.value.machine;
+    if (model === undefined || placed === undefined) return;
+    const volumes = volumesOf(model).filter((name) => this.#isUnbound("volume", name));
+    const isNewlySticky = isSticky(model) && this.#isUnbound("sticky", unit);
+    if (volumes.length === 0 && !isNewlySticky) return;
+    if (activeMove(view, { units: [unit], volumes }) !== undefined) return;
+    // Data without a record is from an earlier cluster, or newer than a restored store.
+    const found = keptCopies(view).filter(({ name }) => volumes.includes(name));
+    const home = found[0]?.machine ?? this.#choose(model, placed);
+    for (const name of volumes) {
+      const { machine = home, id = newCopyId() } = found.find((copy) => copy.name === name) ?? {};
+      const { machineName } = stickyRecord(view, machine);
+      await this.#create("volume", name, { machine, machineName, id }, leadership);
+    }
+    if (isNewlySticky) await this.#create("sticky", unit, stickyRecord(view, home), leadership);
+  }
+
+  #choose(model: UnitModel, placed: string): string {
+    const { view, planner } = this.#options;
+    const all = [...this.#withHome.current()].flatMap((name) => this.#model(name) ?? []);
+    const own = { units: [model.name.name], volumes: volumesOf(model) };
+    const group = connectedGroup(own, usersByVolume(all));
+    const home = homeOfGroup(view, own) ?? homeOfGroup(view, group);
+    if (home !== undefined || group.units.length === 1) return home ?? placed;
+    const candidates = [placed, ...volumeMachines(view)];
+    return machineForAll(planner.current(), group.units, candidates) ?? placed;
+  }
+
+  #isUnbound(kind: "volume" | "sticky", name: string): boolean {
+    const { view, keys } = this.#options;
+    const key = keys.of(kind, name).slice(keys.prefix.length);
+    return !view.records[kind].has(name) && !view.unreadable.has(key);
+  }
+
+  /** Rejects if the record was not written, so that no plan follows without it. */
+  async #create<Kind extends "volume" | "sticky">(
+    kind: Kind,
+    name: string,
+    record: Records[Kind],
+    leadership: number,
+  ): Promise<void> {
+    const { store, keys, view, log } = this.#options;
+    const key = keys.of(kind, name);
+    const { succeeded, revision } = await store.txn({
+      compare: [sameCreation(keys.engine, leadership), unchanged(key, 0)],
+      success: [putOp(key, encodeRecord(kind, record))],
+    });
+    await view.reaches(revision);
+    if (!succeeded) throw new Error(`cannot bind ${name}: a concurrent change came first`);
+    log.info({ kind, name, machine: record.machine }, "bound to its machine");
+  }
+
+  #model(name: string): UnitModel | undefined {
+    return modelOf(name, this.#options.view, this.#options.models);
+  }
+}

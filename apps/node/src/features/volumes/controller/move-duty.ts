@@ -1,0 +1,105 @@
+import type { RequestOp } from "@flotilla/kv";
+import type { LeaderDuty } from "../../../engine/engine.js";
+import { isFinished } from "../../../state/launch.js";
+import { encodeRecord } from "../../../state/records.js";
+import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { downMachines } from "../../../state/roster.js";
+import { isSticky, modelOf, type VolumeMove, volumesOf } from "../../../state/ties.js";
+import { type CopyName, copyKey } from "../../../state/volume-copies.js";
+import { stickyRecord, type VolumeControllerOptions } from "./binder.js";
+import { nextStep } from "./next-step.js";
+
+/** A failed move is kept this long, for `doctor` and to discard copies that arrive late. */
+const FAILURE_KEPT_MS = 3_600_000;
+
+/** Completes or abandons moves and restores. Each takes effect in one transaction. */
+export class MoveDuty implements LeaderDuty {
+  readonly #options: VolumeControllerOptions;
+
+  constructor(options: VolumeControllerOptions) {
+    this.#options = options;
+  }
+
+  async run(leadership: number): Promise<undefined> {
+    const { view, store, keys } = this.#options;
+    for (const id of [...view.records.volumeMove.keys()]) {
+      const record = view.records.volumeMove.get(id);
+      if (record === undefined) continue;
+      const key = keys.of("volumeMove", id);
+      const success = this.#writes(key, record.value);
+      if (success.length === 0) continue;
+      const compare = [sameCreation(keys.engine, leadership), unchanged(key, record.modRevision)];
+      await view.reaches((await store.txn({ compare, success })).revision);
+    }
+    await this.#forgetUnreachableDiscards();
+  }
+
+  /** A machine that was removed from the cluster never confirms a deletion. */
+  async #forgetUnreachableDiscards(): Promise<void> {
+    const { view, store, keys } = this.#options;
+    for (const [key, { value }] of view.records.volumeCopy) {
+      const machine = value.discard ? key.slice(key.indexOf("/") + 1) : undefined;
+      if (machine === undefined || view.machines.has(machine)) continue;
+      if (downMachines(view).some(({ id }) => id === machine)) continue;
+      return view.reaches((await store.delete(keys.of("volumeCopy", key))).revision);
+    }
+  }
+
+  #writes(key: string, move: VolumeMove): RequestOp[] {
+    const { view, log } = this.#options;
+    const { to, volumes, failure } = move;
+    if (failure !== undefined) {
+      const fetched = volumes.filter(({ fetch }) => fetch);
+      const discards = fetched.flatMap((volume) => this.#discard(volume, to));
+      return Date.now() - failure.at > FAILURE_KEPT_MS ? [...discards, deleteOp(key)] : discards;
+    }
+    const step = nextStep(move, {
+      isUp: (machine) => view.machines.has(machine),
+      newCopy: (volume) => view.records.volumeCopy.get(copyKey(volume, to))?.value,
+      unitsHaveStopped: this.#haveStopped(move),
+    });
+    if (step.type === "wait") return [];
+    log.info({ ...step, to, volumes: volumes.map(({ name }) => name) }, "ending a move");
+    if (step.type !== "fail") return [...this.#switch(move), deleteOp(key)];
+    const failed = { ...move, failure: { reason: step.reason, at: Date.now() } };
+    return [putOp(key, encodeRecord("volumeMove", failed))];
+  }
+
+  #switch({ to, volumes, units }: VolumeMove): RequestOp[] {
+    const { view, keys, models } = this.#options;
+    const home = stickyRecord(view, to);
+    const writes: RequestOp[] = [];
+    for (const { name, id, previous, owner } of volumes) {
+      if (previous) writes.push(...this.#discard({ name, id: previous.id }, previous.machine));
+      if (owner !== undefined) continue;
+      const known = view.records.volume.get(name)?.value;
+      const record = { ...known, machine: to, machineName: home.machineName, id };
+      writes.push(putOp(keys.of("volume", name), encodeRecord("volume", record)));
+    }
+    for (const unit of units) {
+      const model = modelOf(unit, view, models);
+      if (model === undefined || !isSticky(model)) continue;
+      writes.push(putOp(keys.of("sticky", unit), encodeRecord("sticky", home)));
+    }
+    return writes;
+  }
+
+  #discard(copy: CopyName, machine: string): RequestOp[] {
+    const { view, keys } = this.#options;
+    const key = copyKey(copy, machine);
+    const known = view.records.volumeCopy.get(key)?.value;
+    if (known === undefined || known.discard) return [];
+    const record = encodeRecord("volumeCopy", { ...known, discard: true });
+    return [putOp(keys.of("volumeCopy", key), record)];
+  }
+
+  #haveStopped({ units, volumes }: VolumeMove): boolean {
+    const { view, models } = this.#options;
+    const names = new Set(volumes.map(({ name }) => name));
+    return [...view.schedule.keys(), ...view.states.keys()].every((unit) => {
+      const model = modelOf(unit, view, models);
+      const uses = model !== undefined && volumesOf(model).some((name) => names.has(name));
+      return !(uses || units.includes(unit)) || isFinished(view, unit);
+    });
+  }
+}

@@ -1,0 +1,109 @@
+import type { PostMove } from "@flotilla/client";
+import type { UnitModel } from "@flotilla/units";
+import { hostDataOf } from "../../../state/local-data.js";
+import { nameOfMachine } from "../../../state/roster.js";
+import {
+  connectedGroup,
+  type DataGroup,
+  isSticky,
+  usersByVolume,
+  type VolumeMove,
+} from "../../../state/ties.js";
+import { keptCopies, newCopyId, type VolumeCopy } from "../../../state/volume-copies.js";
+import { allModels } from "../catalog.js";
+import { conflict } from "../context.js";
+import type { VolumeControllerOptions } from "./binder.js";
+
+type Known = Pick<VolumeControllerOptions, "view" | "models" | "planner">;
+type MovedVolume = VolumeMove["volumes"][number];
+
+/** The switch is one transaction, with two writes per volume and one per sticky unit. */
+const WRITES_MAX = 100;
+
+/** Plans the move of some units or volumes, with everything that has to stay with them. */
+export function planMove(
+  known: Known,
+  start: DataGroup,
+  to: string,
+  { copy = true, force = !copy }: Omit<PostMove, "machine">,
+): VolumeMove {
+  const { view } = known;
+  const all = allModels(known);
+  const group = connectedGroup(start, usersByVolume(all));
+  const members = all.filter(({ name }) => group.units.includes(name.name));
+  if (!force) for (const model of members) checkUnit(known, model, group, to);
+  const copies = keptCopies(view);
+  const volumes: MovedVolume[] = [];
+  let from = view.records.sticky.get(start.units[0] ?? "")?.value.machine;
+  for (const name of group.volumes) {
+    const home = view.records.volume.get(name)?.value;
+    const own = copies.filter((one) => one.name === name);
+    const source = home ? own.find(({ id }) => id === home.id) : own[0];
+    const there = own.find((one) => one.machine === to && one !== source);
+    if ((home ?? source)?.machine === to && (copy || there === undefined)) continue;
+    from ??= home?.machine;
+    if (source !== undefined && copy) volumes.push(fetched(known, source));
+    else volumes.push({ name, id: (!copy && there?.id) || newCopyId(), fetch: false });
+  }
+  for (const source of copy && from !== to ? copies : []) {
+    const isOwn = source.machine === from && group.units.includes(source.unit ?? "");
+    if (isOwn && !volumes.some(({ name }) => name === source.name))
+      volumes.push(fetched(known, source));
+  }
+  const sticky = members.filter(isSticky);
+  if (2 * volumes.length + sticky.length > WRITES_MAX) {
+    throw conflict(
+      `cannot move ${volumes.length} volumes and ${sticky.length} sticky units at once`,
+      `the limit is ${WRITES_MAX / 2} volumes; a sticky unit counts as half of one`,
+    );
+  }
+  const isThere = ({ name }: UnitModel): boolean => {
+    const home = view.records.sticky.get(name.name)?.value;
+    return home?.machine === to && home.directoryId === view.machines.get(to)?.value.directoryId;
+  };
+  const isDone = volumes.length === 0 && sticky.every(isThere);
+  return { to, volumes, units: isDone ? [] : [...group.units] };
+}
+
+function fetched(
+  { view }: Known,
+  { name, id, machine, unit, destination }: VolumeCopy,
+): MovedVolume {
+  if (!view.machines.has(machine)) {
+    throw conflict(
+      `cannot copy volume ${name}: its machine ${nameOfMachine(view, machine)} is down`,
+      "start that machine, restore a backup with flotilla volume restore --machine, or use --no-copy to start without the data",
+    );
+  }
+  const owner = unit !== undefined && destination !== undefined && { owner: { unit, destination } };
+  return { name, id: newCopyId(), previous: { machine, id }, fetch: true, ...owner };
+}
+
+/** Refuses a move after which the unit would not run, or would run without some of its data. */
+function checkUnit({ view, planner }: Known, model: UnitModel, group: DataGroup, to: string): void {
+  const unit = model.name.name;
+  const target = nameOfMachine(view, to);
+  const { machineId, machineOf } = model.fleet;
+  const verdict = planner
+    .current()
+    .explain(unit)
+    .find(({ machine }) => machine === to);
+  if (verdict?.current) return;
+  const obstacles = (verdict?.refusals ?? [])
+    .filter(({ option }) => option !== "MachineID" && option !== "Failures")
+    .filter(
+      ({ option }) => option !== "MachineOf" || machineOf.some((one) => !group.units.includes(one)),
+    )
+    .map(({ reason }) => reason);
+  if (!to.startsWith(machineId ?? "")) obstacles.push(`it has MachineID=${machineId}`);
+  if (obstacles.length > 0) {
+    const hint = "choose another machine, or use --force and change the unit afterwards";
+    throw conflict(`${unit} cannot run on ${target}: ${obstacles.join("; ")}`, hint);
+  }
+  const left = hostDataOf(model, view.units.get(unit)?.value.content ?? "");
+  if (left.length === 0) return;
+  throw conflict(
+    `${unit} has data outside volumes, which a move does not copy: ${left.join(", ")}`,
+    `stop the unit, copy that data to ${target}, and repeat the command with --force`,
+  );
+}

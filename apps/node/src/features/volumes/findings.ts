@@ -1,0 +1,104 @@
+import type { Finding } from "@flotilla/client";
+import type { UnitModel } from "@flotilla/units";
+import { dataLossWarning, STICKY_HINT } from "../../state/local-data.js";
+import { nameOfMachine } from "../../state/roster.js";
+import { activeMove, modelOf, staysPut, tieOf, volumesOf } from "../../state/ties.js";
+import { keptCopies } from "../../state/volume-copies.js";
+import { allModels, listVolumes, missingHint, newerOrphan } from "./catalog.js";
+import type { VolumeContext } from "./context.js";
+import type { LocalVolumes } from "./local-volumes.js";
+
+/** Finds units that may lose their data or wait for it, failed moves and orphaned copies. */
+export function clusterFindings(context: VolumeContext): Finding[] {
+  const { view } = context;
+  const findings: Finding[] = [];
+  const anonymous = keptCopies(view).filter(({ unit }) => unit !== undefined);
+  for (const model of allModels(context)) {
+    const where = model.name.name;
+    if ((view.desired.get(where)?.value.state ?? "inactive") === "inactive") continue;
+    findings.push(...tieFindings(model, context));
+    const paths = anonymous.flatMap(({ unit, destination = [] }) =>
+      unit === where ? destination : [],
+    );
+    const what = dataLossWarning(model, view.units.get(where)?.value.content ?? "", paths);
+    if (what === undefined || followsFixedUnit(model, context)) continue;
+    findings.push({
+      severity: "warning",
+      code: "stateful-unit-can-move",
+      where,
+      what,
+      hint: STICKY_HINT,
+    });
+  }
+  for (const { value: move } of view.records.volumeMove.values()) {
+    if (move.failure === undefined) continue;
+    findings.push({
+      severity: "warning",
+      code: "volume-move-failed",
+      where: move.volumes[0]?.name ?? move.units[0] ?? "cluster",
+      what: `the move to ${nameOfMachine(view, move.to)} failed: ${move.failure.reason}`,
+      hint: "the data is where it was; fix the cause and repeat the command",
+    });
+  }
+  const volumes = listVolumes(context);
+  for (const volume of volumes) {
+    const { name, state, machineName, machineUp } = volume;
+    if (state !== "orphaned" || !machineUp) continue;
+    const isNewer = newerOrphan(volumes, name) === volume;
+    const use = `flotilla volume move --no-copy ${name} ${machineName}`;
+    findings.push({
+      severity: "warning",
+      code: "volume-orphaned",
+      where: name,
+      what: `${machineName} has a ${isNewer ? "newer " : ""}copy that no unit uses`,
+      hint: isNewer
+        ? `${use} switches to it; if you do not need its data, flotilla volume rm --orphaned --force ${name} deletes it`
+        : `flotilla volume rm --orphaned ${name} deletes it; ${use} uses it instead`,
+    });
+  }
+  return findings;
+}
+
+function tieFindings(model: UnitModel, { view }: VolumeContext): Finding[] {
+  const where = model.name.name;
+  const tie = tieOf(model, view);
+  if (tie === undefined || view.machines.has(tie.machine ?? "")) return [];
+  if (activeMove(view, { units: [where], volumes: volumesOf(model) })) return [];
+  if (tie.machine === undefined) {
+    const hint = `flotilla move ${where} MACHINE brings its data together`;
+    return [{ severity: "error", code: "data-split", where, what: tie.reason, hint }];
+  }
+  const what = `it waits: ${tie.reason}, which is down`;
+  const hint = `start that machine; if it is lost, use flotilla volume restore --machine, or flotilla move --no-copy ${where} MACHINE to start without the data`;
+  return [{ severity: "error", code: "data-machine-down", where, what, hint }];
+}
+
+function followsFixedUnit({ fleet }: UnitModel, { view, models }: VolumeContext): boolean {
+  return fleet.machineOf.some((name) => {
+    const leader = modelOf(name, view, models);
+    return leader !== undefined && !leader.fleet.global && staysPut(leader);
+  });
+}
+
+/** Finds volumes that this machine has reported and no longer has. */
+export async function machineFindings(
+  context: VolumeContext,
+  { disk }: LocalVolumes,
+): Promise<Finding[]> {
+  const { view, machineId } = context;
+  const findings: Finding[] = [];
+  for (const copy of keptCopies(view)) {
+    if (copy.machine !== machineId || (await disk.has(copy))) continue;
+    // The advice for a missing volume would destroy the copy that is in effect.
+    const home = view.records.volume.get(copy.name)?.value;
+    if (home !== undefined && home.id !== copy.id) continue;
+    findings.push({
+      severity: "error",
+      code: "volume-missing",
+      where: copy.name,
+      what: `its data is missing from ${disk.pathOf(copy)} on ${nameOfMachine(view, machineId)}`,
+      hint: missingHint(context, copy.name),
+    });
+  }
+  return findings;
+}

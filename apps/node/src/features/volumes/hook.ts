@@ -1,0 +1,214 @@
+import { realpath } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import type {
+  PreparationHook,
+  PreparationRequest,
+  Prepared,
+  PreparedVolume,
+} from "@flotilla/supervisor";
+import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
+import { messageOf } from "../../errors.js";
+import { activeMove, isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
+import {
+  anonymousName,
+  type CopyName,
+  isStaged,
+  keptCopies,
+  newCopyId,
+} from "../../state/volume-copies.js";
+import { ONE_OFF_LABEL } from "../images/run-unit.js";
+import { conflict, type VolumeContext, waitUntil } from "./context.js";
+import type { LocalVolumes, Use } from "./local-volumes.js";
+
+/**
+ * Provides a unit's volumes. It is also the machine's own check of the placement: a unit with data
+ * starts only if the cluster's records name this machine and the data is still on its disk.
+ */
+export class VolumeHook implements PreparationHook {
+  readonly name: string = "volumes";
+  readonly #context: VolumeContext;
+  readonly #local: LocalVolumes;
+  readonly #directoryId: string;
+  /** Units that share a new volume must not both create it. */
+  #turn: Promise<unknown> = Promise.resolve();
+
+  constructor(context: VolumeContext, local: LocalVolumes, directoryId: string) {
+    this.#context = context;
+    this.#local = local;
+    this.#directoryId = directoryId;
+  }
+
+  applies(model: UnitModel): boolean {
+    return (model.pod ?? model.container) !== undefined || isSticky(model);
+  }
+
+  async prepare(request: PreparationRequest): Promise<Prepared | undefined> {
+    const { name: unit, model, signal, progress } = request;
+    const pod = model.container?.pod?.unit;
+    const { view, models } = this.#context;
+    const wanted = wantedVolumes(request, pod ? modelOf(pod, view, models)?.pod : undefined);
+    if (wanted.length === 0 && !isSticky(model)) return undefined;
+    const names = wanted.map(({ name, destination }) => name ?? anonymousName(unit, destination));
+    for (;;) {
+      await waitUntil(this.#context.view, signal, () => {
+        const obstacle = this.#obstacle(model, names);
+        if (obstacle !== undefined) progress(`waiting: ${obstacle}`);
+        return obstacle === undefined;
+      });
+      this.#checkMachine(model);
+      const uses: Use[] = [];
+      for (const volume of wanted) uses.push({ ...volume, ...(await this.#provide(unit, volume)) });
+      // A move or a backup may have begun meanwhile. From here on, they see this unit.
+      const isStale = uses.some((use) => this.#local.recordOf(use)?.discard);
+      if (isStale || this.#obstacle(model, names) !== undefined) continue;
+      this.#checkSubpaths(unit, uses);
+      this.#local.uses.set(unit, uses);
+      return { volumes: await Promise.all(wanted.map((one, i) => this.#mount(one, uses[i]!))) };
+    }
+  }
+
+  /** The running container has its mounts already. */
+  async adopt(): Promise<undefined> {}
+
+  async release(unit: string): Promise<void> {
+    this.#local.uses.delete(unit);
+  }
+
+  /** Notes the volumes of a unit that an earlier daemon left running. */
+  noteAdopted(model: UnitModel): void {
+    const { view, machineId } = this.#context;
+    const unit = model.name.name;
+    const uses = [...view.records.volumeCopy].flatMap(([key, { value }]): Use[] => {
+      const [name = "", id = "", machine] = key.split(/[@/]/);
+      if (machine !== machineId) return [];
+      if (value.unit === unit) return [{ name, id }];
+      const mounted =
+        (model.pod ?? model.container)?.volumes.filter((volume) => volume.name === name) ?? [];
+      return mounted.map((volume) => ({ ...volume, name, id }));
+    });
+    if (uses.length > 0 && !this.#local.uses.has(unit)) this.#local.uses.set(unit, uses);
+  }
+
+  #obstacle(model: UnitModel, names: readonly string[]): string | undefined {
+    const { view, machineId } = this.#context;
+    const tie = tieOf(model, view);
+    if (tie !== undefined && tie.machine !== machineId) return tie.reason;
+    const isUnbound =
+      volumesOf(model).some((name) => !view.records.volume.has(name)) ||
+      (isSticky(model) && !view.records.sticky.has(model.name.name));
+    if (isUnbound) return "the cluster has not recorded a machine for its data yet";
+    if (activeMove(view, { units: [], volumes: names })) return "its data is being moved";
+    const frozen = names.find((name) => this.#local.isFrozen(name));
+    return frozen && `volume ${frozen} is being backed up`;
+  }
+
+  #checkMachine(model: UnitModel): void {
+    const unit = model.name.name;
+    const home = isSticky(model) ? this.#context.view.records.sticky.get(unit)?.value : undefined;
+    if (home?.directoryId === undefined || home.directoryId === this.#directoryId) return;
+    throw conflict(
+      `machine ${home.machineName} was reinstalled, so the data of ${unit} may be gone`,
+      `put the data back, then run flotilla move --force ${unit} ${home.machineName}`,
+    );
+  }
+
+  #provide(unit: string, { name, destination }: ContainerVolume): Promise<CopyName> {
+    const provided = this.#turn.then(() =>
+      name === undefined ? this.#provideAnonymous(unit, destination) : this.#provideNamed(name),
+    );
+    this.#turn = provided.catch(() => undefined);
+    return provided;
+  }
+
+  async #provideNamed(name: string): Promise<CopyName> {
+    const { view, machineId } = this.#context;
+    const local = this.#local;
+    const home = view.records.volume.get(name)?.value;
+    if (home?.machine !== machineId) throw new Error(`volume ${name} was moved or removed`);
+    const copy = { name, id: home.id };
+    const record = local.recordOf(copy);
+    if (record?.discard) throw new Error(`volume ${name} was removed`);
+    if (record !== undefined) await local.expect(copy);
+    else if (!(await local.disk.has(copy))) await local.disk.create(copy);
+    // Without the record, a later loss of the directory would look like a first use.
+    await local.announce(copy);
+    return copy;
+  }
+
+  async #provideAnonymous(unit: string, destination: string): Promise<CopyName> {
+    const { view, machineId, log } = this.#context;
+    const local = this.#local;
+    const name = anonymousName(unit, destination);
+    const onDisk = (await local.disk.list(name)).filter(
+      (copy) => !local.recordOf(copy)?.discard && !isStaged(view, copy),
+    );
+    const recorded = keptCopies(view).filter(
+      (one) => one.name === name && one.machine === machineId,
+    );
+    const newest = [...onDisk, ...recorded]
+      .map(({ id }) => id)
+      .sort()
+      .at(-1);
+    const copy = { name, id: newest ?? newCopyId() };
+    if (newest === undefined) await local.disk.create(copy);
+    else await local.expect(copy);
+    // The container does not have to wait for the store. The next start repeats this.
+    local.announce(copy, { unit, destination }).catch((error: unknown) => {
+      log.warn({ volume: name, reason: messageOf(error) }, "cannot record a volume");
+    });
+    return copy;
+  }
+
+  /** A container that can write above a subpath could swap it for a link to the host's files. */
+  #checkSubpaths(unit: string, uses: readonly Use[]): void {
+    const controls = (above: Use, below: Use): boolean =>
+      above.name === below.name &&
+      !above.readOnly &&
+      below.subpath !== undefined &&
+      (above.subpath === undefined || below.subpath.startsWith(`${above.subpath}/`));
+    for (const [other, theirs] of this.#local.uses) {
+      const clash = uses.find((own) =>
+        theirs.some((one) => controls(own, one) || controls(one, own)),
+      );
+      if (clash === undefined || other === unit) continue;
+      throw conflict(
+        `cannot share volume ${clash.name} with ${other}: one mounts a subpath of what the other can write`,
+        "mount the larger part read-only, or give both units separate subpaths",
+      );
+    }
+  }
+
+  async #mount(volume: ContainerVolume, copy: CopyName): Promise<PreparedVolume> {
+    const { destination, readOnly, subpath } = volume;
+    const root = await realpath(this.#local.disk.pathOf(copy));
+    const source = join(root, subpath ?? "");
+    if ((await realpath(source).catch(() => undefined)) !== source) {
+      throw conflict(
+        `cannot mount ${subpath} of volume ${copy.name}: it does not exist or is a symbolic link`,
+        "create it in the volume first",
+      );
+    }
+    return { source, destination, readOnly, populate: volume.copy && subpath === undefined };
+  }
+}
+
+/** Returns the unit's volumes, and an anonymous one for each VOLUME of its image that has no mount. */
+function wantedVolumes({ model, image }: PreparationRequest, pod?: PodSection): ContainerVolume[] {
+  const { container } = model;
+  if (container === undefined) return [...(model.pod?.volumes ?? [])];
+  const normal = (path: string): string => resolve("/", path);
+  const { volumes, binds, tmpfs, labels } = container;
+  const shared = pod ? [...pod.volumes, ...pod.binds] : [];
+  const taken = new Set(
+    [...volumes, ...binds, ...tmpfs, ...shared].map((one) => normal(one.destination)),
+  );
+  // The data of `flotilla run` stays in its writable layer, and is deleted with it.
+  const declared = ONE_OFF_LABEL in labels ? [] : Object.keys(image?.config.Volumes ?? {});
+  const implicit = [...new Set(declared.map(normal))].filter(
+    (path) => path !== "/" && !taken.has(path),
+  );
+  return [
+    ...volumes.map((volume) => ({ ...volume, destination: normal(volume.destination) })),
+    ...implicit.map((destination) => ({ destination, readOnly: false, copy: true })),
+  ];
+}

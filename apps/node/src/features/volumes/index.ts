@@ -1,0 +1,71 @@
+import { resolve } from "node:path";
+import type { Pins } from "@flotilla/client";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { isSticky } from "../../state/ties.js";
+import { parseUnit } from "../../state/unit-models.js";
+import type { ResolveRequest } from "../../state/unit-resolver.js";
+import type { Feature, FeatureContext } from "../feature.js";
+import { conflict } from "./context.js";
+import { Fetcher } from "./fetcher.js";
+import { clusterFindings, machineFindings } from "./findings.js";
+import { VolumeHook } from "./hook.js";
+import { LocalVolumes } from "./local-volumes.js";
+import { startRollCall } from "./roll-call.js";
+import { copySource, volumePeerRoutes } from "./routes/peer-routes.js";
+import { volumeRoutes } from "./routes/volume-routes.js";
+import { VolumeDisk } from "./volume-disk.js";
+
+/** Adds volumes and sticky units to the daemon. It must come after images, whose result its hook reads. */
+export async function openVolumes(given: FeatureContext): Promise<Feature> {
+  const { view, directory } = given;
+  const context = { ...given, log: given.log.child({ part: "volumes" }) };
+  const closing = new AbortController();
+  const disk = new VolumeDisk(resolve(directory.path, "volumes"), closing.signal);
+  const local = new LocalVolumes(context, disk);
+  const hook = new VolumeHook(context, local, directory.directoryId);
+  return {
+    capabilities: ["volumes"],
+    hooks: [hook],
+    resolver: async (request) => requiredPins(request, view),
+    checks: {
+      cluster: () => clusterFindings(context),
+      machine: () => machineFindings(context, local),
+    },
+    start(running) {
+      const { router } = running;
+      const { supervisor } = running.units;
+      startRollCall(given, running, closing.signal);
+      for (const { name, mainPid, active } of supervisor.list()) {
+        const content = supervisor.content(name) ?? "";
+        const isRunning = mainPid > 0 || active === "deactivating";
+        const model =
+          isRunning && content.includes("[Container]") && parseUnit(name, content).model;
+        if (model) hook.noteAdopted(model);
+      }
+      const parts = { ...context, local };
+      volumePeerRoutes(router, parts);
+      volumeRoutes(router, parts);
+      local.start();
+      new Fetcher(context, local, copySource(parts)).start(closing.signal);
+    },
+    async close() {
+      closing.abort();
+      await local[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/** Keeps a unit away from machines whose flotillad would ignore the keys that protect its data. */
+function requiredPins({ name, model }: ResolveRequest, view: ClusterView): Pins {
+  const hasVolumes = ((model.pod ?? model.container)?.volumes.length ?? 0) > 0;
+  if (!hasVolumes && !isSticky(model) && model.flotilla.machines === undefined) return {};
+  const [prefix, type] = name.split("@.");
+  for (const [unit, { value }] of isSticky(model) ? view.schedule : []) {
+    const isAffected = type === undefined ? unit === name : unit.startsWith(`${prefix}@`);
+    const machine = isAffected ? view.machines.get(value.machine)?.value : undefined;
+    if (machine === undefined || machine.capabilities?.includes("volumes")) continue;
+    const message = `${unit} runs on ${machine.name}, whose flotillad does not support Sticky=`;
+    throw conflict(message, "upgrade that machine first");
+  }
+  return { "volumes:local": "required" };
+}

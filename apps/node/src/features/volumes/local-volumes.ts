@@ -1,0 +1,173 @@
+import { statfs } from "node:fs/promises";
+import { messageOf, NodeError } from "../../errors.js";
+import { PassLoop } from "../../pass-loop.js";
+import { encodeRecord, type Records } from "../../state/records.js";
+import { putOp, unchanged } from "../../state/registry.js";
+import { allCopies, type CopyName, copyKey } from "../../state/volume-copies.js";
+import { digestOf, pack, unpack } from "./archive.js";
+import { missingHint } from "./catalog.js";
+import { conflict, type VolumeContext } from "./context.js";
+import type { VolumeDisk } from "./volume-disk.js";
+
+/** A copy that a unit has mounted. */
+export interface Use extends CopyName {
+  readonly subpath?: string | undefined;
+  readonly readOnly?: boolean;
+}
+
+const UPKEEP_MS = 2_000;
+/** The store and the journals may be on the same file system, and must not run out of space. */
+const RESERVE_BYTES = 256 << 20;
+const SPACE_CHECK_BYTES = 32 << 20;
+
+/** The volumes of this machine: their records, their users, and deletion on request. */
+export class LocalVolumes implements AsyncDisposable {
+  readonly disk: VolumeDisk;
+  /** By unit, from the preparation of a start until its last process has exited. */
+  readonly uses: Map<string, readonly Use[]> = new Map();
+  readonly #context: VolumeContext;
+  /** The names of volumes that are being read and must not change, once per reader. */
+  readonly #frozen: string[] = [];
+  #loop: PassLoop | undefined;
+  #isScanned = false;
+
+  constructor(context: VolumeContext, disk: VolumeDisk) {
+    this.#context = context;
+    this.disk = disk;
+  }
+
+  /** Starts the upkeep. `uses` must be complete by then. */
+  start(): void {
+    const { view, log, machineId } = this.#context;
+    const loop = new PassLoop({ pass: () => this.#upkeep(), intervalMs: UPKEEP_MS, log });
+    this.#loop = loop;
+    view.onChange(() => {
+      for (const [key, { value }] of view.records.volumeCopy) {
+        if (value.discard && key.endsWith(machineId)) return loop.wake();
+      }
+    });
+    loop.wake();
+  }
+
+  usersOf({ name, id }: CopyName): string[] {
+    const isIt = (use: Use): boolean => use.name === name && use.id === id;
+    return [...this.uses].flatMap(([unit, uses]) => (uses.some(isIt) ? [unit] : []));
+  }
+
+  isFrozen(name: string): boolean {
+    return this.#frozen.includes(name);
+  }
+
+  recordOf(copy: CopyName): Records["volumeCopy"] | undefined {
+    const { view, machineId } = this.#context;
+    return view.records.volumeCopy.get(copyKey(copy, machineId))?.value;
+  }
+
+  /** Reports a copy to the cluster, unless it has a record. */
+  async announce(copy: CopyName, record: Records["volumeCopy"] = {}): Promise<void> {
+    const { store, keys, view, machineId } = this.#context;
+    const name = copyKey(copy, machineId);
+    const known = view.records.volumeCopy.get(name);
+    // The scan at startup cannot tell the owner of an anonymous volume.
+    if (known !== undefined && (known.value.unit !== undefined || !record.unit)) return;
+    const key = keys.of("volumeCopy", name);
+    const { revision } = await store.txn({
+      compare: [unchanged(key, known?.modRevision ?? 0)],
+      success: [putOp(key, encodeRecord("volumeCopy", { ...known?.value, ...record }))],
+    });
+    await view.reaches(revision);
+  }
+
+  /** Throws if the copy is not on the disk. */
+  async expect(copy: CopyName): Promise<string> {
+    const path = this.disk.pathOf(copy);
+    if (await this.disk.has(copy)) return path;
+    throw new NodeError("not-found", `the data of volume ${copy.name} is missing from ${path}`, {
+      hint: missingHint(this.#context, copy.name),
+    });
+  }
+
+  /** Streams a copy as a tar archive to `send`. Unless `isLive`, no unit may use it meanwhile. */
+  async read(
+    copy: CopyName,
+    { signal, isLive }: { readonly signal: AbortSignal; readonly isLive: boolean },
+    send: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
+  ): Promise<void> {
+    const path = await this.expect(copy);
+    if (isLive) return send(pack(path, signal, true));
+    const users = this.usersOf(copy);
+    if (users.length > 0) {
+      const hint = `run flotilla stop ${users.join(" ")} first, or use --live and accept that files may change while they are read`;
+      const verb = users.length === 1 ? "uses" : "use";
+      throw conflict(`cannot back up volume ${copy.name}: ${users.join(", ")} ${verb} it`, hint);
+    }
+    this.#frozen.push(copy.name);
+    try {
+      await send(pack(path, signal));
+    } finally {
+      this.#frozen.splice(this.#frozen.indexOf(copy.name), 1);
+    }
+  }
+
+  /** Creates a copy from a tar archive. With `expected`, it is kept only if it has that digest. */
+  receive(
+    copy: CopyName,
+    archive: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+    expected?: () => Promise<string>,
+  ): Promise<void> {
+    return this.disk.create(copy, async (directory) => {
+      await unpack(whileRoomLasts(archive, directory), directory, signal);
+      if (expected === undefined) return;
+      const [own, original] = await Promise.all([digestOf(directory, signal), expected()]);
+      if (own === original) return;
+      throw conflict(
+        "the copy differs from the original",
+        "nothing else may write to the volume, and both file systems must support its attributes",
+      );
+    });
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#loop?.[Symbol.asyncDispose]();
+  }
+
+  async #upkeep(): Promise<void> {
+    const { view, store, keys, machineId, log } = this.#context;
+    if (!view.connected) return;
+    if (!this.#isScanned) {
+      for (const copy of await this.disk.list()) await this.announce(copy);
+      await this.disk.clearScratch().catch((error: unknown) => {
+        log.warn({ reason: messageOf(error) }, "cannot delete incomplete volume copies");
+      });
+      this.#isScanned = true;
+    }
+    for (const copy of allCopies(view)) {
+      if (!copy.discard || copy.machine !== machineId) continue;
+      if (this.usersOf(copy).length > 0 || this.isFrozen(copy.name)) continue;
+      await this.disk.delete(copy);
+      log.info({ volume: copy.name, id: copy.id }, "deleted a discarded copy of a volume");
+      const { revision } = await store.delete(keys.of("volumeCopy", copyKey(copy, machineId)));
+      await view.reaches(revision);
+    }
+  }
+}
+
+async function* whileRoomLasts(
+  archive: AsyncIterable<Uint8Array>,
+  directory: string,
+): AsyncGenerator<Uint8Array> {
+  let unchecked = 0;
+  for await (const chunk of archive) {
+    unchecked += chunk.length;
+    if (unchecked >= SPACE_CHECK_BYTES) {
+      unchecked = 0;
+      const { bavail, bsize } = await statfs(directory);
+      if (bavail * bsize < RESERVE_BYTES) {
+        const message = `the machine's disk has less than ${RESERVE_BYTES >> 20} MiB left`;
+        throw conflict(message, "free some space, or choose another machine");
+      }
+    }
+    yield chunk;
+  }
+}

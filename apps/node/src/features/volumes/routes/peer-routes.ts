@@ -1,0 +1,123 @@
+import { pipeline } from "node:stream/promises";
+import { readOutcome } from "@flotilla/client";
+import type { Peers } from "../../../api/peers.js";
+import { numberOption } from "../../../api/query.js";
+import type { Call, Router } from "../../../api/router.js";
+import { NodeError } from "../../../errors.js";
+import { activeMove } from "../../../state/ties.js";
+import { type CopyName, isCopyName } from "../../../state/volume-copies.js";
+import { bodyOf, streamJob } from "../../images/job-stream.js";
+import { digestOf } from "../archive.js";
+import { type VolumeContext, waitUntil } from "../context.js";
+import type { CopySource } from "../fetcher.js";
+import type { LocalVolumes } from "../local-volumes.js";
+
+/** The parts that machines need to exchange volumes. */
+export interface PeerContext extends VolumeContext {
+  readonly peers: Peers;
+  readonly local: LocalVolumes;
+}
+
+const BASE = "/flotilla/v1/local/volumes";
+/** A machine that is busy with its disk may be slow to respond. */
+const RESPONSE_MS = 20_000;
+
+/** Adds the routes that other machines call. A worker may read only a volume that is moved to it. */
+export function volumePeerRoutes(router: Router, context: PeerContext): void {
+  const { view, local, machineId } = context;
+  const workers = { workers: true };
+
+  async function beingMoved(call: Call): Promise<CopyName> {
+    const copy = copyOf(call);
+    await view.reaches(numberOption(call.query, "revision") ?? 0);
+    const move = activeMove(view, { units: [], volumes: [copy.name] });
+    const isSource = move?.volumes.some(
+      ({ name, previous, fetch }) =>
+        fetch && name === copy.name && previous?.id === copy.id && previous.machine === machineId,
+    );
+    const { machineId: caller = move?.to } = call.caller;
+    if (isSource && caller === move?.to) return copy;
+    throw new NodeError("not-allowed", `volume ${copy.name} is not being moved to the caller`);
+  }
+
+  router
+    .on(`GET ${BASE}/:name/:id/backup`, (call) =>
+      sendArchive(call, context, machineId, copyOf(call), call.query.get("live") === "true"),
+    )
+    .on(`POST ${BASE}/:name/:id/restore`, (call) =>
+      streamJob(call.response, () =>
+        storeArchive(context, machineId, copyOf(call), bodyOf(call.request), call.signal),
+      ),
+    )
+    .on(
+      `GET ${BASE}/:name/:id/released`,
+      async (call) => {
+        const copy = await beingMoved(call);
+        const isFree = (): boolean => local.usersOf(copy).length === 0;
+        await streamJob(call.response, () => waitUntil(view, call.signal, isFree));
+      },
+      workers,
+    )
+    .on(
+      `GET ${BASE}/:name/:id/archive`,
+      async (call) => sendArchive(call, context, machineId, await beingMoved(call), false),
+      workers,
+    )
+    .on(
+      `GET ${BASE}/:name/:id/digest`,
+      async (call) => {
+        const path = await local.expect(await beingMoved(call));
+        await streamJob(call.response, () => digestOf(path, call.signal));
+      },
+      workers,
+    );
+}
+
+/** Returns the means to read a volume that is being moved from another machine. */
+export function copySource({ peers, view }: PeerContext): CopySource {
+  const open = (what: string, machine: string, { name, id }: CopyName, signal: AbortSignal) => {
+    const route = `GET ${BASE}/${name}/${id}/${what}?revision=${view.lastChange}` as const;
+    return peers.open(machine, { route, signal, timeoutMs: RESPONSE_MS });
+  };
+  return {
+    archive: (...request) => open("archive", ...request),
+    released: async (...request) => readOutcome(await open("released", ...request)),
+    digest: async (...request) => readOutcome(await open("digest", ...request)),
+  };
+}
+
+/** Responds with a copy on any machine as a tar archive. A failure cuts the connection. */
+export async function sendArchive(
+  { response, signal }: Call,
+  { machineId, local, peers }: PeerContext,
+  machine: string,
+  copy: CopyName,
+  isLive: boolean,
+): Promise<void> {
+  const send = (archive: AsyncIterable<Uint8Array>): Promise<void> =>
+    pipeline(archive, response.writeHead(200, { "content-type": "application/x-tar" }));
+  if (machine === machineId) return local.read(copy, { signal, isLive }, send);
+  const route = `GET ${BASE}/${copy.name}/${copy.id}/backup?live=${isLive}` as const;
+  await send(await peers.open(machine, { route, signal, timeoutMs: RESPONSE_MS }));
+}
+
+/** Creates a copy on any machine from a tar archive. No unit uses it yet. */
+export async function storeArchive(
+  { machineId, local, peers }: PeerContext,
+  machine: string,
+  copy: CopyName,
+  upload: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): Promise<void> {
+  if (machine === machineId) {
+    await local.receive(copy, upload, signal);
+    return local.announce(copy);
+  }
+  const route = `POST ${BASE}/${copy.name}/${copy.id}/restore` as const;
+  await readOutcome(await peers.open(machine, { route, upload, signal, timeoutMs: RESPONSE_MS }));
+}
+
+function copyOf({ parameters: { name = "", id = "" } }: Call): CopyName {
+  if (isCopyName({ name, id })) return { name, id };
+  throw new NodeError("bad-request", `invalid volume name ${JSON.stringify(name)}`);
+}

@@ -1,0 +1,229 @@
+import { randomUUID } from "node:crypto";
+import type { MoveResult, PostMove, RemoveVolumeQuery, VolumeInfo } from "@flotilla/client";
+import type { Compare, RequestOp } from "@flotilla/kv";
+import { NodeError } from "../../../errors.js";
+import type { ClusterPlanner } from "../../../state/cluster-planner.js";
+import { isFinished } from "../../../state/launch.js";
+import { encodeRecord } from "../../../state/records.js";
+import { deleteOp, noneUnder, putOp, unchanged, unknownUnit } from "../../../state/registry.js";
+import { nameOfMachine } from "../../../state/roster.js";
+import {
+  activeMove,
+  type DataGroup,
+  hasHome,
+  modelOf,
+  type VolumeMove,
+  volumesOf,
+} from "../../../state/ties.js";
+import { refuseUnreadable } from "../../../state/unreadable.js";
+import { allCopies, copyKey, recordOf } from "../../../state/volume-copies.js";
+import { findMachine, findVolume, listVolumes, newerOrphan, unknownVolume } from "../catalog.js";
+import { conflict, type VolumeContext, waitUntil } from "../context.js";
+import { planMove } from "../controller/plan-move.js";
+
+/** The parts that requests about volumes depend on. */
+export interface ChangeContext extends VolumeContext {
+  readonly planner: ClusterPlanner;
+}
+
+/** Attempts at a change that concurrent ones overtake. */
+const ATTEMPTS = 5;
+
+/** Moves a volume, with the units and volumes that have to stay with it. */
+export function moveVolume(
+  context: ChangeContext,
+  name: string,
+  request: PostMove,
+  signal: AbortSignal,
+): Promise<MoveResult> {
+  const copies = listVolumes(context).filter((one) => one.name === name);
+  if (copies.length === 0) throw unknownVolume(name);
+  const owner = copies.find(({ anonymous }) => anonymous)?.units[0];
+  if (owner !== undefined) return moveUnit(context, owner, request, signal);
+  return move(context, { units: [], volumes: [name] }, request, signal);
+}
+
+/** Moves a unit that has Sticky=yes or named volumes. */
+export function moveUnit(
+  context: ChangeContext,
+  unit: string,
+  request: PostMove,
+  signal: AbortSignal,
+): Promise<MoveResult> {
+  const model = modelOf(unit, context.view, context.models);
+  if (model === undefined) throw unknownUnit(unit);
+  if (!hasHome(model)) {
+    const hint = "add Sticky=yes to [X-Flotilla], or choose its machine with Machine=";
+    throw conflict(
+      `cannot move ${unit}: only units with Sticky=yes or a named volume stay where they are put`,
+      hint,
+    );
+  }
+  return move(context, { units: [unit], volumes: volumesOf(model) }, request, signal);
+}
+
+function move(
+  context: ChangeContext,
+  start: DataGroup,
+  request: PostMove,
+  signal: AbortSignal,
+): Promise<MoveResult> {
+  const to = targetMachine(context, request.machine);
+  return runMove(context, () => planMove(context, start, to, request), signal);
+}
+
+/** Returns the ID of a machine that can take volumes now. */
+export function targetMachine({ view }: VolumeContext, given: string): string {
+  const id = findMachine(view, given);
+  const machine = view.machines.get(id)?.value;
+  if (machine?.capabilities?.includes("volumes")) return id;
+  const name = nameOfMachine(view, id);
+  if (machine === undefined)
+    throw conflict(`machine ${name} is down`, "start it, or choose another");
+  throw conflict(`machine ${name} does not support volumes`, "upgrade its flotillad");
+}
+
+/** Records a move for the leader and the machines to carry out, and waits for its end. */
+export async function runMove(
+  context: VolumeContext,
+  plan: () => VolumeMove,
+  signal: AbortSignal,
+): Promise<MoveResult> {
+  const { view, keys } = context;
+  const id = randomUUID();
+  let planned: VolumeMove = { to: "", units: [], volumes: [] };
+  await change(context, () => {
+    planned = plan();
+    const group = { units: planned.units, volumes: planned.volumes.map(({ name }) => name) };
+    if (group.units.length + group.volumes.length === 0) return { writes: [] };
+    const record = putOp(keys.of("volumeMove", id), encodeRecord("volumeMove", planned));
+    // A volume that was thought to be empty may just have been created.
+    const guards = group.volumes
+      .filter((name) => !allCopies(view).some((copy) => copy.name === name))
+      .map((name) => noneUnder(keys.of("volumeCopy", `${name}@`)));
+    return { writes: [...clearMoves(context, group), record], guards };
+  });
+  const machineName = nameOfMachine(view, planned.to);
+  await waitUntil(view, signal, () => {
+    const record = view.records.volumeMove.get(id)?.value;
+    if (record?.failure === undefined) return record === undefined;
+    throw new NodeError("failed", `cannot move to ${machineName}: ${record.failure.reason}`, {
+      hint: "the data is where it was",
+    });
+  });
+  const volumes = planned.volumes.map(({ name }) => name);
+  return { machine: planned.to, machineName, units: planned.units, volumes };
+}
+
+/** Marks the copies of a volume for deletion. Their machines delete them, now or when they return. */
+export async function removeVolume(
+  context: VolumeContext,
+  name: string,
+  { force = false, orphaned = false, machine: given }: RemoveVolumeQuery,
+): Promise<void> {
+  const { view, keys } = context;
+  const machine = given === undefined ? undefined : findMachine(view, given);
+  await change(context, () => {
+    const all = listVolumes(context);
+    const chosen = all
+      .filter((one) => one.name === name && (machine ?? one.machine) === one.machine)
+      .filter(({ state }) => !orphaned || state === "orphaned");
+    if (chosen.length === 0) throw unknownVolume(orphaned ? `${name} with an orphaned copy` : name);
+    const newer = orphaned && !force ? newerOrphan(all, name) : undefined;
+    if (newer !== undefined && chosen.includes(newer)) {
+      throw conflict(
+        `cannot remove the copy of volume ${name} on ${newer.machineName}: it is newer than the one in effect`,
+        `flotilla volume move --no-copy ${name} ${newer.machineName} switches to it; --force deletes it`,
+      );
+    }
+    const writes = clearMoves(context, { units: [], volumes: [name] });
+    const guards: Compare[] = [];
+    for (const volume of chosen) {
+      if (volume.state === "deleting") continue;
+      if (!force && !volume.machineUp) {
+        const hint = "--force forgets the volume now, and deletes its data if the machine returns";
+        throw conflict(`cannot remove volume ${name}: ${volume.machineName} is down`, hint);
+      }
+      if (volume.state !== "orphaned") {
+        refuseInUse(context, volume, force);
+        if (!volume.anonymous) writes.push(deleteOp(keys.of("volume", name)));
+      }
+      const copy = allCopies(view).find((one) => one.name === name && one.id === volume.id);
+      const key = keys.of("volumeCopy", copyKey(volume, volume.machine));
+      guards.push(unchanged(key, copy?.modRevision ?? 0));
+      if (copy)
+        writes.push(putOp(key, encodeRecord("volumeCopy", { ...recordOf(copy), discard: true })));
+    }
+    return { writes, guards };
+  });
+}
+
+/** Returns the copy that a restore would replace, and refuses unless the caller has asked for that. */
+export function replaceable(
+  context: VolumeContext,
+  name: string,
+  { machine, replace }: { readonly machine: string | undefined; readonly replace: boolean },
+): VolumeInfo | undefined {
+  const isNamed = context.view.records.volume.has(name);
+  const found = findVolume(context, name, isNamed ? undefined : machine);
+  if (found === undefined || found.state === "pending" || replace) return found;
+  const hint = "use --replace to delete its present data, or restore under another name";
+  throw conflict(`volume ${name} exists already, on ${found.machineName}`, hint);
+}
+
+function refuseInUse({ view }: VolumeContext, volume: VolumeInfo, force: boolean): void {
+  const { name, machine, anonymous, units } = volume;
+  for (const unit of units) {
+    const active = view.states.get(unit)?.get(machine)?.value.active;
+    const isWanted = (view.desired.get(unit)?.value.state ?? "inactive") !== "inactive";
+    const isRunning = active === "active" || active === "reloading" || active === "deactivating";
+    const mayStart = anonymous ? active !== undefined : isWanted || active !== undefined;
+    if (isFinished(view, unit) || !(isRunning || (mayStart && !force))) continue;
+    const hint = `unload or destroy the unit first${isRunning ? "" : ", or use --force to let it start empty"}`;
+    throw conflict(`cannot remove volume ${name}: ${unit} uses it`, hint);
+  }
+}
+
+/** Refuses a group that is being moved, and returns the writes that forget its failed moves. */
+function clearMoves({ view, keys }: VolumeContext, group: DataGroup): RequestOp[] {
+  for (const name of group.volumes) {
+    refuseUnreadable(view.unreadable.has(`volumes/${name}`) ? `volumes/${name}` : undefined);
+  }
+  const running = activeMove(view, group);
+  if (running !== undefined) {
+    const message = `a move to ${nameOfMachine(view, running.to)} is in progress`;
+    throw conflict(message, "wait until flotilla volume ls shows that it is over");
+  }
+  return [...view.records.volumeMove]
+    .filter(
+      ([, { value }]) =>
+        value.units.some((unit) => group.units.includes(unit)) ||
+        value.volumes.some(({ name }) => group.volumes.includes(name)),
+    )
+    .map(([id]) => deleteOp(keys.of("volumeMove", id)));
+}
+
+/** Commits a decision, unless a volume or a move has changed since the view that it was made from. */
+async function change(
+  { view, store, keys }: VolumeContext,
+  decide: () => { readonly writes: RequestOp[]; readonly guards?: Compare[] },
+): Promise<void> {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const { writes, guards = [] } = decide();
+    if (writes.length === 0) return;
+    const current = (["volume", "volumeMove"] as const).map((kind): Compare => {
+      const { key, rangeEnd } = noneUnder(keys.of(kind, ""));
+      return {
+        key,
+        rangeEnd: rangeEnd!,
+        target: "mod",
+        result: "less",
+        revision: view.revision + 1,
+      };
+    });
+    const result = await store.txn({ compare: [...current, ...guards], success: writes });
+    await view.reaches(result.revision);
+    if (result.succeeded) return;
+  }
+  throw conflict("cannot update volumes: too many concurrent changes", "try again");
+}

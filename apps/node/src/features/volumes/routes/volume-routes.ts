@@ -1,0 +1,135 @@
+import type { MoveResult } from "@flotilla/client";
+import { isVolumeName } from "@flotilla/units";
+import * as v from "valibot";
+import { checked } from "../../../api/checked.js";
+import { sendJson } from "../../../api/http-errors.js";
+import { type Call, type Router, readJson } from "../../../api/router.js";
+import { unitName } from "../../../api/unit-routes.js";
+import { NodeError } from "../../../errors.js";
+import { connectedGroup, modelOf, usersByVolume, type VolumeMove } from "../../../state/ties.js";
+import { newCopyId } from "../../../state/volume-copies.js";
+import { bodyOf, streamJob } from "../../images/job-stream.js";
+import { allModels, findMachine, findVolume, listVolumes, unknownVolume } from "../catalog.js";
+import { conflict } from "../context.js";
+import { homeOfGroup, machineForAll, volumeMachines } from "../controller/homes.js";
+import { type PeerContext, sendArchive, storeArchive } from "./peer-routes.js";
+import {
+  type ChangeContext,
+  moveUnit,
+  moveVolume,
+  removeVolume,
+  replaceable,
+  runMove,
+  targetMachine,
+} from "./volume-changes.js";
+
+type RoutesContext = ChangeContext & PeerContext;
+
+const PostMoveSchema = v.strictObject({
+  machine: v.string(),
+  copy: v.exactOptional(v.boolean()),
+  force: v.exactOptional(v.boolean()),
+});
+
+/** Adds the public routes for volumes and for moving sticky units. */
+export function volumeRoutes(router: Router, context: RoutesContext): void {
+  const { view } = context;
+  router
+    .on("GET /flotilla/v1/volumes", ({ response }) => sendJson(response, 200, listVolumes(context)))
+    .on("DELETE /flotilla/v1/volumes/:name", async (call) => {
+      const name = volumeName(call);
+      const machine = call.query.get("machine");
+      await view.refresh();
+      const options = { force: isSet(call, "force"), orphaned: isSet(call, "orphaned") };
+      await removeVolume(context, name, { ...options, ...(machine !== null && { machine }) });
+      call.response.writeHead(204).end();
+    })
+    .on("GET /flotilla/v1/volumes/:name/archive", (call) => backUp(call, context), {
+      manager: true,
+    })
+    .on("POST /flotilla/v1/volumes/:name/restore", (call) => {
+      const name = volumeName(call);
+      return streamJob(call.response, () => restore(call, name, context));
+    })
+    .on("POST /flotilla/v1/volumes/:name/move", async (call) => {
+      const name = volumeName(call);
+      const body = checked(PostMoveSchema, await readJson(call.request));
+      await view.refresh();
+      await streamJob(call.response, async () => moveVolume(context, name, body, call.signal));
+    })
+    .on("POST /flotilla/v1/units/:name/move", async (call) => {
+      const { name } = unitName(call.parameters);
+      const body = checked(PostMoveSchema, await readJson(call.request));
+      await view.refresh();
+      await streamJob(call.response, async () => moveUnit(context, name, body, call.signal));
+    });
+}
+
+async function backUp(call: Call, context: RoutesContext): Promise<void> {
+  const name = volumeName(call);
+  const given = call.query.get("machine");
+  const volume = findVolume(context, name, given ? findMachine(context.view, given) : undefined);
+  if (volume === undefined) throw unknownVolume(name);
+  if (volume.state === "pending") {
+    throw conflict(`volume ${name} has no data yet`, "it is created when its first unit starts");
+  }
+  if (!volume.machineUp) {
+    throw conflict(`cannot back up volume ${name}: ${volume.machineName} is down`, "start it");
+  }
+  await sendArchive(call, context, volume.machine, volume, isSet(call, "live"));
+}
+
+/** The archive becomes a new copy first. Units are stopped only for the switch to it. */
+async function restore(call: Call, name: string, context: RoutesContext): Promise<MoveResult> {
+  const { view, models } = context;
+  await view.refresh();
+  const given = call.query.get("machine");
+  const machine = given === null ? undefined : targetMachine(context, given);
+  const options = { machine, replace: isSet(call, "replace") };
+  const old = replaceable(context, name, options);
+  const to = targetMachine(context, machine ?? old?.machine ?? chooseMachine(name, context));
+  if (old?.machineUp && old.state !== "pending" && old.machine !== to) {
+    const hint = "restore it there, and use flotilla volume move afterwards";
+    throw conflict(`volume ${name} is on ${old.machineName}`, hint);
+  }
+  const [unit = ""] = old?.anonymous ? old.units : [];
+  const owner = old?.destination === undefined ? undefined : { unit, destination: old.destination };
+  if (modelOf(unit, view, models)?.fleet.global && view.states.has(unit)) {
+    throw conflict(`the global unit ${unit} uses volume ${name}`, "unload it first");
+  }
+  const id = newCopyId();
+  await storeArchive(context, to, { name, id }, bodyOf(call.request), call.signal);
+  await view.refresh();
+  const plan = (): VolumeMove => {
+    const isNamed = view.records.volume.has(name);
+    const now = isNamed ? replaceable(context, name, options) : old;
+    // A machine that is down may have newer data than the archive, so its copy is kept.
+    const previous = now?.machineUp &&
+      now.id !== id && { previous: { machine: now.machine, id: now.id } };
+    const volume = { name, id, fetch: false, ...previous, ...(owner && { owner }) };
+    return { to, units: now?.units ?? [], volumes: [volume] };
+  };
+  return runMove(context, plan, call.signal);
+}
+
+function chooseMachine(name: string, context: RoutesContext): string {
+  const { view, planner } = context;
+  const group = connectedGroup({ units: [], volumes: [name] }, usersByVolume(allModels(context)));
+  const machine =
+    homeOfGroup(view, group) ?? machineForAll(planner.current(), group.units, volumeMachines(view));
+  if (machine !== undefined) return machine;
+  throw conflict(`no machine suits the units that use volume ${name}`, "choose one with --machine");
+}
+
+function isSet({ query }: Call, name: string): boolean {
+  const value = query.get(name) ?? "false";
+  if (value === "true" || value === "false") return value === "true";
+  throw new NodeError("bad-request", `${name} must be true or false`);
+}
+
+function volumeName({ parameters: { name = "" } }: Call): string {
+  if (isVolumeName(name)) return name;
+  throw new NodeError("bad-request", `invalid volume name ${JSON.stringify(name)}`, {
+    hint: "use up to 128 letters, digits, _, . and -",
+  });
+}
