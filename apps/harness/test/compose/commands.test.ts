@@ -69,10 +69,11 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
         "./etc:/etc/old:ro",
         "./data:/data",
         "./state.db:/state.db",
+        "named:/named",
       ],
       secrets: ["token"],
     };
-    app.write({ services: { web }, secrets: { token: { file: "token" } } });
+    app.write({ services: { web }, secrets: { token: { file: "token" } }, volumes: { named: {} } });
     const exec = (script: string) => app.ok("exec", "web", "sh", "-c", script);
 
     const plan = await app.ok("up", "--dry-run");
@@ -95,7 +96,18 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     await app.ok("up");
     expect(await exec(read)).toBe("secondseeded1\nstate2\nhunter3executed\n");
 
-    expect(await app.ok("down", "-v")).toContain("volume files.bind.data: deleted");
+    const removal = "volume rm files.bind.data files.bind.state.db";
+    expect(await app.ok("down", "-v", "--dry-run")).not.toContain("delete volume files.bind");
+    const down = await app.ok("down", "-v");
+    expect(down.match(/\S+(?=: deleted)/g)).toEqual(["files_named"]);
+    expect(down).toContain(`\n  flotilla ${removal}\n`);
+    await waitFor("the named volume to be deleted", async () =>
+      (await cluster.api.volumes.list()).every(({ name }) => name !== "files_named"),
+    );
+    await app.ok("up");
+    expect(await exec(read)).toBe("secondseeded1\nstate2\nhunter3executed\n");
+    await app.ok("down", "-v");
+    await cluster.ok(...removal.split(" "));
     const left = [
       ...(await cluster.api.volumes.list()).filter(({ state }) => state !== "deleting"),
       ...(await cluster.api.secrets.list("secret")),

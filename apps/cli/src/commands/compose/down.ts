@@ -8,7 +8,7 @@ import { type Invocation, projectNameOf } from "./invocation.js";
 import { loadComposeProject } from "./project.js";
 import { removeUnusedFiles } from "./stored-files.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
-import { projectVolumes } from "./volumes.js";
+import { keptText, projectVolumes } from "./volumes.js";
 
 /** Options of `flotilla compose down`. */
 export interface DownOptions {
@@ -38,12 +38,13 @@ export async function down(
   const units = await api.units();
   const services = selectDeployed(units, project, names);
   refusePartsOfPods(services, units);
-  const volumes = file ? await projectVolumes(api, file, services) : [];
-  const result = { project, services: services.map(({ service }) => service), volumes };
+  const { volumes = [], kept = [] } = file ? await projectVolumes(api, file, services) : {};
+  const result = { project, services: services.map(({ service }) => service), volumes, kept };
   if (dryRun) {
     const lines = [
       ...result.services.map((service) => `  remove ${printable(service)}\n`),
       ...volumes.map((volume) => `  delete volume ${volume}\n`),
+      keptText(kept),
     ];
     return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
   }
@@ -54,10 +55,12 @@ export async function down(
     await output.say(`  volume ${volume}: deleted\n`);
   }
   await output.show(result, () => {
-    if (services.length + volumes.length === 0) return `Project ${project} is not deployed.\n`;
+    if (services.length + volumes.length === 0) {
+      return `Project ${project} is not deployed.\n${keptText(kept)}`;
+    }
     const subject =
       names.length === 0 ? `Project ${project} is down` : `Removed ${names.join(", ")}`;
-    return `${subject}.${deletesData ? "" : " Volumes are kept."}\n`;
+    return `${subject}.${deletesData ? "" : " Volumes are kept."}\n${keptText(kept)}`;
   });
 }
 

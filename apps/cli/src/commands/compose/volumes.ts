@@ -31,12 +31,20 @@ export async function seedVolume({ api, output }: Context, bind: BindPlan): Prom
   }
 }
 
-/** Returns the volumes that `down -v` deletes: the declared, pinned and anonymous ones. */
+/** A project's volumes, by what `down -v` does with them. */
+export interface ProjectVolumes {
+  /** The declared and anonymous volumes, which it deletes. */
+  readonly volumes: readonly string[];
+  /** The volumes of bind mounts. They may hold the only copy of data that Docker would keep. */
+  readonly kept: readonly string[];
+}
+
+/** Returns the volumes that belong to a project. */
 export async function projectVolumes(
   api: Client,
   project: Project,
   deployed: readonly DeployedService[],
-): Promise<string[]> {
+): Promise<ProjectVolumes> {
   const declared = Object.values(project.volumes);
   const services = [...Object.keys(project.services), ...deployed.map(({ service }) => service)];
   const others = new Set(
@@ -49,10 +57,21 @@ export async function projectVolumes(
     services.some(
       (service) => `${project.name}-${service}` === unit.replace(/(@\d+)?\.service$/, ""),
     );
-  const own = (await api.volumes.list()).filter(({ name, anonymous, units }) => {
-    if (anonymous) return units.length > 0 && units.every(isOwnUnit);
-    const volume = declared.find((one) => one.name === name);
-    return volume ? !volume.external : name.startsWith(bindVolumePrefix(project.name));
-  });
-  return [...new Set(own.map(({ name }) => name))];
+  const volumes = new Set<string>();
+  const kept = new Set<string>();
+  for (const { name, anonymous, units, state } of await api.volumes.list()) {
+    if (anonymous) {
+      if (units.length > 0 && units.every(isOwnUnit)) volumes.add(name);
+    } else if (name.startsWith(bindVolumePrefix(project.name))) {
+      if (state !== "deleting") kept.add(name);
+    } else if (declared.some((one) => one.name === name && !one.external)) volumes.add(name);
+  }
+  return { volumes: [...volumes], kept: [...kept] };
+}
+
+/** Returns the lines that name the kept volumes of bind mounts and the command that deletes them. */
+export function keptText(kept: readonly string[]): string {
+  if (kept.length === 0) return "";
+  const command = `flotilla volume rm ${kept.join(" ")}`;
+  return `The data of bind mounts is kept, as in Docker. To delete it:\n  ${command}\n`;
 }
