@@ -8,8 +8,11 @@ import { EMPTY_TREE, type Tree } from "./files/tree.js";
 import { cacheKey, type StageState } from "./stage-state.js";
 import type { BuildOptions } from "./types.js";
 
-/** Part of every cache key. Increase it when a step's result changes for the same input. */
-const CACHE_VERSION = 1;
+/**
+ * Part of every cache key. Increase it when a step's result changes for the same input. Layers of
+ * version 1 may have corrupted files.
+ */
+const CACHE_VERSION = 2;
 
 /** The resources of one build. */
 export interface Session {

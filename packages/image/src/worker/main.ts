@@ -26,7 +26,10 @@ function createContext(
   }
   function* input(): Generator<Buffer> {
     for (let consumed = 0; ; consumed++) {
-      Atomics.wait(control, PRODUCED, consumed);
+      // The notification for a slot that was read without waiting can arrive during a later wait.
+      while (Atomics.load(control, PRODUCED) === consumed) {
+        Atomics.wait(control, PRODUCED, consumed);
+      }
       throwIfAborted();
       const slot = consumed % SLOTS;
       const length = Atomics.load(control, LENGTHS + slot);

@@ -114,7 +114,10 @@ function running(): Worker | null {
     const bcrypt = bcryptFile();
     if (bcrypt === null) return null;
     const started = new Worker(THREAD, { eval: true, workerData: bcrypt });
-    started.on("message", (hash: string) => jobs.shift()?.resolve(hash));
+    started.on("message", (hash: string) => {
+      // A failed thread's last hash can arrive after its error, when `jobs` belongs to a new thread.
+      if (thread === started) jobs.shift()?.resolve(hash);
+    });
     started.on("error", (error) => {
       if (thread === started) thread = null;
       const waiting = jobs;
