@@ -1,4 +1,20 @@
-import { defineConfig, type ViteUserConfig } from "vitest/config";
+import { parseArgs } from "node:util";
+import { defaultExclude, defineConfig, type ViteUserConfig } from "vitest/config";
+
+/**
+ * Returns patterns for the files that this run leaves out. A file's name gives its tier:
+ * `*.test.ts` always runs, and `*.full.test.ts` runs with `--mode=full`. `*.vm.test.ts` and
+ * `*.manual.ts` (benchmarks and fixture recorders) run only if the command line names them.
+ */
+function otherTiers(): string[] {
+  const options = { mode: { type: "string" } } as const;
+  const { values, positionals } = parseArgs({ options, strict: false });
+  const suffixes = [".vm.test.ts", ".manual.ts"];
+  if (values.mode !== "full") suffixes.push(".full.test.ts");
+  return suffixes
+    .filter((suffix) => !positionals.some((argument) => argument.includes(suffix)))
+    .map((suffix) => `**/*${suffix}`);
+}
 
 /** Siblings resolve to their sources; results also go to reports/ for the closing line of `npm test`. */
 export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): ViteUserConfig {
@@ -6,7 +22,8 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
     resolve: { conditions: ["@flotilla/source"] },
     ssr: { resolve: { conditions: ["@flotilla/source", "module", "node", "import", "default"] } },
     test: {
-      include: ["src/**/*.test.ts", "test/**/*.test.ts"],
+      include: ["src/**/*.test.ts", "test/**/*.test.ts", "test/**/*.manual.ts"],
+      exclude: [...defaultExclude, ...otherTiers()],
       reporters: ["default", ["json", { outputFile: "reports/vitest.json" }]],
       // They end what hangs: on a busy machine it must not be what is slow. So no test has a shorter one.
       testTimeout: 120_000,
@@ -23,9 +40,4 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
       ...overrides,
     },
   });
-}
-
-/** Patterns for `exclude`: files that only `npm run test:full` runs, to keep `npm test` short. */
-export function fullOnly(...patterns: string[]): string[] {
-  return process.env["FULL"] ? [] : patterns;
 }

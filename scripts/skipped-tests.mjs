@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 
 /** The argument of skipIf, runIf or skip, which may contain one level of parentheses. */
@@ -25,6 +25,24 @@ export function describeSkipped(root, reports) {
       ];
     });
   return lines.length === 0 ? [] : ["Skipped tests:", ...lines, ...describeMachine(root)];
+}
+
+/** One line per tier that did not run, with the number of its files in each workspace. */
+export function describeOtherTiers(root, workspaces, isFull) {
+  const filesOf = (workspace) =>
+    ["src", "test"]
+      .map((folder) => `${root}/${workspace}/${folder}`)
+      .filter((path) => existsSync(path))
+      .flatMap((path) => readdirSync(path, { recursive: true }));
+  const files = workspaces.map((workspace) => [workspace, filesOf(workspace)]);
+  return (isFull ? ["vm"] : ["full", "vm"]).map((tier) => {
+    const counts = files
+      .map(([name, all]) => [name, all.filter((file) => file.endsWith(`.${tier}.test.ts`)).length])
+      .filter(([, count]) => count > 0);
+    const total = counts.reduce((sum, [, count]) => sum + count, 0);
+    const parts = counts.map(([name, count]) => `${name} ${count}`).join(", ");
+    return `Not run: ${total} test files of \`npm run test:${tier}\` (${parts})`;
+  });
 }
 
 /** Replaces a condition that is only a constant's name with its one-line definition. */

@@ -1,8 +1,8 @@
-// `npm test`: checks and tests all packages, then one closing line with what ran. What takes long is left out.
+// `npm test`: checks and tests all packages, then prints a summary. `--full` adds the `*.full.test.ts` files.
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { run, runScript } from "./run.mjs";
-import { describeSkipped } from "./skipped-tests.mjs";
+import { describeOtherTiers, describeSkipped } from "./skipped-tests.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const workspaces = ["packages", "apps"].flatMap((folder) =>
@@ -14,7 +14,8 @@ for (const workspace of workspaces) rmSync(reportOf(workspace), { force: true })
 
 /** Its tests start real clusters, which mostly wait: those of all other packages run beside them. */
 const CLUSTERS = "@flotilla/harness";
-const filter = process.argv.slice(2);
+const isFull = process.argv.includes("--full");
+const filter = process.argv.slice(2).filter((argument) => argument !== "--full");
 const isWhole = filter.length === 0;
 
 // --only, because restoring a cached build would rewrite files that running tests are loading.
@@ -22,9 +23,15 @@ const turbo = (...args) => ["turbo", "run", ...args, "--only"];
 
 // One package after the other: real processes, disks and elections share few cores.
 const test = (what, ...flags) =>
-  run(what, turbo("test", "--concurrency=1", "--continue", "--output-logs=new-only", ...flags), {
-    optional: true,
-  });
+  run(
+    what,
+    turbo("test", "--concurrency=1", "--continue", "--output-logs=new-only", ...flags).concat(
+      isFull ? ["--", "--mode=full"] : [],
+    ),
+    {
+      optional: true,
+    },
+  );
 
 const [built] = await Promise.all([
   run("build", ["turbo", "run", "build", "--output-logs=errors-only"], { optional: true }),
@@ -95,6 +102,7 @@ for (const workspace of workspaces) {
   failures.push(...failuresOf(workspace, report));
 }
 for (const line of describeSkipped(root, reports)) console.log(line);
+for (const line of describeOtherTiers(root, workspaces, isFull)) console.log(line);
 for (const { assertionResults } of reports.flatMap(({ testResults }) => testResults)) {
   for (const { fullName, meta } of assertionResults) {
     if (meta?.retries) console.log(`Retries: ${meta.retries.length}, ${fullName}`);

@@ -1,10 +1,3 @@
-import { fullOnly, tests } from "../../vitest.base.js";
+import { tests } from "../../vitest.base.js";
 
-export default tests({
-  exclude: fullOnly(
-    "test/bad-input/floods.test.ts",
-    "test/embedding/{bundle,docs}.test.ts",
-    "test/etcd3-complaints/**",
-    "test/v2/etcd.differential.test.ts",
-  ),
-});
+export default tests();

@@ -1,3 +1,3 @@
-import { fullOnly, tests } from "../../vitest.base.js";
+import { tests } from "../../vitest.base.js";
 
-export default tests({ exclude: fullOnly("test/pack/**") });
+export default tests();

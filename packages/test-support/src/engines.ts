@@ -27,11 +27,11 @@ const CGROUPS = "/sys/fs/cgroup";
 /** A program that serves the Docker Engine API. */
 export type EngineKind = "podman" | "dockerd";
 
-/** The engines that can be started here. dockerd is included only with DOCKERD=1. */
+/** The engines that can be started here. Only `*.full.test.ts` files use dockerd. */
 export function engineKinds(): EngineKind[] {
   const needed = ["/usr/bin/podman", "/usr/sbin/runc", "/usr/sbin/iptables", "/bin/busybox"];
   if (!needed.every((path) => existsSync(path)) || !canCreateNetworks()) return [];
-  return process.env["DOCKERD"] ? ["podman", "dockerd"] : ["podman"];
+  return existsSync(`${DOCKER}/sbin/dockerd`) ? ["podman", "dockerd"] : ["podman"];
 }
 
 /**

@@ -16,8 +16,6 @@ const MANIFEST = "application/vnd.oci.image.manifest.v1+json";
 const INDEX = "application/vnd.oci.image.index.v1+json";
 const ARCHITECTURE = process.arch === "x64" ? "amd64" : process.arch;
 const ROLLOUT = { healthyMs: 0 };
-/** Runs with `npm run trust`. */
-const longer = it.runIf(process.env["TRUST"] !== undefined);
 
 describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
   let directory: string;
@@ -145,7 +143,7 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     await deploy(image);
   });
 
-  longer("accepts a signed index, also for one platform of it and as a base image", async () => {
+  it("accepts a signed index, also for one platform of it and as a base image", async () => {
     const digest = await publish("team/multi");
     const { length: size } = await manifests("team/multi:1");
     const entries = ["s390x", ARCHITECTURE].map((architecture) => ({
@@ -200,7 +198,7 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     expect(await cosign.verify("ours.pub", reference, true)).toHaveLength(1);
   });
 
-  longer("checks a loaded image, and deletes signatures with their image", async () => {
+  it("checks a loaded image, and deletes signatures with their image", async () => {
     const image = named("team/loaded:1");
     const digest = await publish("team/loaded");
     expect((await succeeds("image", "pull", image)).stderr).toContain("it has no signature");

@@ -4,4 +4,4 @@ set -eu
 packages="mmdebstrap squashfs-tools dosfstools mtools fdisk zstd systemd qemu-system-x86 ovmf xorriso
   openssh-client busybox-static iproute2 nftables crun curl"
 dpkg -s $packages >/dev/null 2>&1 || sh ../../scripts/apt-install.sh $packages
-OS_IMAGE=1 exec vitest run test/os-image --bail=1 --reporter=verbose "$@"
+exec vitest run test/os-image/os-image.vm.test.ts --bail=1 --reporter=verbose "$@"

@@ -4,11 +4,12 @@ import type { Client, PoolInfo } from "@flotilla/client";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
 
-/** `npm run pools` sets this. */
-export const isLongRun = process.env["POOLS"] === "1";
-
 /** Flags for daemons that share a network namespace, or need no containers. */
 export const PLAIN = ["network=false", "ingress=false"];
+
+/** A manager with these flags has no room for `UNIT`, so the unit waits for a machine of a pool. */
+export const FLAGS = [...PLAIN.map((option) => `--${option}`), "--capacity=cpu=0.5"];
+export const UNIT = "[Service]\nExecStart=/bin/sleep 100000\n[X-Flotilla]\nCPU=1\n";
 
 /** The options of `pool create` for local machines with long leases and no outside resolver. */
 export function localPool(directory: string, ...daemonOptions: string[]): string[] {

@@ -20,7 +20,7 @@ Conflicts=%p@*
 `;
 
 // `npm run ingress` runs it: the renewal alone takes 40 s.
-it.runIf(process.env["INGRESS"] && canRunNetworkCluster && canRunIngress)(
+it.runIf(canRunNetworkCluster && canRunIngress)(
   "serves containers on three machines, renews the certificate, and survives the leader's power loss",
   async () => {
     const cluster = untilFinished(await startNetworkCluster({ flags: ["--machine-ttl=10"] }));

@@ -13,7 +13,7 @@ const LOCALHOST = "wget -qO- 127.0.0.1";
 const NETWORK = "readlink /proc/self/ns/net";
 const on = (machine: string): string => `[X-Flotilla]\nMachine=${machine}\n`;
 
-describe.skipIf(!canRunNetworkCluster || !process.env["PODS"])("operating pods", () => {
+describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
   let cluster: NetworkCluster;
 
   beforeAll(async () => {

@@ -1,4 +1,4 @@
-// `npm run soak:application -w @flotilla/harness`
+// One round of disruptions by default. `npm run soak:application -w @flotilla/harness` runs for 30 minutes.
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,7 +14,7 @@ import { cgroupsOf, findLeaks, type Inventory, summarize, takeInventory } from "
 import { Shop } from "./shop.js";
 
 const SEED = chooseSeed();
-const MINUTES = Number(process.env["MINUTES"] ?? 30);
+const MINUTES = Number(process.env["MINUTES"] ?? 0);
 if (!Number.isInteger(SEED)) throw new Error("SEED must be an integer");
 // The writers stop by themselves after about 160 minutes.
 if (!(MINUTES >= 0 && MINUTES <= 120)) throw new Error("MINUTES must be a number from 0 to 120");

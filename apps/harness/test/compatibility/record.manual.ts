@@ -1,5 +1,5 @@
 // Writes the fixtures. Run it once per release, on a checkout of it after `npm install && npm run build`:
-//   RECORD_RELEASE=PATH npx vitest run test/compatibility/record.test.ts
+//   RECORD_RELEASE=PATH npx vitest run test/compatibility/record.manual.ts
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";

@@ -1,14 +1,15 @@
-import { expect, it } from "vitest";
-import { chooseSeed, seededRandom } from "../src/process/random.js";
-import { killSoak } from "../src/soak/kill-soak.js";
-import { temporaryDirectory } from "./support.js";
+import { expect } from "vitest";
+import { chooseSeed, seededRandom } from "../../src/process/random.js";
+import { killSoak } from "../../src/soak/kill-soak.js";
+import { temporaryDirectory } from "../support.js";
 
-it("loses no acknowledged write and applies none twice while members are killed", async () => {
+/** Kills random members under load, then checks every acknowledged write. */
+export async function expectNoLoss(kills: number): Promise<void> {
   const seed = chooseSeed();
   console.log(`SEED=${seed}`);
   const result = await killSoak({
     directory: temporaryDirectory(),
-    kills: process.env["FULL"] ? 12 : 4,
+    kills,
     random: seededRandom(seed),
   });
   expect(result.lost).toEqual([]);
@@ -16,4 +17,4 @@ it("loses no acknowledged write and applies none twice while members are killed"
   expect(result.acknowledged).toBeGreaterThan(100);
   expect(result.hashes).toHaveLength(3);
   expect(new Set(result.hashes.map(({ hash }) => hash)).size).toBe(1);
-});
+}

@@ -6,11 +6,11 @@ import { childOf } from "../../src/cluster/boot.js";
 import { Machine } from "../membership/machines.js";
 import { canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { untilFinished } from "../support.js";
-import { isLongRun, localPool, PLAIN, readyMachines, serversIn } from "./support.js";
+import { localPool, PLAIN, readyMachines, serversIn } from "./support.js";
 
 const FLAGS = [...PLAIN, "machine-ttl=15", "dns-forward=127.0.0.1:5300"].map((each) => `--${each}`);
 
-it.runIf(isLongRun && canRunNetworkCluster)(
+it.runIf(canRunNetworkCluster)(
   "a pool creates no duplicate server and leaks none when its leader is killed",
   async () => {
     // All three managers run on one host, as a local pool requires.

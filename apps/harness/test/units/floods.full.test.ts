@@ -92,7 +92,7 @@ function follow(member: Member, name: string, signal: AbortSignal): void {
   }).on("error", () => {});
 }
 
-describe.runIf(process.env["FLOODS"])("/health answers within 1 s", () => {
+describe("/health answers within 1 s", () => {
   it.for(Object.entries(FLOODS))("%s", { timeout: 180_000 }, async ([title, flood], { skip }) => {
     const { unit, count = 1, isFollowed } = flood;
     if (typeof unit !== "string" && !containers) skip();

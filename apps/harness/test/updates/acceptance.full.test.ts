@@ -10,7 +10,7 @@ import { freePorts, waitFor } from "../../src/index.js";
 import { GLOBAL_UNIT, type Machine } from "../membership/machines.js";
 import { committed, PATIENT, settled, UpdateSite } from "./support.js";
 
-describe.runIf(process.env["UPDATES"])("five machines", { timeout: 900_000 }, () => {
+describe("five machines", { timeout: 900_000 }, () => {
   const site = new UpdateSite();
   let machines: Machine[];
   let n1: Machine;

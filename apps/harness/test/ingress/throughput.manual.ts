@@ -10,7 +10,7 @@ import { served } from "./requests.js";
 const ROUNDS = 3;
 
 // `npm run bench:ingress` runs it.
-it.runIf(process.env["BENCH_INGRESS"] && canRunIngress)(
+it.runIf(canRunIngress)(
   "prints the requests per second of ingress and of a Caddy with a fixed backend",
   async () => {
     const directory = temporaryDirectory();

@@ -3,7 +3,7 @@ import { engineSoak } from "../src/engine-soak/engine-soak.js";
 import { PATIENCE } from "../src/index.js";
 import { temporaryDirectory } from "./support.js";
 
-it.runIf(process.env["FULL"])(
+it(
   "loses no unit and runs none twice when its engine dies around a plan, and the store is away",
   async () => {
     const directory = temporaryDirectory();

@@ -5,7 +5,7 @@ import { waitFor } from "../../src/index.js";
 import type { Machine } from "../membership/machines.js";
 import { committed, settled, UpdateSite } from "./support.js";
 
-describe.runIf(process.env["UPDATES"])("an operator's commands", { timeout: 900_000 }, () => {
+describe("an operator's commands", { timeout: 900_000 }, () => {
   const site = new UpdateSite();
   let machines: Machine[];
   const start = (version, ...flags) =>

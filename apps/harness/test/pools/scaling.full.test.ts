@@ -8,7 +8,7 @@ import { writeFiles } from "../images/support.js";
 import { canRunIngress } from "../ingress/pebble.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { untilFinished } from "../support.js";
-import { isLongRun, localPool, readyMachines, serversIn } from "./support.js";
+import { localPool, readyMachines, serversIn } from "./support.js";
 
 const LOAD = join(import.meta.dirname, "../autoscaling/load.mjs");
 const WORK = "i=0; while [ $i -lt 5000 ]; do i=$((i+1)); done; printf '\\r\\n'; hostname";
@@ -30,7 +30,7 @@ const WEB = {
   },
 };
 
-it.runIf(isLongRun && canRunNetworkCluster && canRunIngress)(
+it.runIf(canRunNetworkCluster && canRunIngress)(
   "instances and machines follow a rising and falling load without a failed request",
   async () => {
     const flags = ["--capacity=cpu=0.15"];

@@ -9,7 +9,7 @@ import { GLOBAL_UNIT } from "../membership/machines.js";
 import { LONG_LEASES } from "../support.js";
 import { PATIENT, settled, UpdateSite } from "./support.js";
 
-it.runIf(process.env["UPDATES"] && hasRelease)(
+it.runIf(hasRelease)(
   "updates a cluster of the first release as its machines get slots, one at a time",
   { timeout: 900_000 },
   async () => {

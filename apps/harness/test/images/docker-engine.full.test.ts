@@ -7,9 +7,8 @@ import { Site } from "../membership/machines.js";
 import { run } from "../run.js";
 import { busyboxContext, writeFiles } from "./support.js";
 
-const isWanted = Boolean(process.env["FULL"] || process.env["DOCKERD"]);
-const kinds = isWanted && (await checkContainerSupport()).available ? engineKinds() : [];
-if (kinds.length === 0) it.skip("needs FULL=1, root, podman, runc and busybox-static", () => {});
+const kinds = (await checkContainerSupport()).available ? engineKinds() : [];
+if (kinds.length === 0) it.skip("needs root, podman, runc and busybox-static", () => {});
 
 const IMAGE = "Image=localhost/busybox:1";
 const WEB = `[Container]

@@ -31,7 +31,7 @@ Ingress=web.localhost 80
 const MOVER =
   "[Service]\nExecStart=/bin/sleep 100000\nExecStop=-/usr/bin/touch /opt/flotilla-test/drained\n";
 
-describe.runIf(process.env["OS_IMAGE"])("the OS image", { timeout: HOUR }, () => {
+describe("the OS image", { timeout: HOUR }, () => {
   let site: Site;
   let lan: Lan;
   let sshKey: string;

@@ -9,7 +9,7 @@ import { committed, PATIENT, settled, UpdateSite } from "./support.js";
 
 const MACHINES = 3;
 
-it.runIf(process.env["BENCH_UPDATES"])("seconds per machine", { timeout: 900_000 }, async () => {
+it("seconds per machine", { timeout: 900_000 }, async () => {
   const site = new UpdateSite();
   onTestFinished(() => site[Symbol.asyncDispose](), 120_000);
   const archive = await buildArchive(site.root);

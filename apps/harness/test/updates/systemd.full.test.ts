@@ -14,7 +14,7 @@ ExecStop=/usr/bin/touch /run/stopped
 MachineMetadata=init=systemd
 `;
 
-it.runIf(process.env["UPDATES"] && !NO_SYSTEMD)(
+it.runIf(!NO_SYSTEMD)(
   "updates and rolls back under systemd without restarting the service or a unit",
   { timeout: 900_000 },
   async () => {

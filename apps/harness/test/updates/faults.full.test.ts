@@ -7,7 +7,7 @@ import { waitFor } from "../../src/index.js";
 import type { Machine } from "../membership/machines.js";
 import { committed, launch, PATIENT, settled, UpdateSite } from "./support.js";
 
-describe.runIf(process.env["UPDATES"])("faults during an update", { timeout: 900_000 }, () => {
+describe("faults during an update", { timeout: 900_000 }, () => {
   const site = new UpdateSite();
   let machines: Machine[];
   const links = ({ data }: Machine) => readdirSync(join(data, "update"));

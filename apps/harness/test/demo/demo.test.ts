@@ -2,23 +2,12 @@ import { execFileSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { checkContainerSupport } from "@flotilla/container";
 import { expect, it } from "vitest";
-import { REPOSITORY } from "../src/cluster/executables.js";
-import { canRunNetworkCluster } from "./network/cluster.js";
-import { run } from "./run.js";
-import { temporaryDirectory } from "./support.js";
-
-const { available } = await checkContainerSupport();
-
-/** The main job as a person starts it, on an already built checkout. */
-async function npmStart(...args: string[]): Promise<string> {
-  const command = ["--prefix", REPOSITORY, "start", "--", "--once", "--fresh", ...args];
-  const { code, stdout, stderr } = await run("npm", command, { timeoutMs: 170_000 });
-  expect(code, stdout + stderr).toBe(0);
-  expect(stdout).toMatch(/^Dashboard: http:\/\/\S+$/m);
-  return stdout;
-}
+import { REPOSITORY } from "../../src/cluster/executables.js";
+import { canRunNetworkCluster } from "../network/cluster.js";
+import { run } from "../run.js";
+import { temporaryDirectory } from "../support.js";
+import { npmStart } from "./npm-start.js";
 
 it.runIf(canRunNetworkCluster)(
   "npm start deploys a Compose application, which survives a machine",
@@ -29,20 +18,6 @@ it.runIf(canRunNetworkCluster)(
     expect(stdout).toMatch(
       /web-\d moved from n\d to n\d and is healthy again: [\d.]+ s.*visit \d/s,
     );
-  },
-);
-
-it.runIf(available && process.env["FULL"])(
-  "with --loopback, a container survives its builder",
-  async () => {
-    const stdout = await npmStart("--loopback");
-    const before = stdout.slice(0, stdout.indexOf("Killing"));
-    const answers = [
-      ...before.matchAll(/hello@(\d)\.service {2}(n\d) .* Hello from container hello-\1/g),
-    ];
-    expect(answers.map(([, , machine]) => machine).sort()).toEqual(["n1", "n2", "n3"]);
-    expect(stdout).toMatch(/hello@\d\.service moved from n1 to n[23] and answers again: [\d.]+ s/);
-    expect(stdout).toContain("stopping the members");
   },
 );
 

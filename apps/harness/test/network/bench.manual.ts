@@ -23,7 +23,7 @@ async function sh(machine: NetworkMachine, script: string): Promise<string> {
   return result.stdout;
 }
 
-describe.skipIf(!process.env["BENCH"])("benchmarks", { timeout: 900_000 }, () => {
+describe("benchmarks", { timeout: 900_000 }, () => {
   let cluster: NetworkCluster;
   const launch = (name: string, content: string) =>
     cluster.api.put(`${name}.service`, { content, desired: "launched" });

@@ -8,7 +8,7 @@ import { waitFor } from "../../src/index.js";
 import { GLOBAL_UNIT, type Machine } from "../membership/machines.js";
 import { committed, PATIENT, settled, UpdateSite } from "./support.js";
 
-describe.runIf(process.env["UPDATES"])("one machine", { timeout: 900_000 }, () => {
+describe("one machine", { timeout: 900_000 }, () => {
   const site = new UpdateSite();
   let n1: Machine;
   beforeAll(async () => {

@@ -78,7 +78,7 @@ function peakMemory(pid: number): { daemon: number; service: number } {
 }
 
 // npm run large-pull -w @flotilla/harness. It needs 8 GiB in the temporary directory.
-it.runIf(canRunImages && process.env["LARGE_PULL"])(
+it.runIf(canRunImages)(
   "loses no lease while a 2 GiB image is pulled and copied to a second machine",
   async () => {
     const host = await serveImage(process.arch === "x64" ? "amd64" : process.arch);
