@@ -1,14 +1,28 @@
 #!/bin/sh
-# Unpacks Debian's dockerd and containerd into .cache/docker.io, for tests that start their own engine.
-# Installing the packages would enable their services and replace the machine's docker command.
+# Makes a Debian forky tree with Docker, BuildKit and Compose in .cache/docker-root, for tests that start their own
+# engine. Installing the packages would enable their services and replace the machine's docker command.
+# It needs root. If DOCKER_ROOT names an existing tree, the tests use that one.
 set -eu
-target="$(cd "$(dirname "$0")/.." && pwd)/.cache/docker.io"
-[ ! -e "$target/usr/sbin/dockerd" ] || exit 0
-apt-cache show docker.io >/dev/null 2>&1 || timeout 120 apt-get update -qq
+scripts=$(cd "$(dirname "$0")" && pwd)
+target=${DOCKER_ROOT:-$(dirname "$scripts")/.cache/docker-root}
+[ ! -x "$target/usr/sbin/dockerd" ] || exit 0
+if [ -e "$target" ]; then
+  echo "$target exists but has no usr/sbin/dockerd; remove it, or correct DOCKER_ROOT" >&2
+  exit 1
+fi
+keyring=/usr/share/keyrings/debian-archive-keyring.gpg
+if ! command -v mmdebstrap >/dev/null 2>&1 || [ ! -e "$keyring" ]; then
+  sh "$scripts/apt-install.sh" mmdebstrap debian-archive-keyring
+fi
 mkdir -p "$(dirname "$target")"
 work=$(mktemp -d "$target.XXXXXX")
-trap 'rm -rf "$work"' EXIT
-cd "$work"
-timeout 300 apt-get download -qq docker.io containerd 2>/dev/null
-for package in *.deb; do dpkg-deb --extract "$package" root; done
-mv root "$target"
+trap 'rm -rf --one-file-system "$work"' EXIT
+chmod 755 "$work"
+# The mount namespace keeps mmdebstrap's /proc, /sys and /dev away from the cleanup. A caching mirror may serve
+# a Release file whose dates do not fit this machine's clock; its signature is still checked.
+timeout 900 unshare --mount mmdebstrap --quiet --variant=minbase --keyring="$keyring" \
+  --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
+  --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='Acquire::Check-Date "false"' \
+  --include=docker.io,docker-cli,docker-buildx,docker-compose,iptables,iproute2,procps,ca-certificates \
+  forky "$work/root" "deb http://deb.debian.org/debian forky main" >/dev/null
+mv "$work/root" "$target"

@@ -20,8 +20,11 @@ import { fileURLToPath } from "node:url";
 import { canCreateNetworks, type TestHost } from "./namespaces.js";
 import { waitFor } from "./wait-for.js";
 
-/** Where scripts/unpack-docker.sh puts Debian's packages. */
-const DOCKER = fileURLToPath(new URL("../../../.cache/docker.io/usr", import.meta.url));
+/** The Debian tree with Docker that scripts/unpack-docker.sh makes. */
+export const DOCKER_ROOT: string =
+  process.env["DOCKER_ROOT"] ||
+  fileURLToPath(new URL("../../../.cache/docker-root", import.meta.url));
+const DOCKER = `${DOCKER_ROOT}/usr`;
 const CGROUPS = "/sys/fs/cgroup";
 
 /** A program that serves the Docker Engine API. */
@@ -54,7 +57,10 @@ export class TestEngine implements AsyncDisposable {
     const others = "/run/dbus /run/systemd /var/lib /opt";
     const hide = `for d in ${hidden} ${others}; do mkdir -p $d && mount -t tmpfs tmpfs $d || exit; done`;
     const [command = "", ...args] = host.enter;
-    const shell = ["sh", "-c", `${hide}; mount --make-rshared /; echo; exec cat`];
+    // Docker's programs need the libraries of their own tree. All other paths stay the caller's.
+    const replace = 'for d in /etc/alternatives /usr; do mount --bind "$0$d" $d || exit; done';
+    const steps = [hide, ...(kind === "dockerd" ? [replace] : []), "mount --make-rshared /"];
+    const shell = ["sh", "-c", `${steps.join("; ")}; echo; exec cat`, DOCKER_ROOT];
     this.#holder = spawn(command, [...args, "unshare", "--mount", ...shell], {
       stdio: ["pipe", "pipe", "inherit"],
     });
@@ -75,6 +81,22 @@ export class TestEngine implements AsyncDisposable {
   /** The ID of the process that serves the API. */
   get pid(): number {
     return this.#process?.pid ?? Number.NaN;
+  }
+
+  /** Prefix this to a command to run it in the engine's namespaces. */
+  get enter(): readonly string[] {
+    return ["nsenter", "--target", String(this.#holder.pid), "--net", "--uts", "--mount"];
+  }
+
+  /** The environment of the engine and its clients. */
+  get environment(): Readonly<Record<string, string>> {
+    return {
+      PATH: "/usr/sbin:/usr/bin:/sbin:/bin",
+      HOME: this.#directory,
+      CONTAINERS_CONF: join(this.#directory, "containers.conf"),
+      // Some kernels lack this table, which only guards against other hosts on the network.
+      DOCKER_INSECURE_NO_IPTABLES_RAW: "1",
+    };
   }
 
   /** Calls the API and returns the parsed response. Rejects if it is an error. */
@@ -115,13 +137,8 @@ export class TestEngine implements AsyncDisposable {
     const logFile = join(this.#directory, "log");
     const log = openSync(logFile, "a");
     const command = this.#kind === "podman" ? this.#podman() : this.#dockerd();
-    const enter = ["--target", String(this.#holder.pid), "--net", "--uts", "--mount"];
-    const env = {
-      PATH: `/usr/sbin:/usr/bin:/sbin:/bin:${DOCKER}/sbin:${DOCKER}/bin`,
-      HOME: this.#directory,
-      CONTAINERS_CONF: join(this.#directory, "containers.conf"),
-    };
-    const started = spawn("nsenter", [...enter, ...command], { env, stdio: ["ignore", log, log] });
+    const [program = "", ...args] = [...this.enter, ...command];
+    const started = spawn(program, args, { env: this.environment, stdio: ["ignore", log, log] });
     closeSync(log);
     this.#process = started;
     await waitFor(this.#kind, () => started.exitCode !== null || this.call("GET", "/version"));
@@ -167,7 +184,7 @@ export class TestEngine implements AsyncDisposable {
 
   #dockerd(): string[] {
     const at = (name: string): string => join(this.#directory, name);
-    writeFileSync(at("daemon.json"), JSON.stringify({ "deprecated-key-path": at("key.json") }));
+    writeFileSync(at("daemon.json"), "{}");
     // Without --containerd, dockerd starts its own: the hidden /run/containerd has no socket.
     return [
       ...["dockerd", "--data-root", at("root"), "--exec-root", at("run"), "--pidfile", at("pid")],

@@ -1,3 +1,4 @@
+export { type DockerOptions, type DockerResult, dockerUnavailable, TestDocker } from "./docker.js";
 export { type EngineKind, engineKinds, TestEngine } from "./engines.js";
 export { canCreateNetworks, type TestHost, TestNetwork } from "./namespaces.js";
 export { freePorts, isFree } from "./ports.js";
