@@ -9,3 +9,4 @@ export { MANIFEST_MEDIA_TYPES, MAX_MANIFEST_BYTES, MediaType } from "./oci/media
 export { formatPlatform, hostPlatform, parsePlatform, platformMatches } from "./oci/platform.js";
 export type * from "./oci/types.js";
 export { openImageStore } from "./store/open.js";
+export { currentDigest } from "./transfer/current-digest.js";

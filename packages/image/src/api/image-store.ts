@@ -63,7 +63,7 @@ export interface ImageStore extends AsyncDisposable {
   /** Returns all pins by name. */
   pins(): ReadonlyMap<string, readonly Digest[]>;
 
-  /** Fetches only the manifest and configuration for a tag or digest, and stores nothing. */
+  /** Fetches only the manifest and configuration for a tag or digest. It stores no image. */
   resolve(source: ImageSource, reference: string, options?: ResolveOptions): Promise<ResolvedImage>;
   /**
    * Fetches the missing parts of an image by tag or digest. Concurrent pulls share their work, and

@@ -38,6 +38,11 @@ export interface LeaseOptions {
 export interface ResolveOptions extends AbortOptions {
   /** Default: the store's platform. `any` prefers that platform but accepts another. */
   readonly platform?: Platform | "any" | undefined;
+  /**
+   * Keeps the index, manifest and configuration until the next prune, so that a later `resolve` or
+   * `pull` does not fetch them again. Default: false.
+   */
+  readonly cache?: boolean | undefined;
 }
 
 /** Options of `pull`. */

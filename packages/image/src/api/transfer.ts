@@ -29,6 +29,11 @@ export interface BlobStream {
 export interface ImageSource {
   /** Fetches a manifest or index by tag or digest. Rejects with `not-found` if there is none. */
   getManifest(reference: string, options: AbortOptions): Promise<RawManifest>;
+  /**
+   * Returns the digest that a tag names, without fetching the document. If it returns undefined or
+   * rejects, the store calls `getManifest`, unless the error is `unavailable` or `rate-limited`.
+   */
+  getDigest?(tag: string, options: AbortOptions): Promise<Digest | undefined>;
   /** Opens a layer or configuration blob. Aborting the signal must release the stream. */
   openBlob(blob: Descriptor, options: AbortOptions & { offset: number }): Promise<BlobStream>;
 }

@@ -8,7 +8,12 @@ import { discard, refusal } from "./response.js";
 import { Backoff, type RetryOptions } from "./retry.js";
 import { createSource, withMirrors } from "./source.js";
 import { createTarget } from "./target.js";
-import { createTransport, type HttpTransport, type TransportOptions } from "./transport.js";
+import {
+  createTransport,
+  type HttpTransport,
+  type TlsSettings,
+  type TransportOptions,
+} from "./transport.js";
 
 const ENDPOINTS_MAX = 256;
 const MOUNT_CANDIDATES_MAX = 3;
@@ -17,6 +22,10 @@ const MOUNT_CANDIDATES_MAX = 3;
 export interface RegistryClientOptions extends TransportOptions {
   /** Default: anonymous access. A mirror's credentials are looked up under the mirror's own host. */
   readonly credentials?: CredentialProvider | undefined;
+  /** Tried in order if `credentials` has none for a registry, or the registry refuses them. */
+  readonly fallbackCredentials?: readonly CredentialProvider[] | undefined;
+  /** Returns the certificates of a registry or mirror for each request. See `dockerCertificates`. */
+  readonly tls?: ((registry: string) => Promise<TlsSettings> | TlsSettings) | undefined;
   /**
    * Mirrors by registry, tried in order before the registry itself, for pulls only. A mirror is
    * `HOST[:PORT]` or a URL: `{ "docker.io": ["https://mirror.example.com"] }`.
@@ -52,6 +61,8 @@ export interface RegistryClient extends AsyncDisposable {
   repository(name: string | ImageReference, options?: RepositoryOptions): Repository;
   /** Checks credentials with a registry and stores nothing. Rejects with `unauthorized` if refused. */
   login(registry: string, credentials: RegistryCredentials, options?: AbortOptions): Promise<void>;
+  /** Checks that a registry answers, with a trusted certificate. It sends no credentials. */
+  ping(registry: string, options?: AbortOptions): Promise<void>;
   /** Closes all connections. */
   close(): Promise<void>;
 }
@@ -92,9 +103,10 @@ function toReference(name: string | ImageReference): ImageReference {
  * ```
  */
 export function createRegistryClient(options: RegistryClientOptions = {}): RegistryClient {
-  const { credentials, insecure, retry, now = Date.now } = options;
+  const { insecure, retry, tls, now = Date.now } = options;
+  const credentials = [options.credentials ?? [], options.fallbackCredentials ?? []].flat();
   const transport = options.transport ?? createTransport(options);
-  const shared: EndpointOptions = { transport, credentials, insecure, now };
+  const shared: EndpointOptions = { transport, credentials, tls, insecure, now };
   const endpoints = new Map<string, Endpoint>();
   const mirrors = new Map(
     Object.entries(options.mirrors ?? {}).map(([registry, addresses]) => [
@@ -107,6 +119,15 @@ export function createRegistryClient(options: RegistryClientOptions = {}): Regis
     if (endpoints.size >= ENDPOINTS_MAX) endpoints.clear();
     if (!endpoints.has(registry)) endpoints.set(registry, new Endpoint(registry, shared));
     return endpoints.get(registry)!;
+  }
+
+  async function checkApi(endpoint: Endpoint, operation: string, { signal }: AbortOptions = {}) {
+    await new Backoff(operation, retry, signal).run(async () => {
+      const request = { method: "GET", path: "", scopes: [], operation, signal };
+      const response = await endpoint.send(request);
+      if (response.status !== 200) throw await refusal(response, operation);
+      await discard(response);
+    });
   }
 
   const close = async () => {
@@ -131,14 +152,15 @@ export function createRegistryClient(options: RegistryClientOptions = {}): Regis
       };
     },
 
-    async login(server, given, { signal } = {}) {
-      const endpoint = new Endpoint(parseServer(server), { ...shared, credentials: () => given });
-      const operation = `log in to ${endpoint.registry}`;
-      await new Backoff(operation, retry, signal).run(async () => {
-        const request = { method: "GET", path: "", scopes: [], operation, signal };
-        const response = await endpoint.send(request);
-        if (response.status !== 200) throw await refusal(response, operation);
-        await discard(response);
+    async login(server, given, abort) {
+      const endpoint = new Endpoint(parseServer(server), { ...shared, credentials: [() => given] });
+      await checkApi(endpoint, `log in to ${endpoint.registry}`, abort);
+    },
+
+    async ping(server, abort) {
+      const endpoint = new Endpoint(parseServer(server), { ...shared, credentials: [] });
+      await checkApi(endpoint, `reach ${endpoint.registry}`, abort).catch((error: unknown) => {
+        if (!ImageError.is(error) || error.code !== "unauthorized") throw error;
       });
     },
 

@@ -1,21 +1,23 @@
 import { abortable } from "../concurrency/signals.js";
 import { ImageError } from "../errors.js";
 import { type Challenge, parseChallenge } from "./challenge.js";
-import type { CredentialProvider } from "./credentials.js";
+import type { CredentialProvider, RegistryCredentials } from "./credentials.js";
 import { isListed, isLoopback } from "./hosts.js";
 import { type FinalResponse, type RepeatableRequest, sendFollowing } from "./redirects.js";
 import { DOCKER_HUB } from "./reference.js";
 import { describeResponse, discard } from "./response.js";
 import { isCertificateError, throwIfTransient } from "./retry.js";
 import { basicAuthorization, fetchToken } from "./token.js";
-import type { HttpTransport } from "./transport.js";
+import type { HttpTransport, TlsSettings } from "./transport.js";
 
 const AUTHORIZATIONS_MAX = 256;
 
 /** Dependencies of an {@link Endpoint}. */
 export interface EndpointOptions {
   readonly transport: HttpTransport;
-  readonly credentials: CredentialProvider | undefined;
+  /** In the order to try them. */
+  readonly credentials: readonly CredentialProvider[];
+  readonly tls: ((registry: string) => Promise<TlsSettings> | TlsSettings) | undefined;
   readonly insecure: readonly string[] | undefined;
   readonly now: () => number;
 }
@@ -30,10 +32,16 @@ export interface ApiRequest extends Omit<RepeatableRequest, "url"> {
   readonly operation: string;
 }
 
+interface Login {
+  readonly provider: number;
+  readonly credentials: RegistryCredentials;
+}
+
 interface Authorization {
   readonly value: string | undefined;
   readonly expiresAt: number;
-  readonly anonymous: boolean;
+  /** The index of the provider that gave the credentials. Undefined for anonymous access. */
+  readonly provider: number | undefined;
   /** The token service's reason, if it refused. */
   readonly refused?: string;
 }
@@ -48,6 +56,7 @@ export class Endpoint {
   /** The normalised host, under which credentials are looked up. */
   readonly registry: string;
   readonly #options: EndpointOptions;
+  readonly #transport: HttpTransport;
   readonly #address: URL;
   readonly #authorizations = new Map<string, Promise<Authorization>>();
   #base: URL | undefined;
@@ -57,6 +66,12 @@ export class Endpoint {
   constructor(registry: string, options: EndpointOptions, base?: URL) {
     this.registry = registry;
     this.#options = options;
+    // The registry's certificates also apply to its token service and its redirects, as in Docker.
+    this.#transport = {
+      request: async (request) =>
+        options.transport.request({ ...request, tls: await options.tls?.(registry) }),
+      close: () => options.transport.close(),
+    };
     const host = registry === DOCKER_HUB ? "registry-1.docker.io" : registry;
     this.#address = base ?? new URL(`https://${host}/v2/`);
     if (base !== undefined || !this.#allowsPlainHttp(this.#address)) this.#base = this.#address;
@@ -71,7 +86,7 @@ export class Endpoint {
   /** Prefers TLS on hosts that may also use plain HTTP. */
   async #probe(signal: AbortSignal | undefined): Promise<URL> {
     const probe = async (url: URL) => {
-      const response = await this.#options.transport.request({
+      const response = await this.#transport.request({
         url,
         method: "GET",
         headers: {},
@@ -82,16 +97,28 @@ export class Endpoint {
       return url;
     };
     return probe(this.#address).catch((error: unknown) => {
-      if (isCertificateError(error) || signal?.aborted) throw error;
+      if (isCertificateError(error) || ImageError.is(error) || signal?.aborted) throw error;
       return probe(new URL(`http://${this.registry}/v2/`));
     });
   }
 
-  async #authenticate(challenge: Challenge, scopes: readonly string[]): Promise<Authorization> {
-    const { transport, now } = this.#options;
-    const credentials = await this.#options.credentials?.(this.registry);
-    const anonymous = credentials === undefined;
-    const lasting = { anonymous, expiresAt: Number.POSITIVE_INFINITY };
+  /** Returns the credentials of the first provider, from index `first` on, that has any. */
+  async #findLogin(first: number): Promise<Login | undefined> {
+    for (const [provider, lookUp] of this.#options.credentials.entries()) {
+      const credentials = provider < first ? undefined : await lookUp(this.registry);
+      if (credentials !== undefined) return { provider, credentials };
+    }
+    return undefined;
+  }
+
+  async #authenticate(
+    challenge: Challenge,
+    scopes: readonly string[],
+    login: Login | undefined,
+  ): Promise<Authorization> {
+    const { now } = this.#options;
+    const { provider, credentials } = login ?? {};
+    const lasting = { provider, expiresAt: Number.POSITIVE_INFINITY };
     if (credentials && "registryToken" in credentials) {
       return { ...lasting, value: `Bearer ${credentials.registryToken}` };
     }
@@ -104,42 +131,52 @@ export class Endpoint {
     }
     const startedAt = now();
     const result = await fetchToken({
-      transport,
+      transport: this.#transport,
       registry: this.#base!,
       challenge,
       scopes,
       credentials,
       allowsPlainHttp: this.#allowsPlainHttp,
     });
-    if ("refused" in result) return { anonymous, value: undefined, expiresAt: 0, ...result };
+    if ("refused" in result) return { provider, value: undefined, expiresAt: 0, ...result };
     // Renew early, so that a token does not expire on its way to the registry.
     const expiresAt = startedAt + result.lifetimeMs * 0.9;
-    return { anonymous, value: `Bearer ${result.token}`, expiresAt };
+    return { provider, value: `Bearer ${result.token}`, expiresAt };
   }
 
-  /** Returns the cached authorization unless it has expired or is the one that was `rejected`. */
+  /**
+   * Returns the cached authorization unless it has expired or is the one that was `rejected`. A new
+   * one uses the first provider that has credentials. With `login`, it is always a new one.
+   */
   async #authorization(
     scopes: readonly string[],
     rejected?: Authorization,
+    login?: Login,
   ): Promise<Authorization | undefined> {
     const challenge = this.#challenge;
     if (challenge === undefined) return undefined;
     const key = scopes.join(" ");
-    const cached = this.#authorizations.get(key);
-    const current = await cached?.catch(() => undefined);
-    if (current && current !== rejected && current.expiresAt > this.#options.now()) return current;
-    // Concurrent requests share one renewal.
-    const renewed = this.#authorizations.get(key);
-    if (renewed !== undefined && renewed !== cached) return renewed;
+    if (login === undefined) {
+      const cached = this.#authorizations.get(key);
+      const current = await cached?.catch(() => undefined);
+      if (current && current !== rejected && current.expiresAt > this.#options.now())
+        return current;
+      // Concurrent requests share one renewal.
+      const renewed = this.#authorizations.get(key);
+      if (renewed !== undefined && renewed !== cached) return renewed;
+    }
     if (this.#authorizations.size >= AUTHORIZATIONS_MAX) this.#authorizations.clear();
     const asked = rejected ? (challenge.parameters.get("scope")?.match(/\S+/g) ?? []) : [];
-    const pending = this.#authenticate(challenge, [...new Set([...scopes, ...asked])]);
+    const pending = Promise.resolve(login ?? this.#findLogin(0)).then((found) =>
+      this.#authenticate(challenge, [...new Set([...scopes, ...asked])], found),
+    );
     this.#authorizations.set(key, pending);
     return pending;
   }
 
   /**
-   * Sends one request, answering an authentication challenge if there is one.
+   * Sends one request, answering an authentication challenge if there is one. If the registry
+   * refuses one provider's credentials, those of the next are tried.
    *
    * @throws ImageError `unauthorized`; network and transient errors are the caller's to retry.
    */
@@ -149,33 +186,47 @@ export class Endpoint {
     const { origin } = this.#base;
     const url = new URL(path, this.#base);
     let authorization = await unlessAborted(this.#authorization(scopes), signal);
-    for (let renewed = false; ; renewed = true) {
-      if (authorization?.refused) throw this.#denied(request, authorization, authorization.refused);
-      const value = authorization?.value;
-      const response = await sendFollowing(
-        this.#options.transport,
-        { ...request, url },
-        {
-          allowsPlainHttp: this.#allowsPlainHttp,
-          authorization: value === undefined ? undefined : { origin, value },
-        },
-      );
-      await throwIfTransient(response);
-      // A challenge from a redirect target is never answered (CVE-2020-15157).
-      if (response.url.origin !== origin || ![401, 403].includes(response.status)) return response;
-      const reason = await describeResponse(response);
-      this.#challenge = parseChallenge(response.headers["www-authenticate"]) ?? this.#challenge;
-      // ECR answers 403 to expired credentials, so both statuses lead to one renewal.
-      if (renewed || this.#challenge === undefined) {
-        throw this.#denied(request, authorization, reason);
+    let renewed = false;
+    for (;;) {
+      let reason = authorization?.refused;
+      if (reason === undefined) {
+        const value = authorization?.value;
+        const response = await sendFollowing(
+          this.#transport,
+          { ...request, url },
+          {
+            allowsPlainHttp: this.#allowsPlainHttp,
+            authorization: value === undefined ? undefined : { origin, value },
+          },
+        );
+        await throwIfTransient(response);
+        // A challenge from a redirect target is never answered (CVE-2020-15157).
+        const isRefusal = response.url.origin === origin && [401, 403].includes(response.status);
+        if (!isRefusal) return response;
+        reason = await describeResponse(response);
+        this.#challenge = parseChallenge(response.headers["www-authenticate"]) ?? this.#challenge;
       }
-      authorization = await unlessAborted(this.#authorization(scopes, authorization), signal);
+      let login: Login | undefined;
+      // ECR answers 403 to expired credentials, so both statuses lead to one renewal.
+      if (renewed || authorization?.refused !== undefined || this.#challenge === undefined) {
+        const denial = (text: string) => this.#denied(request, authorization, text);
+        if (authorization?.provider === undefined) throw denial(reason);
+        login = await unlessAborted(this.#findLogin(authorization.provider + 1), signal).catch(
+          (error) => {
+            throw ImageError.is(error) ? denial(`${reason}; ${error.message}`) : error;
+          },
+        );
+        if (login === undefined) throw denial(reason);
+      }
+      renewed = true;
+      const renewal = this.#authorization(scopes, authorization, login);
+      authorization = await unlessAborted(renewal, signal);
     }
   }
 
   #denied(request: ApiRequest, used: Authorization | undefined, reason: string): ImageError {
     const named = request.scopes.length > 0;
-    const anonymous = used === undefined || used.anonymous;
+    const anonymous = used?.provider === undefined;
     const cause = anonymous
       ? `${this.registry} requires a login${named ? ", or the repository does not exist" : ""}`
       : `${this.registry} refused the credentials${named ? " for this repository" : ""}`;

@@ -1,3 +1,4 @@
+export { dockerCertificates, parseCertificates, systemCertificates } from "./certificates.js";
 export {
   createRegistryClient,
   type RegistryClient,
@@ -23,5 +24,6 @@ export {
   type HttpTransport,
   type ProxyOptions,
   proxyFromEnvironment,
+  type TlsSettings,
   type TransportOptions,
 } from "./transport.js";

@@ -18,10 +18,11 @@ export interface Location {
   readonly retry: RetryOptions | undefined;
 }
 
-interface RegistrySource extends ImageSource {
+interface RegistrySource extends Required<ImageSource> {
   getReferrers(digest: string, options: AbortOptions): Promise<Uint8Array[]>;
 }
 
+const ACCEPT_MANIFESTS = { accept: MANIFEST_MEDIA_TYPES.join(", ") };
 const REFERRER_PAGES_MAX = 8;
 /** The specification asks for 404, but registries that predate it also send these. */
 const NO_REFERRERS_API = [400, 404, 405, 406];
@@ -40,11 +41,30 @@ export function createSource(location: Location): RegistrySource {
   const scopes = [`repository:${repository}:pull`];
   const query = endpoint.registry === registry ? "" : `?ns=${encodeURIComponent(registry)}`;
   return {
+    // Docker Hub's pull limit counts each GET of a manifest, but no HEAD.
+    async getDigest(tag, { signal }) {
+      const operation = `pull ${imageName(location, tag)}`;
+      const path = `${repository}/manifests/${tag}${query}`;
+      const headers = ACCEPT_MANIFESTS;
+      return new Backoff(operation, retry, signal).run(async () => {
+        const request = { method: "HEAD", path, headers, scopes, operation, signal };
+        const response = await endpoint.send(request);
+        await discard(response);
+        if (response.status === 404) {
+          throw new ImageError("not-found", `cannot ${operation}: no such repository or tag`);
+        }
+        // A tag's digest is always SHA-256 here, whichever request finds it.
+        const digest = response.headers["docker-content-digest"] ?? "";
+        const isUsable = response.status === 200 && digest.startsWith("sha256:");
+        return isUsable && isDigest(digest) ? digest : undefined;
+      });
+    },
+
     async getManifest(reference, { signal }): Promise<RawManifest> {
       const name = imageName(location, reference);
       const operation = `pull ${name}`;
       const path = `${repository}/manifests/${reference}${query}`;
-      const headers = { accept: MANIFEST_MEDIA_TYPES.join(", ") };
+      const headers = ACCEPT_MANIFESTS;
       return new Backoff(operation, retry, signal).run(async () => {
         const request = { method: "GET", path, headers, scopes, operation, signal };
         const response = await endpoint.send(request);
@@ -151,6 +171,7 @@ export function withMirrors(
   }
   return {
     getManifest: (reference, options) => first((source) => source.getManifest(reference, options)),
+    getDigest: (tag, options) => first((source) => source.getDigest(tag, options)),
     getReferrers: (digest, options) => first((source) => source.getReferrers(digest, options)),
     openBlob: (blob, options) => first((source) => source.openBlob(blob, options)),
   };

@@ -1,7 +1,19 @@
+import { createHash } from "node:crypto";
 import type { Readable } from "node:stream";
 import type { Dispatcher } from "undici";
 import { ImageError } from "../errors.js";
 import { bypassesProxy, isListed } from "./hosts.js";
+
+/** Each distinct proxy and TLS setting has its own connection pool. */
+const DISPATCHERS_MAX = 32;
+
+/** The certificates to use with one registry. */
+export interface TlsSettings {
+  /** PEM certificates to trust in addition to the transport's. */
+  readonly ca?: readonly string[] | undefined;
+  /** A PEM client certificate and its key. */
+  readonly client?: { readonly cert: string; readonly key: string } | undefined;
+}
 
 /** One HTTP request. The transport neither follows redirects nor retries. */
 export interface HttpRequest {
@@ -10,6 +22,7 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | Readable | undefined;
   readonly signal?: AbortSignal | undefined;
+  readonly tls?: TlsSettings | undefined;
 }
 
 /** One HTTP response. The caller must consume or destroy `body`. */
@@ -37,8 +50,8 @@ export interface ProxyOptions {
 /** Options of {@link createTransport}. */
 export interface TransportOptions {
   readonly proxy?: ProxyOptions | undefined;
-  /** PEM certificates to trust in addition to Node's own. */
-  readonly ca?: readonly string[] | undefined;
+  /** PEM certificates to trust in addition to Node's own. A function is called for each request. */
+  readonly ca?: readonly string[] | (() => Promise<readonly string[]>) | undefined;
   /** Hosts (`HOST`, `HOST:PORT` or CIDR) that may use plain HTTP or an unverified certificate. */
   readonly insecure?: readonly string[] | undefined;
   /** Maximum time without data before a request fails. Default: 60,000. */
@@ -81,16 +94,30 @@ function failingOnClose(pool: Dispatcher): Dispatcher {
   });
 }
 
+/** The settings that requests must have in common to share connections. */
+interface Route {
+  readonly proxy: string | undefined;
+  readonly verify: boolean;
+  /** The transport's certificates, which also apply to the proxy. */
+  readonly ca: readonly string[];
+  readonly tls: TlsSettings;
+}
+
+async function routeOf({ url, tls = {} }: HttpRequest, options: TransportOptions): Promise<Route> {
+  const proxy = proxyFor(url, options.proxy);
+  const verify = !isListed(url, options.insecure);
+  if (url.protocol === "http:" && proxy === undefined) return { proxy, verify, ca: [], tls: {} };
+  const ca = typeof options.ca === "function" ? await options.ca() : (options.ca ?? []);
+  return { proxy, verify, ca, tls };
+}
+
 async function createDispatcher(
-  options: TransportOptions,
-  proxy: string | undefined,
-  verify: boolean,
+  { proxy, verify, ca, tls }: Route,
+  idleTimeoutMs = 60_000,
 ): Promise<Dispatcher> {
   const { Agent, Pool, ProxyAgent } = await import("undici");
-  const idleTimeoutMs = options.idleTimeoutMs ?? 60_000;
-  const trust = options.ca?.length
-    ? { ca: [...(await import("node:tls")).rootCertificates, ...options.ca] }
-    : {};
+  const { trusting } = await import("./secure-context.js");
+  const trust = trusting({ ca: [...ca, ...(tls.ca ?? [])], client: tls.client });
   const connect = { ...trust, rejectUnauthorized: verify, timeout: idleTimeoutMs };
   const timeouts = { headersTimeout: idleTimeoutMs, bodyTimeout: idleTimeoutMs };
   return proxy === undefined
@@ -99,7 +126,7 @@ async function createDispatcher(
         ...timeouts,
         uri: proxy,
         requestTls: connect,
-        proxyTls: trust,
+        proxyTls: /^https:/i.test(proxy) ? trusting({ ca }) : {},
         proxyTunnel: false,
         clientFactory: (origin, settings) =>
           failingOnClose(new Pool(origin, { ...settings, ...timeouts })),
@@ -109,13 +136,25 @@ async function createDispatcher(
 /** Creates the default transport. It loads undici on the first request. */
 export function createTransport(options: TransportOptions = {}): HttpTransport {
   const dispatchers = new Map<string, Promise<Dispatcher>>();
+
+  /** Closes the least recently used dispatcher, after its requests, if there are too many. */
+  function dispatcherOf(route: Route): Promise<Dispatcher> {
+    const key = createHash("sha256").update(JSON.stringify(route)).digest("hex");
+    const dispatcher = dispatchers.get(key) ?? createDispatcher(route, options.idleTimeoutMs);
+    dispatchers.delete(key);
+    dispatchers.set(key, dispatcher);
+    for (const [oldKey, old] of [...dispatchers].slice(0, -DISPATCHERS_MAX)) {
+      dispatchers.delete(oldKey);
+      old.then((each) => each.close()).catch(() => {});
+    }
+    return dispatcher;
+  }
+
   return {
-    async request({ url, method, headers, body, signal }) {
-      const proxy = proxyFor(url, options.proxy);
-      const verify = !isListed(url, options.insecure);
-      const key = `${verify} ${proxy}`;
-      if (!dispatchers.has(key)) dispatchers.set(key, createDispatcher(options, proxy, verify));
-      const response = await (await dispatchers.get(key)!).request({
+    async request(request) {
+      const { url, method, headers, body, signal } = request;
+      const dispatcher = await dispatcherOf(await routeOf(request, options));
+      const response = await dispatcher.request({
         origin: url.origin,
         path: url.pathname + url.search,
         method,
@@ -139,7 +178,7 @@ export function createTransport(options: TransportOptions = {}): HttpTransport {
     async close() {
       const open = [...dispatchers.values()];
       dispatchers.clear();
-      await Promise.all(open.map(async (dispatcher) => (await dispatcher).destroy()));
+      await Promise.allSettled(open.map(async (dispatcher) => (await dispatcher).destroy()));
     },
   };
 }

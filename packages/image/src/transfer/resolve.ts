@@ -10,6 +10,7 @@ import type { Descriptor, Digest, Index, Platform } from "../oci/types.js";
 import { mismatch, verifyDocument } from "../store/content.js";
 import type { Operation } from "../store/context.js";
 import { toImageError } from "../system/failures.js";
+import { currentDigest } from "./current-digest.js";
 import { callRemote, readBlob } from "./read-blob.js";
 
 const MAX_INDEX_DEPTH = 4;
@@ -49,7 +50,10 @@ async function fetchManifest(
   const reference = typeof entry === "string" ? entry : entry.digest;
   if (/^sha\d+:/.test(reference)) splitDigest(reference);
   const byDigest = isDigest(reference);
-  const local = byDigest && (await op.content.readDocument(reference, MAX_MANIFEST_BYTES));
+  const expected = byDigest
+    ? reference
+    : await callRemote(currentDigest(source, reference, { signal }), signal);
+  const local = expected && (await op.content.readDocument(expected, MAX_MANIFEST_BYTES));
   const { bytes, mediaType }: RawManifest = local
     ? { bytes: local }
     : await callRemote(source.getManifest(reference, { signal }), signal);
@@ -86,7 +90,7 @@ export async function resolveImage(
   op: Operation,
   source: ImageSource,
   reference: string | Descriptor,
-  { platform = op.platform }: ResolveOptions,
+  { platform = op.platform, cache = false }: ResolveOptions,
 ): Promise<Resolution> {
   const wanted = platform === "any" ? op.platform : platform;
   const offered = new Set<string>();
@@ -123,6 +127,10 @@ export async function resolveImage(
   }
 
   const found = await visit(reference, new Map());
+  for (const [digest, bytes] of found && cache ? found.documents : []) {
+    // The documents can be fetched again, so a full disk must not fail the resolution.
+    await op.content.writeDocument(digest, bytes).catch(() => {});
+  }
   if (found) return found;
   const list = [...offered].slice(0, 20).join(", ") || "no platform";
   throw new ImageError(

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer, type RequestListener } from "node:http";
 import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, connect, type Server, type Socket } from "node:net";
@@ -9,7 +9,13 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { bypassesProxy } from "../../src/registry/hosts.js";
-import { createRegistryClient, type RegistryClientOptions } from "../../src/registry/index.js";
+import {
+  createRegistryClient,
+  dockerCertificates,
+  parseCertificates,
+  type RegistryClientOptions,
+  systemCertificates,
+} from "../../src/registry/index.js";
 import { Backoff } from "../../src/registry/retry.js";
 import { layer, manifest, noWait } from "./fixtures.js";
 
@@ -55,6 +61,72 @@ describe.skipIf(tls === undefined)("TLS", () => {
     await expect(open(host).getManifest("1", {})).rejects.toThrow("certificate is not trusted");
     expect(await open(host, { ca: [tls!.cert] }).getManifest("1", {})).toEqual(manifest);
     expect(await open(host, { insecure: ["127.0.0.0/8"] }).getManifest("1", {})).toEqual(manifest);
+  });
+
+  /** Returns a function that writes a file below a temporary directory, and that directory. */
+  function scratch() {
+    const root = mkdtempSync(join(tmpdir(), "registry-certs-"));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const write = (path: string, content: string) => {
+      mkdirSync(join(root, path, ".."), { recursive: true });
+      writeFileSync(join(root, path), content);
+    };
+    return { root, write };
+  }
+
+  test.each(["SSL_CERT_FILE", "NODE_EXTRA_CA_CERTS"])(
+    "trusts a CA as soon as it is added to %s",
+    async (variable) => {
+      const { root, write } = scratch();
+      const host = `127.0.0.1:${await listen(createTlsServer(tls!, serve))}`;
+      const web = open(host, { ca: () => systemCertificates({ [variable]: `${root}/bundle` }) });
+      await expect(web.getManifest("1", {})).rejects.toThrow("certificate is not trusted");
+      write("bundle", `# Private CA\n${tls!.cert}`);
+      expect(await web.getManifest("1", {})).toEqual(manifest);
+    },
+  );
+
+  test("certs.d applies to one registry and to its token service", async () => {
+    const { root, write } = scratch();
+    const tokens = createTlsServer(tls!, (_, response) => response.end('{"token":"t"}'));
+    const challenge = `Bearer realm="https://127.0.0.1:${await listen(tokens)}/token"`;
+    const guarded: RequestListener = (request, response) =>
+      request.headers.authorization === "Bearer t"
+        ? serve(request, response)
+        : response.writeHead(401, { "www-authenticate": challenge }).end();
+    const host = `127.0.0.1:${await listen(createTlsServer(tls!, guarded))}`;
+    const other = `127.0.0.1:${await listen(createTlsServer(tls!, serve))}`;
+    write(`${host}/ca.crt`, tls!.cert);
+    const client = createRegistryClient({ tls: (name) => dockerCertificates(name, root) });
+    onTestFinished(() => client.close());
+    await client.ping(host);
+    expect(await client.repository(`${host}/web`).getManifest("1", {})).toEqual(manifest);
+    await expect(client.ping(other)).rejects.toThrow("certificate is not trusted");
+  });
+
+  test("certs.d supplies a client certificate, and a bad file is named", async () => {
+    const { root, write } = scratch();
+    const server = createTlsServer({ ...tls!, ca: tls!.cert, requestCert: true }, serve);
+    const host = `127.0.0.1:${await listen(server)}`;
+    const pull = () =>
+      open(host, { tls: (name) => dockerCertificates(name, root) }).getManifest("1", {});
+    write(`${host}/ca.crt`, "junk");
+    await expect(pull()).rejects.toThrow(`${host}/ca.crt: it contains no PEM certificate`);
+    write(`${host}/ca.crt`, tls!.cert);
+    await expect(pull()).rejects.toMatchObject({ code: "unavailable" });
+    write(`${host}/client.cert`, tls!.cert);
+    await expect(pull()).rejects.toThrow(`${host}/client.key`);
+    write(`${host}/client.key`, selfSigned()!.key);
+    await expect(pull()).rejects.toThrow("cannot use the TLS client certificate");
+    write(`${host}/client.key`, tls!.key);
+    expect(await pull()).toEqual(manifest);
+  });
+
+  test("keeps only the certificates of a PEM file", () => {
+    const windows = `\ufeff${tls!.key}${tls!.cert}`.replaceAll("\n", "\r\n");
+    expect(parseCertificates(windows, "ca.pem")).toBe(tls!.cert);
+    const damaged = tls!.cert + tls!.cert.replace(/\n.{8}/, "\n");
+    expect(() => parseCertificates(damaged, "ca.pem")).toThrow("certificate 2 is damaged");
   });
 
   test("tunnels through a proxy with credentials", async () => {
