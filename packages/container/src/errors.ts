@@ -26,6 +26,10 @@ export type ContainerErrorCode =
   | "engine-unreachable"
   /** The Docker Engine answered with an error, or cannot run units. */
   | "engine-refused"
+  /** A path to copy from or to does not exist in the container. */
+  | "no-path"
+  /** A copy from or to a container failed; the message has the cause. */
+  | "copy-failed"
   /** The root directory is missing or is not a directory. */
   | "bad-root"
   /** The runtime was disposed of. */

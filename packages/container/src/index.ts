@@ -1,3 +1,4 @@
+export { type ContainerPath, packContainerPath, unpackToContainer } from "./archive.js";
 export type { CgroupMode } from "./cgroup/layout.js";
 export { createRuntime, type RuntimeOptions } from "./create-runtime.js";
 export { openDockerEngine } from "./engine/open.js";

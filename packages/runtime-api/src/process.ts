@@ -48,6 +48,11 @@ export interface ProcessSpec {
    * on the host (or in the sandbox's `rootDirectory`).
    */
   readonly container?: ContainerSpec | "enter";
+  /**
+   * Sets up the container without executing its command, so that its files can be reached through
+   * the idle PID 1. Not supported in a Docker Engine.
+   */
+  readonly createOnly?: boolean;
   /** Starts the idle process of a pod, in place of `path`. `executed` resolves once containers can join. */
   readonly pod?: PodSpec;
   /**

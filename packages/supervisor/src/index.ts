@@ -15,7 +15,7 @@ export {
   type Transaction,
   type TransactionInput,
 } from "./jobs/transaction.js";
-export type { LocalSupervisor } from "./local-supervisor.js";
+export type { LocalSupervisor, ServiceControl } from "./local-supervisor.js";
 export type { JournalSettings, SupervisorOptions } from "./options.js";
 export type * from "./preparation/hook.js";
 export type * from "./runtime.js";

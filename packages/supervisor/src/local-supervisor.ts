@@ -2,6 +2,21 @@ import type { ExecCommand } from "@flotilla/units";
 import type { ProcessExit } from "./runtime.js";
 import type { ExecOptions, JobOptions, JobResult, Supervisor } from "./types.js";
 
+/** Direct access to a service's processes and to its container's files. */
+export interface ServiceControl {
+  /** Returns the host PIDs of its processes. */
+  pids(): Promise<readonly number[]>;
+  /** Sends a signal such as `SIGHUP` to its main process. Resolves to false if it has none. */
+  signal(signal: string): Promise<boolean>;
+  /** Replaces TimeoutStopSec= until the current run ends. */
+  setStopTimeout(ms: number): void;
+  /**
+   * Calls `work` with the PID of the container's first process. A stopped container is mounted for
+   * that time, and its next start waits. Throws `conflict` while it is starting or stopping.
+   */
+  withContainer<T>(signal: AbortSignal, work: (pid: number) => Promise<T>): Promise<T>;
+}
+
 /** The supervisor that `createSupervisor` returns, with the methods that only it supports. */
 export interface LocalSupervisor extends Supervisor {
   /** Runs ExecReload=; `invalid` when the unit is not active. */
@@ -16,6 +31,8 @@ export interface LocalSupervisor extends Supervisor {
    * its exit status, or to undefined if the service is not running.
    */
   exec(name: string, command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined>;
+  /** Returns undefined unless the unit is a loaded service. Absent over systemd. */
+  control?(name: string): ServiceControl | undefined;
   /**
    * Records a failed health check in the unit's journal and status. `restarts` says that the caller is about
    * to restart the unit for it. Does nothing if the unit is not loaded. Absent over systemd.

@@ -6,7 +6,7 @@ import { STOPPED_WITH } from "./jobs/relations.js";
 import { JobRequests } from "./jobs/requests.js";
 import type { Journal } from "./journal/journal.js";
 import { isUp, LoadedUnits } from "./loaded-units.js";
-import type { LocalSupervisor } from "./local-supervisor.js";
+import type { LocalSupervisor, ServiceControl } from "./local-supervisor.js";
 import { machineSpecifiers } from "./machine-identity.js";
 import type { SupervisorOptions } from "./options.js";
 import { orLate } from "./or-late.js";
@@ -208,6 +208,10 @@ export class UnitSupervisor implements LocalSupervisor {
     options: ExecOptions,
   ): Promise<ProcessExit | undefined> {
     return this.#units.get(name)?.managed?.exec?.(command, options);
+  }
+
+  control(name: string): ServiceControl | undefined {
+    return this.#units.get(name)?.managed?.control;
   }
 
   reportUnhealthy(

@@ -259,6 +259,12 @@ export interface ExecOptions {
   readonly stderr?: string;
   /** An unused terminal and its type ($TERM), in place of the three streams. */
   readonly terminal?: { readonly path: string; readonly kind: string };
+  /** `NAME|UID[:GROUP]` in place of the service's. Only for a container. */
+  readonly user?: string;
+  /** Variables to add to the service's. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** An absolute path in place of the service's. Only for a container. */
+  readonly workingDirectory?: string;
   /**
    * Called when the command has started, with a function that sends it a signal such as `SIGINT`.
    */

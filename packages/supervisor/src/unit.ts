@@ -2,6 +2,7 @@ import type { ExecCommand, UnitModel } from "@flotilla/units";
 import type { Clock } from "./clock.js";
 import type { ImageSettings } from "./container/image-settings.js";
 import type { GivenEntry } from "./journal/entry.js";
+import type { ServiceControl } from "./local-supervisor.js";
 import type { Preparer } from "./preparation/preparer.js";
 import type { ProcessExit, ResourceUsage, Runtime, Sandbox } from "./runtime.js";
 import type { NamespaceGroups } from "./service/namespace-groups.js";
@@ -135,6 +136,8 @@ export interface ManagedUnit {
   usage(): Promise<ResourceUsage | undefined>;
   /** Runs a command beside what runs: see `LocalSupervisor.exec`. Only services can. */
   exec?(command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined>;
+  /** Only services have it. */
+  readonly control?: ServiceControl;
   /** Kills what is left and clears every timer; the unit is of no use afterwards. */
   dispose(): Promise<void>;
   /** Ends without touching what runs; the unit is of no use afterwards. */

@@ -1,9 +1,24 @@
 import { execFileSync } from "node:child_process";
 import { existsSync } from "node:fs";
-import { copyFile, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from "node:fs/promises";
+import {
+  copyFile,
+  mkdir,
+  mkdtemp,
+  readdir,
+  readFile,
+  rm,
+  symlink,
+  writeFile,
+} from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkContainerSupport, createRuntime } from "@flotilla/container";
+import { Readable } from "node:stream";
+import {
+  checkContainerSupport,
+  createRuntime,
+  packContainerPath,
+  unpackToContainer,
+} from "@flotilla/container";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   createSupervisor,
@@ -203,5 +218,85 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
     expect(await supervisor.stop(A)).toBe("done");
     expect(await output()).toContain("quit");
     expect(isAlive(mainPid)).toBe(false);
+  });
+});
+
+describe.skipIf(!canRun)("a container's files", () => {
+  const tar = (script: string, cwd: string) =>
+    Readable.from([execFileSync("sh", ["-ec", script], { cwd, maxBuffer: 1 << 24 })]);
+  const untar = async (archive: AsyncIterable<Uint8Array>, ...args: string[]) =>
+    execFileSync("tar", args, { input: Buffer.concat(await Readable.from(archive).toArray()) });
+
+  async function container(state: string) {
+    const [volume, host] = [await temporaryDirectory(), await temporaryDirectory()];
+    const { supervisor } = await open({ Cmd: ["sleep", "600"] });
+    await supervisor.load(A, `[Container]\nImage=localhost/web\nVolume=${volume}:/data\n`);
+    if (state === "running") await supervisor.start(A);
+    const inside = <T>(work: (pid: number) => Promise<T>) =>
+      supervisor.control!(A)!.withContainer(signal, work);
+    return {
+      ...{ supervisor, volume, host, inside },
+      put: (script: string, path: string) =>
+        inside((pid) => unpackToContainer(tar(script, host), { pid, path, signal, rename: true })),
+      get: (path: string, ...args: string[]) =>
+        inside((pid) => untar(packContainerPath({ pid, path, signal, follow: true }), ...args)),
+    };
+  }
+
+  it.each(["running", "stopped"])("pass in and out of a %s one unchanged", async (state) => {
+    const { put, get, host, volume } = await container(state);
+    const long = "n".repeat(150);
+    await put(
+      `mkdir -p d/${long}; head -c 700001 /dev/urandom >d/${long}/big; echo a >d/a; ln d/a d/b
+       ln -s ${long}/big d/link; chown -h 999:998 d/a d/link; chmod 4750 d/a; mkfifo d/pipe
+       find d -exec touch -hd @1000000000 {} +; tar c d`,
+      "/data/new",
+    );
+    const list = (cwd: string) =>
+      execFileSync(
+        "sh",
+        ["-c", "find . -printf '%p %y %m %U %G %n %l\\n' | sort; cat link | cksum"],
+        { cwd, encoding: "utf8" },
+      );
+    expect(list(join(volume, "new"))).toBe(list(join(host, "d")));
+    await get("/data/new", "x", "--numeric-owner", "-C", host);
+    expect(list(join(host, "new"))).toBe(list(join(host, "d")));
+  });
+
+  it.each(["running", "stopped"])("of a %s one have no link to the host", async (state) => {
+    const { put, get, host, volume } = await container(state);
+    await writeFile(join(host, "private"), "host");
+    await symlink(host, join(volume, "absolute"));
+    await symlink(`${"../".repeat(20)}${host}`, join(volume, "relative"));
+    await symlink(`${"../".repeat(20)}etc/layer`, join(volume, "layer"));
+    for (const link of ["absolute", "relative"]) {
+      await expect(get(`/data/${link}/private`, "xO")).rejects.toMatchObject({ code: "no-path" });
+      await expect(put("tar c private", `/data/${link}/copy`)).rejects.toMatchObject({
+        code: "no-path",
+      });
+    }
+    expect(await readdir(host)).toEqual(["private"]);
+    expect(String(await get("/data/layer", "xO"))).toBe("top\n");
+  });
+
+  it("keep their content if the archive is cut short", async () => {
+    const { put, volume } = await container("running");
+    await writeFile(join(volume, "db"), "old");
+    const cut = put("head -c 9000 /dev/zero >db; tar c db | head -c 5000", "/data");
+    await expect(cut).rejects.toThrow("the archive is incomplete");
+    expect(await readdir(volume)).toEqual(["db"]);
+    expect(await readFile(join(volume, "db"), "utf8")).toBe("old");
+  });
+
+  it("hold back a start while they are copied", async () => {
+    const { supervisor, inside } = await container("stopped");
+    let started: Promise<string> | undefined;
+    await inside(async (pid) => {
+      started = supervisor.start(A);
+      await expect.poll(async () => (await supervisor.status(A))?.sub, PATIENT).toBe("preparing");
+      await untar(packContainerPath({ pid, path: "/bin", signal }), "t");
+      expect((await supervisor.status(A))?.sub).toBe("preparing");
+    });
+    expect(await started).toBe("done");
   });
 });

@@ -98,7 +98,10 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
   const entering = ["exec", "--detach", "--pid-file", pidFile, "--process"];
   const start = call.processFile
     ? [["exec", ...runtime, ...entering, call.processFile, name]]
-    : runSteps({ runtime, options: ["--bundle", bundle.path], name, pidFile }, affinitySteps(spec));
+    : runSteps(
+        { runtime, options: ["--bundle", bundle.path], name, pidFile, createOnly: spec.createOnly },
+        affinitySteps(spec),
+      );
   const steps = [["unshare"], ["stage", bundle.stage], ...call.steps, ...cgroups.steps, ["pipes"]];
   const settings = processSettings({
     ...stepsCommand(host, bundle.errorFile, [...steps, ...start]),

@@ -33,6 +33,8 @@ export interface RunCommand {
   readonly options: readonly string[];
   readonly name: string;
   readonly pidFile: string;
+  /** Leaves the first process waiting before it executes the command. */
+  readonly createOnly?: boolean | undefined;
 }
 
 /**
@@ -42,6 +44,7 @@ export interface RunCommand {
 export function runSteps(command: RunCommand, corrections: readonly Step[]): Step[] {
   const { runtime, name, pidFile } = command;
   const options = [...command.options, "--pid-file", pidFile, name];
+  if (command.createOnly) return [["exec", ...runtime, "create", ...options]];
   if (corrections.length === 0) return [["exec", ...runtime, "run", "--detach", ...options]];
   const create = [...runtime, "create", ...options];
   return [

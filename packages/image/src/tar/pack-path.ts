@@ -13,6 +13,8 @@ export interface PackPathOptions {
   readonly skip?: readonly string[];
   /** Makes the archive depend only on content: root owns everything, all can read it, times are fixed. */
   readonly reproducible?: boolean;
+  /** If false, a path that is itself a symbolic link is packed as that link. Default: true. */
+  readonly follow?: boolean;
 }
 
 /** Some programs take a time of 0 for a missing file. */
@@ -24,9 +26,9 @@ const FIXED_MTIME = 946_684_800;
  */
 export async function* packPath(
   path: string,
-  { name = ".", skip = [], reproducible = false }: PackPathOptions = {},
+  { name = ".", skip = [], reproducible = false, follow = true }: PackPathOptions = {},
 ): AsyncGenerator<Uint8Array> {
-  const root = toBytes(await realpath(path));
+  const root = toBytes(follow ? await realpath(path) : path);
   const skipped = new Set(skip.map((inner) => `${root}/${toBytes(inner)}`));
   async function* pack(from: ByteString, to: ByteString): AsyncGenerator<Uint8Array> {
     const stats = await lstat(fsPath(from));

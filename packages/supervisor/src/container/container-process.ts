@@ -22,9 +22,10 @@ export async function containerProcess(
   {
     image,
     output,
+    input,
     network,
     volumes = [],
-  }: Pick<Prepared, "output" | "network" | "volumes"> & { readonly image: PreparedImage },
+  }: Pick<Prepared, "output" | "input" | "network" | "volumes"> & { readonly image: PreparedImage },
 ): Promise<ProcessSpec> {
   const { service, settings } = context;
   const { config } = image;
@@ -45,6 +46,7 @@ export async function containerProcess(
     path: argv[0],
     argv,
     environment: {
+      ...(input?.terminal && { TERM: input.terminal.kind }),
       ...variables.environment,
       ...(credentials !== undefined && { CREDENTIALS_DIRECTORY: credentials }),
       ...(sandbox.notifySocket !== undefined && { NOTIFY_SOCKET: sandbox.notifySocket }),
@@ -67,6 +69,12 @@ export async function containerProcess(
     ...(output && {
       stdout: { path: output.stdout, open: "append" },
       stderr: { path: output.stderr, open: "append" },
+    }),
+    ...(input?.stdin !== undefined && { stdin: { path: input.stdin } }),
+    ...(input?.terminal && {
+      stdin: { terminal: input.terminal.path, taken: "fail" },
+      stdout: "stdin",
+      stderr: "stdin",
     }),
     ...(handed.length > 0 && { listeners: handed.map(({ id }) => id) }),
     ...(service.uMask !== undefined && { umask: service.uMask }),

@@ -1,5 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
 import type { ImageIsolation } from "../runtime.js";
+import type { ExecOptions } from "../types.js";
 
 /** The service that a hook prepares. */
 export interface PreparationRequest {
@@ -9,6 +10,8 @@ export interface PreparationRequest {
   readonly content: string;
   /** The image that an earlier hook has prepared. */
   readonly image?: PreparedImage | undefined;
+  /** No command will run: only the container's files are needed, for a copy. */
+  readonly filesOnly?: boolean | undefined;
   /** Aborts when the unit is stopped. The stop does not wait for the hook. */
   readonly signal: AbortSignal;
   /** Reports progress in one line, for the unit's status. Frequent reports are coalesced. */
@@ -113,6 +116,8 @@ export interface Prepared {
   readonly volumes?: readonly PreparedVolume[] | undefined;
   /** Existing files or FIFOs to which a container's main process appends, in place of the journal. */
   readonly output?: { readonly stdout: string; readonly stderr: string } | undefined;
+  /** A FIFO for the main process's standard input, or a terminal for all three of its streams. */
+  readonly input?: Pick<ExecOptions, "stdin" | "terminal"> | undefined;
 }
 
 /** Provides something that a service needs before it starts, such as an image or a secret. */

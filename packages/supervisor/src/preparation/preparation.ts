@@ -10,6 +10,8 @@ export interface PreparationOptions {
   readonly hooks: readonly PreparationHook[];
   /** The unit's processes are running already. */
   readonly isAdopted: boolean;
+  /** See `PreparationRequest.filesOnly`. */
+  readonly filesOnly?: boolean;
   /** Resolves when the unit's previous preparation has been released. */
   readonly previous: Promise<void> | undefined;
   readonly clock: Clock;
@@ -75,6 +77,7 @@ export class Preparation {
         model,
         content,
         image,
+        filesOnly: this.#options.filesOnly,
         signal,
         progress,
       };
@@ -145,5 +148,6 @@ function merge(results: ReadonlyMap<PreparationHook, Prepared>): Prepared {
     network: single("network"),
     volumes: single("volumes"),
     output: single("output"),
+    input: single("input"),
   };
 }

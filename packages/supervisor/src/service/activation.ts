@@ -383,6 +383,10 @@ export class Activation {
     });
   }
 
+  async pids(): Promise<readonly number[]> {
+    return this.#sandbox ? pidsOf(this.#sandbox) : [];
+  }
+
   async usage(): Promise<ResourceUsage | undefined> {
     return this.#sandbox?.stats().catch(() => undefined);
   }

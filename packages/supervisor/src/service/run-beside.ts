@@ -12,7 +12,13 @@ export async function runBeside(
   options: ExecOptions,
 ): Promise<ProcessExit> {
   const { signal, onStarted, onFailed } = options;
-  const running = await sandbox.exec({ ...spec, ...surroundingsOf(spec, options) });
+  const streams = surroundingsOf(spec, options);
+  const running = await sandbox.exec({
+    ...spec,
+    ...streams,
+    ...(spec.container === "enter" && overridesOf(options)),
+    environment: { ...streams.environment, ...options.environment },
+  });
   // It may have ended.
   const send = (name: string): void => void sandbox.signal(running.pid, name).catch(() => {});
   const kill = (): void => send("SIGKILL");
@@ -33,6 +39,15 @@ export async function runBeside(
   } finally {
     signal.removeEventListener("abort", kill);
   }
+}
+
+function overridesOf({ user: given = "", workingDirectory }: ExecOptions): Partial<ProcessSpec> {
+  const [user, group] = given.split(":");
+  return {
+    ...(user && { user }),
+    ...(group && { group }),
+    ...(workingDirectory && { workingDirectory }),
+  };
 }
 
 function surroundingsOf(

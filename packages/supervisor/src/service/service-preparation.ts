@@ -30,6 +30,11 @@ export class ServicePreparation {
     return this.#current?.value;
   }
 
+  /** True between one run and the preparation of the next. */
+  get isIdle(): boolean {
+    return this.#current === undefined;
+  }
+
   /** Runs the hooks for a start. `isCurrent` turns false once this preparation is over. */
   prepare(
     { model, content }: UnitDefinition,

@@ -3,10 +3,13 @@ import { randomUUID } from "node:crypto";
 import type { ExecCommand, UnitModel } from "@flotilla/units";
 import { type BusName, systemBusAddress, watchBusName } from "../bus/bus-name.js";
 import { momentOf } from "../clock.js";
+import { withIdleContainer } from "../container/idle-container.js";
 import { type ImageSettings, withContainer } from "../container/image-settings.js";
 import { POD_COMMAND } from "../container/pod-process.js";
 import { untilHealthy } from "../container/until-healthy.js";
+import { SupervisorError } from "../errors.js";
 import { isDown } from "../jobs/job-type.js";
+import type { ServiceControl } from "../local-supervisor.js";
 import type { ProcessExit, ResourceUsage, Sandbox } from "../runtime.js";
 import { isForeignState, runningImage } from "../survival/foreign-state.js";
 import { STATE_VERSION } from "../survival/remembrance.js";
@@ -75,6 +78,29 @@ export class ServiceUnit implements ManagedUnit {
   #container: ImageSettings | undefined;
   /** It runs on state that this version cannot read, which is kept for one that can. */
   #isForeign = false;
+  /** Replaces TimeoutStopSec= for the current run. */
+  #stopTimeoutMs: number | undefined;
+
+  readonly control: ServiceControl = {
+    pids: async () => (await this.#activation?.pids()) ?? [],
+    signal: async (signal) => {
+      const { mainPid } = this.#snapshot;
+      if (!this.#activation || mainPid === 0) return false;
+      await this.#activation.kill([mainPid], [signal]);
+      return true;
+    },
+    setStopTimeout: (ms) => {
+      if (this.#activation) this.#stopTimeoutMs = ms;
+    },
+    withContainer: async (signal, work) => {
+      const { mainPid } = this.#snapshot;
+      if (this.#activation && mainPid > 0) return work(mainPid);
+      if (this.#activation || !this.#preparation.isIdle) {
+        throw new SupervisorError("conflict", `${this.name} is starting or stopping`);
+      }
+      return withIdleContainer(this.#definition, this.#options, signal, work);
+    },
+  };
 
   constructor(definition: UnitDefinition, options: UnitSurroundings) {
     const { model } = definition;
@@ -362,7 +388,7 @@ export class ServiceUnit implements ManagedUnit {
         await this.#activation?.kill(action.pids, action.signals);
         break;
       case "timer":
-        this.#timer(action.timer, action.ms);
+        this.#timer(action.timer, this.#overriddenMs(action.timer) ?? action.ms);
         break;
       case "find-main":
         this.#activation?.findMain(action.pidFile, action.waits);
@@ -381,6 +407,7 @@ export class ServiceUnit implements ManagedUnit {
         this.#store.remove(action.name);
         break;
       case "release":
+        this.#stopTimeoutMs = undefined;
         this.#forgetBusName();
         await this.#activation?.release(action.restarts || this.#options.willStart());
         this.#activation = undefined;
@@ -463,6 +490,11 @@ export class ServiceUnit implements ManagedUnit {
       prepared: () => this.#preparation.value,
     });
     return activation;
+  }
+
+  #overriddenMs(timer: TimerName): number | undefined {
+    if (this.#stopTimeoutMs === undefined || timer !== "state") return undefined;
+    return this.#machine.snapshot().sub === "stop-sigterm" ? this.#stopTimeoutMs : undefined;
   }
 
   #timer(timer: TimerName, ms: number | undefined): void {

@@ -1,5 +1,6 @@
 /** The client side of a build. This entry point loads no library. */
 
 export { type PackPathOptions, packPath } from "../../tar/pack-path.js";
+export { type UnpackPathOptions, unpackPath } from "../../tar/unpack-path.js";
 export type { LocalContextOptions } from "./context.js";
 export { contextImages, packContext } from "./pack.js";

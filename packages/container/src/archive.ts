@@ -1,0 +1,78 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { dirname, join } from "node:path";
+import type { Readable, Writable } from "node:stream";
+import { pipeline } from "node:stream/promises";
+import { ContainerError } from "./errors.js";
+import { helperScript } from "./helper/script.js";
+import { defaultPerl } from "./programs.js";
+import { ARCHITECTURES } from "./seccomp/call-numbers.js";
+
+/** A path in a container. Links are resolved in the container's root, and never reach the host. */
+export interface ContainerPath {
+  /** The host PID of the container's first process. */
+  readonly pid: number;
+  /** A relative path starts at the container's root. */
+  readonly path: string;
+  readonly signal: AbortSignal;
+}
+
+const CALLS = ["setns", "setgroups", "setresgid", "setresuid", "fchownat", "mknodat", "syncfs"];
+const MESSAGE_MAX = 4_096;
+const NO_PATH = 2;
+
+/**
+ * Streams a container's file or directory as a tar archive whose top entry has the path's last name.
+ * With `follow`, a path that is a symbolic link stands for its target.
+ *
+ * @throws ContainerError "no-path", or "copy-failed" if the archive is incomplete.
+ */
+export async function* packContainerPath(
+  source: ContainerPath & { readonly follow?: boolean },
+): AsyncGenerator<Uint8Array> {
+  const { stdin, stdout, done } = await startArchiver(source, "pack", source.follow && "follow");
+  stdin.end();
+  yield* stdout;
+  await done;
+}
+
+/**
+ * Extracts a tar archive into a container's directory, with numeric owners, and syncs it. With
+ * `rename`, a path that is no directory becomes the archive's top entry. Files are replaced atomically.
+ *
+ * @throws ContainerError "no-path" or "copy-failed".
+ */
+export async function unpackToContainer(
+  archive: AsyncIterable<Uint8Array>,
+  to: ContainerPath & { readonly rename?: boolean },
+): Promise<void> {
+  const { stdin, stdout, done } = await startArchiver(to, "unpack", to.rename && "rename");
+  stdout.resume();
+  // If the input fails, the program reports an incomplete archive.
+  pipeline(archive, stdin).catch(() => undefined);
+  await done;
+}
+
+async function startArchiver(
+  { pid, path, signal }: ContainerPath,
+  action: "pack" | "unpack",
+  option: string | false | undefined,
+): Promise<{ stdin: Writable; stdout: Readable; done: Promise<void> }> {
+  const script = join(dirname(await helperScript()), "archive.pl");
+  const numbers = ARCHITECTURES[process.arch]?.own.calls;
+  const calls = CALLS.map((name) => `${name}=${numbers?.get(name)}`).join(",");
+  const args = [script, calls, String(pid), action, path.replace(/^\/?/, "/"), option || ""];
+  const child = spawn(defaultPerl(), args, { env: { LC_ALL: "C" }, detached: true, signal });
+  child.stdin.on("error", () => undefined);
+  let message = "";
+  child.stderr.setEncoding("utf8").on("data", (text: string) => {
+    message = (message + text).slice(0, MESSAGE_MAX);
+  });
+  const done = once(child, "close").then(([status, killedBy]) => {
+    if (status === 0) return;
+    const reason = message.trim() || `the copy ended with ${killedBy ?? `status ${status}`}`;
+    throw new ContainerError(status === NO_PATH ? "no-path" : "copy-failed", reason);
+  });
+  done.catch(() => undefined);
+  return { stdin: child.stdin, stdout: child.stdout, done };
+}

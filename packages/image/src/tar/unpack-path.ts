@@ -1,0 +1,131 @@
+import { randomBytes } from "node:crypto";
+import type { Stats } from "node:fs";
+import * as fs from "node:fs/promises";
+import { dirname, resolve } from "node:path/posix";
+import { ImageError } from "../errors.js";
+import { type ByteString, fsPath, quote, toBytes } from "../system/bytes.js";
+import type { TarHeader } from "./header.js";
+import { TarReader } from "./reader.js";
+
+/** Options of {@link unpackPath}. */
+export interface UnpackPathOptions {
+  /** Keeps numeric owners, and the setuid and setgid bits of files. It needs root. */
+  readonly owners?: boolean;
+}
+
+const lookAt = (path: ByteString): Promise<Stats | undefined> =>
+  fs.lstat(fsPath(path)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "ENOENT") throw error;
+    return undefined;
+  });
+
+function refuse(path: ByteString, reason: string): never {
+  throw new ImageError("invalid-layer", `cannot write ${quote(path)}: ${reason}`);
+}
+
+/**
+ * Extracts an untrusted archive with one top entry as cp(1) would copy it: into `destination` if that
+ * is a directory, and otherwise under that name. Nothing is written through a symbolic link, which an
+ * earlier archive may have left; only a destination that ends with a slash is followed. Files are
+ * replaced atomically. Pipes and devices are left out.
+ */
+export async function unpackPath(
+  archive: AsyncIterable<Buffer>,
+  destination: string,
+  { owners = false }: UnpackPathOptions = {},
+): Promise<void> {
+  const wantsDirectory = /\/\.?$/.test(destination);
+  const given = wantsDirectory ? await fs.realpath(destination).catch(() => undefined) : undefined;
+  const top = toBytes(given ?? resolve(destination));
+  const existing = await lookAt(top);
+  if (existing?.isSymbolicLink()) {
+    refuse(top, "it is a symbolic link; name its target, or end a directory's name with a slash");
+  }
+  const isInside = existing?.isDirectory() === true;
+  if (!(await fs.stat(fsPath(dirname(top))).catch(() => undefined))?.isDirectory()) {
+    refuse(top, "its directory does not exist");
+  }
+  const place = (path: ByteString): ByteString => {
+    const names = path.split("/").filter((name) => name !== "");
+    if (names.includes("..")) refuse(path, "it leads out of the destination");
+    return resolve(top, ...names.slice(isInside ? 0 : 1));
+  };
+  // Only these are known to be no links. No entry can replace a directory.
+  const directories = new Map<ByteString, TarHeader | undefined>(
+    isInside ? [[top, undefined]] : [],
+  );
+  const files = new Set<ByteString>();
+  const reader = new TarReader(archive);
+  try {
+    for (let entry = await reader.next(); entry; entry = await reader.next()) {
+      const to = place(entry.path);
+      if (to === top && isInside) continue;
+      if (to !== top && !directories.has(dirname(to))) refuse(to, "its parent is not a directory");
+      const old = await lookAt(to);
+      if (entry.type === "directory") {
+        if (old && !old.isDirectory()) refuse(to, "it exists and is not a directory");
+        if (!old) await fs.mkdir(fsPath(to), 0o700);
+        directories.set(to, entry);
+      } else if (old?.isDirectory()) refuse(to, "it is a directory");
+      else if (to === top && wantsDirectory) refuse(to, "no such directory");
+      else if (entry.type === "hardlink") {
+        const original = place(entry.linkTarget ?? "");
+        if (!files.has(original) || !(await lookAt(original))?.isFile()) {
+          refuse(to, "it is a link to a file outside the archive");
+        }
+        await replace(to, (partial) => fs.link(fsPath(original), fsPath(partial)));
+      } else if (entry.type === "file" || entry.type === "symlink") {
+        const header = entry;
+        await replace(to, (partial) => create(partial, header, reader, owners));
+        files.add(to);
+      }
+    }
+  } finally {
+    await reader.close();
+  }
+  for (const [path, entry] of [...directories].reverse()) {
+    if (entry) await setAttributes(path, entry, owners);
+  }
+}
+
+async function replace(
+  to: ByteString,
+  make: (partial: ByteString) => Promise<void>,
+): Promise<void> {
+  const partial = `${dirname(to)}/.flotilla-cp-${randomBytes(6).toString("hex")}`;
+  try {
+    await make(partial);
+    await fs.rename(fsPath(partial), fsPath(to));
+  } finally {
+    await fs.rm(fsPath(partial), { force: true });
+  }
+}
+
+async function create(
+  path: ByteString,
+  entry: TarHeader,
+  reader: TarReader,
+  owners: boolean,
+): Promise<void> {
+  if (entry.type === "symlink") await fs.symlink(fsPath(entry.linkTarget ?? ""), fsPath(path));
+  else {
+    const file = await fs.open(fsPath(path), "wx", 0o600);
+    try {
+      for (let piece = await reader.read(); piece; piece = await reader.read()) {
+        await file.writeFile(piece);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+  await setAttributes(path, entry, owners);
+}
+
+async function setAttributes(path: ByteString, entry: TarHeader, owners: boolean): Promise<void> {
+  const { type, uid, gid, mode, mtime } = entry;
+  if (owners) await fs.lchown(fsPath(path), uid, gid);
+  if (type !== "symlink") {
+    await fs.chmod(fsPath(path), owners || type === "directory" ? mode : mode & 0o777);
+  }
+  await fs.lutimes(fsPath(path), new Date(), new Date(mtime * 1_000));
+}

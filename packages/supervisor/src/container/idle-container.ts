@@ -1,0 +1,77 @@
+import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import type { ContainerSection } from "@flotilla/units";
+import { SupervisorError } from "../errors.js";
+import { orAborted } from "../or-aborted.js";
+import { WrittenFiles } from "../preparation/files.js";
+import type { Prepared } from "../preparation/hook.js";
+import type { ContainerSpec } from "../runtime.js";
+import type { UnitDefinition, UnitSurroundings } from "../unit.js";
+import { volumeMount } from "./container-process.js";
+import { containerSpec } from "./container-spec.js";
+
+/** The container runtime checks that the command exists. This one does in every image. */
+const NO_COMMAND = "/proc/self/exe";
+
+/**
+ * Mounts a stopped unit's container as a start would, without running its command, and passes its
+ * idle first process to `work`. A start of the unit waits until `work` has settled.
+ */
+export async function withIdleContainer<T>(
+  definition: UnitDefinition,
+  { preparer, runtime }: Pick<UnitSurroundings, "preparer" | "runtime">,
+  signal: AbortSignal,
+  work: (pid: number) => Promise<T>,
+): Promise<T> {
+  const { model, content } = definition;
+  const ignore = (): void => {};
+  const preparation = preparer.begin({
+    ...{ model, content, isAdopted: false, filesOnly: true },
+    ...{ log: ignore, onProgress: ignore },
+  });
+  try {
+    const container = await idleSpec(definition, await orAborted(preparation.result, signal));
+    const sandbox = await runtime.create({ id: `idle-${randomUUID()}.scope`, notify: false });
+    try {
+      const idle = await sandbox.exec({
+        ...{ path: NO_COMMAND, argv: [NO_COMMAND], environment: {} },
+        ...{ container, createOnly: true },
+      });
+      const failure = await orAborted(idle.executed, signal);
+      if (failure) throw new Error(`cannot mount the container: ${failure.message}`);
+      return await work(idle.pid);
+    } finally {
+      await sandbox.delete();
+    }
+  } finally {
+    preparation.release();
+  }
+}
+
+async function idleSpec(
+  { model, settings }: UnitDefinition,
+  { image, volumes = [], files }: Prepared,
+): Promise<ContainerSpec> {
+  if (model.container === undefined || image === undefined || image.engineImage !== undefined) {
+    throw new SupervisorError("unsupported", `${model.name.name} has no container of its own`);
+  }
+  const written =
+    files && (await WrittenFiles.write(files, settings, { owner: undefined, isAdopted: false }));
+  const mounts = [...volumes.map(volumeMount), ...(written?.containerMounts ?? [])];
+  const section = withoutProcess(model.container);
+  const { pod: _, ...spec } = containerSpec(model.name, section, image, mounts, undefined);
+  return { ...spec, network: "none" };
+}
+
+/**
+ * A tmpfs, and a host path that only ExecStartPre= creates, become empty and read-only: whatever
+ * was written there would be lost.
+ */
+function withoutProcess(container: ContainerSection): ContainerSection {
+  const binds = container.binds.filter(({ source }) => existsSync(source));
+  const absent = [...container.binds.filter((one) => !binds.includes(one)), ...container.tmpfs];
+  return {
+    ...{ ...container, binds, devices: [], sysctls: {}, init: false, readOnlyTmpfs: false },
+    tmpfs: absent.map(({ destination }) => ({ destination, options: ["ro"] })),
+  };
+}
