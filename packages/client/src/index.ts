@@ -21,7 +21,7 @@ export type * from "./api/network.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult } from "./api/plan.js";
 export * from "./api/pools.js";
 export type { MachineReport, Reports, UnitUsage } from "./api/reports.js";
-export type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
+export type { PutRollout, RolloutFailure, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
 export {
   API_PREFIX,
   type JournalQuery,

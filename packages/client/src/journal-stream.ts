@@ -34,7 +34,8 @@ export async function* readJournal(
   function rest(): JournalQuery {
     if (begun === undefined) return query;
     const times = [...last.values()].map(({ timestamp }) => timestamp);
-    return { follow, since: Math.max(query.since ?? 0, readUntil(times, begun)) };
+    const since = Math.max(query.since ?? 0, readUntil(times, begun));
+    return { follow, since, ...(query.machine && { machine: query.machine }) };
   }
 
   async function* open(): AsyncGenerator<JournalLine | undefined> {

@@ -18,6 +18,7 @@ interface DeployOptions extends GivenWaitOptions {
   readonly deadline: string;
   readonly canary: string;
   readonly revert: boolean;
+  readonly startFirst?: boolean;
 }
 
 interface RollbackOptions extends GivenWaitOptions {
@@ -36,6 +37,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
     )
     .option("--deadline <span>", "time limit for a unit to become healthy", "5min")
     .option("--canary <n>", "pause after this many units until flotilla promote", "0")
+    .option("--start-first", "run an extra instance on the new file before any other is stopped")
     .option("--no-revert", "if a unit fails, stop the rollout instead of rolling back")
     .addOption(formatOption())
     .action((file: string, options: DeployOptions, command: Command) =>
@@ -136,6 +138,7 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
     deadlineMs: spanOption("--deadline", options.deadline),
     canaries: numberOption("--canary", options.canary),
     revert: options.revert,
+    ...(options.startFirst && { surge: true }),
   });
   const { block, ...wait } = waitOptions(options);
   if (block) await follow(context, rollout, { backwards: false, ...wait });
@@ -194,6 +197,7 @@ async function progressText(context: Context, rollout: RolloutInfo): Promise<str
     ...(machine === undefined ? [] : [legend(machine)]),
     updated ? "new" : "old",
   ]);
+  if (rollout.surge !== undefined) rows.push([rollout.surge, "extra"]);
   return `${table(rows)}${endText(rollout)}`;
 }
 
@@ -210,14 +214,15 @@ const LINES_BACK = 50;
 /** What the unit that stopped the rollout wrote before it failed; its old file's lines come after that. */
 async function lastWords(
   { api }: Context,
-  { units, reason }: RolloutInfo,
+  { failure }: RolloutInfo,
   began: number,
 ): Promise<string[]> {
-  const unit = units.find(({ name }) => reason.startsWith(`${name} `));
-  if (unit === undefined) return [];
+  const unit = failure?.container ?? failure?.unit;
+  const machine = failure?.machine;
+  if (unit === undefined || machine === undefined) return [];
   const lines: JournalLine[] = [];
   try {
-    for await (const line of api.journal(unit.name, { lines: LINES_BACK, since: began })) {
+    for await (const line of api.journal(unit, { lines: LINES_BACK, since: began, machine })) {
       lines.push(line);
     }
   } catch {

@@ -228,6 +228,43 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     expect(output).toContain("web-1 | second");
   });
 
+  it("leaves a start-first update to the cluster, and names the replica that fails", async () => {
+    const app = project("surge");
+    const deploy = { update_config: { monitor: "1s", order: "start-first" } };
+    const write = (script: string) =>
+      app.write({
+        services: { web: { ...IDLE, command: ["sh", "-c", script], deploy, init: true } },
+      });
+    write("exec sleep 1000");
+    await app.ok("up");
+    const before = await app.pids();
+
+    write("echo no such setting");
+    const { code, stderr } = await app.run("up");
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/cannot update web: web-2 exited; it was rolled back.*no such setting/s);
+    expect(await app.pids()).toEqual(before);
+
+    write("exec sleep 2000");
+    await flotillaAt(
+      `unix://${cluster.machines[0].data}/api.sock`,
+      ["compose", "-p", "surge", "-f", join(app.directory, "compose.yaml"), "up"],
+      {
+        onSpawn: (child) =>
+          child.stdout.on(
+            "data",
+            (chunk) => `${chunk}`.includes("web-2:") && child.kill("SIGKILL"),
+          ),
+      },
+    );
+    await waitFor(
+      "the update to end",
+      async () => (await cluster.api.rollout("surge-web@.service")).phase === "done",
+    );
+    await waitFor("the extra replica to stop", async () => !("web@2" in (await app.pids())));
+    expect((await app.pids())["web@1"]).not.toBe(before["web@1"]);
+  });
+
   it("reports unsupported keys and missing objects before it changes anything", async () => {
     const app = project("bad");
     app.write({ services: { a: IDLE, b: { ...IDLE, pid: "host" } } });

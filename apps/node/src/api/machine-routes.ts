@@ -179,6 +179,8 @@ async function journal(call: Call, options: MachineRoutesOptions): Promise<void>
   const { view, reader } = options;
   const { name } = unitName(call.parameters);
   refuseClusterTimer(name, "journal", options);
+  const only = call.query.get("machine");
+  if (only !== null) return journalsOf([only], call, options, pastLines);
   // A cursor is valid on one machine only.
   const earlier = call.query.has("after")
     ? []

@@ -11,6 +11,7 @@ import type { RolloutRecord } from "../state/records.js";
 import type { Registry } from "../state/registry.js";
 import { newRollback } from "../state/rollback.js";
 import { revisionsOf } from "../state/rollout-history.js";
+import { surgeOf } from "../state/surge.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
@@ -25,6 +26,7 @@ const PutSchema = v.strictObject({
   deadlineMs: v.optional(count(1), 300_000),
   canaries: v.optional(count(0), 0),
   revert: v.optional(v.boolean(), true),
+  surge: v.exactOptional(v.boolean()),
 });
 
 export interface RolloutRoutesOptions {
@@ -112,7 +114,8 @@ function rolloutInfo(
   record: RolloutRecord,
   { view }: RolloutRoutesOptions,
 ): RolloutInfo {
-  const { phase, reason, units, hash, given } = record;
+  const { phase, reason, units, hash, given, failure } = record;
+  const surge = surgeOf(name, view);
   const updated = (unit: string): boolean => view.units.get(unit)?.value.hash === hash;
   const machines = given === undefined ? [] : [...(view.states.get(name)?.keys() ?? [])].sort();
   const files = givenIn(record, name, view);
@@ -125,6 +128,8 @@ function rolloutInfo(
     name,
     phase,
     reason,
+    ...(failure && { failure }),
+    ...(surge && { surge }),
     units: parts.length > 0 ? parts : left.map((unit) => ({ name: unit, updated: updated(unit) })),
   };
 }

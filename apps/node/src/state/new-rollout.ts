@@ -7,6 +7,7 @@ import { instancesOf } from "./instances.js";
 import type { RolloutRecord } from "./records.js";
 import { unitHash, unknownUnit } from "./registry.js";
 import { baseOf, commonest, isDone, nextHistory, revisionsOf } from "./rollout-history.js";
+import { surgeObstacle } from "./surge.js";
 import { parseUnit } from "./unit-models.js";
 
 /**
@@ -25,6 +26,15 @@ export function newRollout(
     throw new NodeError("unit-differs", `a rollout of ${name.name} is ${phase}`, {
       hint: "wait for it to finish, or undo it with flotilla rollback",
     });
+  }
+  if (strategy.surge && !name.isTemplate) {
+    throw new NodeError(
+      "bad-request",
+      `cannot start an extra instance of ${name.name}: it is not a template`,
+      {
+        hint: "deploy it without --start-first, or run it as an instance of a template",
+      },
+    );
   }
   const own = view.units.get(name.name);
   const units = name.isTemplate ? instancesOf(name.name, view) : [name.name];
@@ -57,9 +67,15 @@ export function newRollout(
     strategy,
     ...(byMachine ? { given: { over: own.modRevision, files } } : {}),
     phase: "running",
-    reason: "",
+    reason: strategy.surge ? surgeNote(name, content) : "",
   };
   return withPast(name.name, record, last);
+}
+
+/** Explains why a rollout that asks for an extra instance gets none. Empty if it gets one. */
+function surgeNote({ name }: UnitName, content: string): string {
+  const obstacle = surgeObstacle(parseUnit(name.replace("@.", "@1."), content).model);
+  return obstacle === undefined ? "" : `instances stop first, because an extra one ${obstacle}`;
 }
 
 /** Adds what a rollout inherits from the last one: the history and the target of a rollback. */

@@ -3,6 +3,7 @@ import type { ClusterView } from "./cluster-view.js";
 import { instancesOf } from "./instances.js";
 import type { RolloutRecord } from "./records.js";
 import { commonest } from "./rollout-history.js";
+import { surgeOf } from "./surge.js";
 
 /**
  * The record that starts a requested rollback. Its `before` gives every instance a version other
@@ -11,14 +12,18 @@ import { commonest } from "./rollout-history.js";
  */
 export function newRollback(name: string, record: RolloutRecord, view: ClusterView): RolloutRecord {
   const { hash, phase, abandoned = [] } = record;
-  const units = [...new Set([...record.units, ...instancesOf(name, view)])];
+  const extra = surgeOf(name, view);
+  const units = [...new Set([...record.units, ...instancesOf(name, view)])].filter(
+    (unit) => unit !== extra,
+  );
   if (phase === "reverted" && !units.some((unit) => view.units.get(unit)?.value.hash === hash)) {
     throw new NodeError("unit-differs", "the rollout is already reverted", {
       hint: `all units have their previous file; to go further back, choose a revision from flotilla history ${name} with --to`,
     });
   }
+  const { failure: _, ...kept } = record;
   const turned = {
-    ...record,
+    ...kept,
     phase: "reverting" as const,
     reason: "rollback requested",
     restored: [],

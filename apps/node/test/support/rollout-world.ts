@@ -28,7 +28,8 @@ const START_MS = 2_000;
 const keys = registryKeys("/flotilla/");
 const log = pino({ level: "silent" });
 const instance = (i) => `web@${i}.service`;
-const fileOf = (version) => `[Service]\nExecStart=/bin/${version}\n`;
+const fileOf = (version) =>
+  `[Service]\nExecStart=/bin/${version}\n${version === "job" ? "Type=oneshot\n" : ""}`;
 const text = (bytes) => Buffer.from(bytes).toString();
 
 /**
@@ -71,6 +72,7 @@ export class RolloutWorld {
   versions = () => this.instances().map(this.versionOf);
   isLaunched = (unit) => this.#view.desired.get(unit)?.value.state === "launched";
   isActive = () => ["running", "reverting"].includes(this.record()?.phase);
+  breaks = (i, fault: Fault) => this.#faults.set(instance(i), fault);
   works = (unit, version) => this.#fate(unit, version) === "works";
   putRollout = (record) => this.#put("rollout", TEMPLATE, record);
   rollback = () => this.putRollout(newRollback(TEMPLATE, this.record(), this.#view));
@@ -99,10 +101,7 @@ export class RolloutWorld {
   }
 
   scale(count: number): void {
-    for (const unit of this.instances().slice(count)) {
-      const { units, desired, schedule, states } = this.#view;
-      for (const map of [units, desired, schedule, states, this.#processes]) map.delete(unit);
-    }
+    for (const unit of this.instances().slice(count)) this.#destroy(unit);
     for (let i = 1; i <= count; i++) {
       const { units } = this.#view;
       if (!units.has(instance(i))) this.#put("unit", instance(i), units.get(TEMPLATE).value);
@@ -148,7 +147,7 @@ export class RolloutWorld {
     await this.#duty.run(1);
     const after = this.#serving();
     this.fewestServing = Math.min(this.fewestServing, after.length);
-    const taken = before.filter((unit) => !after.includes(unit));
+    const taken = before.filter((unit) => !after.includes(unit) && unit !== record?.surge?.unit);
     if (taken.length === 0) return;
     const launched = record.units.filter(this.isLaunched);
     const others = launched.filter((unit) => !before.includes(unit));
@@ -208,6 +207,11 @@ export class RolloutWorld {
     });
   }
 
+  #destroy(unit) {
+    const { units, desired, schedule, states } = this.#view;
+    for (const map of [units, desired, schedule, states, this.#processes]) map.delete(unit);
+  }
+
   #desire(unit, state) {
     if (this.#view.units.has(unit)) this.#put("desired", unit, { state });
   }
@@ -223,7 +227,7 @@ export class RolloutWorld {
 
   /** Evaluates only range comparisons: nothing else changes during a pass. */
   #txn({ compare, success }) {
-    for (const { request } of success) this.beforeWrite(text(request.value));
+    for (const { request } of success) this.beforeWrite(text(request.value ?? ""));
     const units = [...this.#view.units];
     const holds = ({ key, rangeEnd, revision }) =>
       rangeEnd === undefined ||
@@ -232,9 +236,11 @@ export class RolloutWorld {
           !keys.unit(name).startsWith(text(key)) || createRevision < revision,
       );
     const succeeded = compare.every(holds);
-    for (const { request } of succeeded ? success : []) {
+    for (const { type, request } of succeeded ? success : []) {
       const [folder, name] = text(request.key).split("/").slice(-2);
-      this.#put(folder === "units" ? "unit" : "rollout", name, JSON.parse(text(request.value)));
+      const kind = { units: "unit", rollouts: "rollout", desired: "desired" }[folder];
+      if (type === "delete") this.#destroy(name);
+      else this.#put(kind, name, JSON.parse(text(request.value)));
     }
     return { succeeded, revision: this.#view.revision };
   }

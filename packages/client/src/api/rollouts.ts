@@ -16,6 +16,26 @@ export interface PutRollout {
   readonly canaries?: number;
   /** Roll all units back to their previous file if one fails. Default: true. */
   readonly revert?: boolean;
+  /**
+   * Start first: run an extra instance of the template on the new file before a serving one is
+   * stopped. It is destroyed when the rollout ends. Default: false.
+   */
+  readonly surge?: boolean;
+}
+
+/** The failure that stopped a rollout. */
+export interface RolloutFailure {
+  /**
+   * `failed`, `exited`, `restarted`, `unhealthy`, `timeout`, `unplaced` or `image`. Later releases
+   * may add causes.
+   */
+  readonly cause: string;
+  /** Absent if a machine could not fetch the image. */
+  readonly unit?: string;
+  /** The unit of the container that failed, if `unit` is a pod. */
+  readonly container?: string;
+  /** The ID of the machine on which it failed. */
+  readonly machine?: string;
 }
 
 /** The progress of a rolling update. */
@@ -23,6 +43,10 @@ export interface RolloutInfo {
   readonly name: string;
   readonly phase: "running" | "paused" | "done" | "failed" | "reverting" | "reverted";
   readonly reason: string;
+  /** The first failure, which `reason` describes. */
+  readonly failure?: RolloutFailure;
+  /** The extra instance, while it exists. It is not among `units`. */
+  readonly surge?: string;
   readonly units: readonly {
     readonly name: string;
     /** The machine, for a global unit, which has one entry per machine. */

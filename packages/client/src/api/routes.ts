@@ -45,6 +45,8 @@ export interface JournalQuery {
   readonly since?: number;
   /** Resume after the line with this cursor. */
   readonly after?: number;
+  /** Read only the journal on the machine with this ID, even if the unit has left or is destroyed. */
+  readonly machine?: string;
 }
 
 /** Options for a restart. */

@@ -41,7 +41,8 @@ it("fails the rollout with a machine's error", async () => {
   const { put, admit } = await setUp();
   await put("imageCopy", `${DIGEST}/m2`, { error: "disk full" });
   const reason = "m2 cannot pull web:latest: disk full";
-  expect(admit()).toEqual({ type: "turn", phase: "failed", reason });
+  const failure = { cause: "image", machine: "m2" };
+  expect(admit()).toEqual({ type: "turn", phase: "failed", reason, failure });
 });
 
 it("fails the rollout at its deadline", async () => {

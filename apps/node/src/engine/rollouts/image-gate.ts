@@ -39,6 +39,7 @@ export class ImageGate {
     const machine = view.machines.get(worst.machine)?.value.name ?? worst.machine;
     const cause = worst.error ?? `not finished after ${Math.round(deadlineMs / 1_000)} s`;
     const reason = `${machine} cannot pull ${displayName(worst.reference)}: ${cause}`;
-    return { type: "turn", phase: revert ? "reverting" : "failed", reason };
+    const failure = { cause: "image", machine: worst.machine };
+    return { type: "turn", phase: revert ? "reverting" : "failed", reason, failure };
   }
 }

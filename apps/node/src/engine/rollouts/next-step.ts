@@ -1,3 +1,4 @@
+import type { RolloutFailure } from "@flotilla/client";
 import type { RolloutRecord } from "../../state/records.js";
 
 /** A unit as a rollout sees it. */
@@ -10,6 +11,8 @@ export interface UnitLook {
   readonly serving: boolean;
   /** Why it is bad. */
   readonly reason?: string;
+  /** The facts behind `reason`. */
+  readonly failure?: RolloutFailure;
 }
 
 /** What a rollout does next; one thing at a time. */
@@ -18,7 +21,17 @@ export type RolloutStep =
   | { readonly type: "replace"; readonly units: readonly string[] }
   /** These are new in the cluster, and have their turn as well. */
   | { readonly type: "join"; readonly units: readonly string[] }
-  | { readonly type: "turn"; readonly phase: RolloutRecord["phase"]; readonly reason: string };
+  /** Starts the extra instance with this file. */
+  | { readonly type: "surge"; readonly hash: string }
+  | Turn;
+
+/** A change of phase. */
+export interface Turn {
+  readonly type: "turn";
+  readonly phase: RolloutRecord["phase"];
+  readonly reason: string;
+  readonly failure?: RolloutFailure;
+}
 
 const WAIT: RolloutStep = { type: "wait" };
 
@@ -48,7 +61,15 @@ const isComing = ({ condition }: Unit): boolean => condition === "coming";
 const isGood = ({ condition }: Unit): boolean => condition === "good";
 const isBad = ({ condition }: Unit): boolean => condition === "bad";
 const isIdle = ({ condition }: Unit): boolean => condition === "idle";
-const problemOf = ({ name, reason = "failed" }: Unit): string => `${name} ${reason}`;
+
+/** Describes the failure of a bad unit. */
+export function failureOf({
+  name,
+  reason = "failed",
+  failure,
+}: Unit): Pick<Turn, "reason" | "failure"> {
+  return { reason: `${name} ${reason}`, ...(failure && { failure }) };
+}
 
 /**
  * Decides the next step from the record and the units alone, so that any leader can continue.
@@ -79,7 +100,7 @@ function forward(rollout: RolloutRecord, progress: Progress): RolloutStep {
     bad.find(({ name }) => mustRecover(rollout, name)) ??
     (isSettled && good === 0 ? bad[0] : undefined);
   if (culprit !== undefined) {
-    return { type: "turn", phase: revert ? "reverting" : "failed", reason: problemOf(culprit) };
+    return { type: "turn", phase: revert ? "reverting" : "failed", ...failureOf(culprit) };
   }
   if (isSettled && rest.length === 0) {
     const untested = good === 0 ? "no unit is running, so the new version is untested" : "";
@@ -111,8 +132,9 @@ function backward(rollout: RolloutRecord, progress: Progress): RolloutStep {
     isHopeless ? !excused.has(name) : mustRecover(rollout, name),
   );
   if (culprit !== undefined) {
-    const cause = `the rollback stopped: ${problemOf(culprit)} on the previous version`;
-    return end("failed", [rollout.reason, cause]);
+    const { reason, ...failure } = failureOf(culprit);
+    const cause = `the rollback stopped: ${reason} on the previous version`;
+    return { ...end("failed", [rollout.reason, cause]), ...failure };
   }
   const coming = replaced.filter(isComing);
   const expected = coming.filter(({ name }) => !excused.has(name)).length;
@@ -146,7 +168,7 @@ function replace(units: readonly Unit[]): RolloutStep {
   return units.length === 0 ? WAIT : { type: "replace", units: units.map(({ name }) => name) };
 }
 
-function end(phase: RolloutRecord["phase"], notes: readonly string[]): RolloutStep {
+function end(phase: RolloutRecord["phase"], notes: readonly string[]): Turn {
   return { type: "turn", phase, reason: notes.filter((note) => note !== "").join("; ") };
 }
 

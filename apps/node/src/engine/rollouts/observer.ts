@@ -9,6 +9,15 @@ import { mustRecover, type UnitLook } from "./next-step.js";
 /** How long the scheduler gets to place a unit whose failure would not stop the rollout. */
 const PLACEMENT_MS = 10_000;
 
+/** The words for each cause of a failure. */
+const PROBLEMS = {
+  failed: "failed",
+  restarted: "ended",
+  exited: "exited",
+  unhealthy: "is unhealthy",
+} as const;
+type Problem = keyof typeof PROBLEMS;
+
 interface Sight {
   readonly hash: string;
   /** When this file was seen first. */
@@ -111,12 +120,21 @@ export class Observer {
     const current = typeof state === "object" && state.hash === hash ? state : undefined;
     const sight = this.#see(unit, place, hash, state === "nowhere" ? state : current, now);
     const serving = current?.launched === true && this.#isWell(unit, file, current);
-    const problem = current && problemOf(current, sight.restarts);
-    if (problem !== undefined) {
-      return { hash, condition: "bad", serving, reason: problem + this.#culprit(unit, file) };
+    const machine = place || view.schedule.get(unit)?.value.machine;
+    const bad = (cause: string, reason: string, container?: string): UnitLook => {
+      const failure = { cause, unit, ...(machine && { machine }), ...(container && { container }) };
+      return { hash, condition: "bad", serving, reason, failure };
+    };
+    const hasExited =
+      !serving && current !== undefined && isExit(current, launchOf(view, unit, hash));
+    const problem = (current && problemOf(current, sight.restarts)) ?? (hasExited && "exited");
+    if (problem) {
+      const culprit = this.#culprit(unit, file);
+      const detail = culprit ? `: ${culprit.name} ${PROBLEMS[culprit.problem]}` : "";
+      return bad(problem, PROBLEMS[problem] + detail, culprit?.name);
     }
     if (state === "nowhere" && now - sight.sinceMs > PLACEMENT_MS && !mustRecover(rollout, unit)) {
-      return { hash, condition: "bad", serving, reason: "has no machine" };
+      return bad("unplaced", "has no machine");
     }
     const leftMs = strategy.healthyMs - (now - sight.sinceMs);
     if (serving && leftMs <= 0) {
@@ -129,19 +147,19 @@ export class Observer {
       return { hash, condition: "coming", serving };
     }
     const reason = `did not become healthy within ${Math.round(strategy.deadlineMs / 1_000)} s`;
-    return { hash, condition: "bad", serving, reason };
+    return bad("timeout", reason);
   }
 
   /** Names the container that makes a pod unhealthy. */
-  #culprit(unit: string, file: UnitRecord): string {
+  #culprit(unit: string, file: UnitRecord): { name: string; problem: Problem } | undefined {
     const { view, models } = this.#options;
     for (const { model } of models.get(unit, file).model?.pod?.containers ?? []) {
       const { name } = model.name;
       const [state] = view.states.get(name)?.values() ?? [];
       const problem = state && problemOf(state.value, 0);
-      if (problem !== undefined) return `: ${name} ${problem}`;
+      if (problem !== undefined) return { name, problem };
     }
-    return "";
+    return undefined;
   }
 
   #stateOf(unit: string, file: UnitRecord, place: string): StateRecord | "nowhere" | undefined {
@@ -197,11 +215,16 @@ function timerState(hash: string): StateRecord {
   return { ...state, hash, launched: true, changedAt: 0 };
 }
 
+/** Tells whether this launch ran and has exited with no restart to come. */
+function isExit({ ended, notStarted }: StateRecord, launch: string | undefined): boolean {
+  return ended !== undefined && ended === launch && notStarted === undefined;
+}
+
 function problemOf(
   { active, sub, restarts, health }: StateRecord,
   before: number | undefined,
-): string | undefined {
+): Problem | undefined {
   if (active === "failed") return "failed";
-  if (sub === "auto-restart" || (before !== undefined && restarts > before)) return "ended";
-  return health === "unhealthy" ? "is unhealthy" : undefined;
+  if (sub === "auto-restart" || (before !== undefined && restarts > before)) return "restarted";
+  return health === "unhealthy" ? "unhealthy" : undefined;
 }

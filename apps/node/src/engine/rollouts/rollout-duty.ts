@@ -8,13 +8,16 @@ import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { noneUnder, putOp, sameCreation, unchanged } from "../../state/registry.js";
 import { baseOf } from "../../state/rollout-history.js";
+import { surgeObstacle, surgeOf } from "../../state/surge.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
 import { ImageGate } from "./image-gate.js";
-import { nextStep, type RolloutStep, type UnitLook, wantedHash } from "./next-step.js";
+import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
+import { type SurgeFacts, withSurge } from "./surge-step.js";
+import { endSurge, startSurge } from "./surge-writes.js";
 
 export interface RolloutDutyOptions {
   readonly store: KeyValue;
@@ -83,14 +86,25 @@ export class RolloutDuty implements LeaderDuty {
     if (write.step.type === "turn" && write.step.phase !== "reverting") {
       for (const unit of record.units) this.#observer.forget(unit);
     }
+    // The next extra instance may have the same name and file.
+    if (write.step.type === "turn" && record.surge) this.#observer.forget(record.surge.unit);
     await view.reaches(result.revision);
   }
 
   #byUnit(name: string, record: RolloutRecord): Write {
     const { keys, view } = this.#options;
     const look = (unit: string): UnitLook => this.#observer.look(unit, record);
-    const wanted = nextStep(record, look);
-    const step = this.#images.admit(name, wanted);
+    // A leader of an earlier release ends a rollout without removing its extra instance.
+    if (record.surge && hasEnded(record)) {
+      return this.#turn(name, record, { type: "turn", phase: record.phase, reason: record.reason });
+    }
+    const admitted = this.#images.admit(name, nextStep(record, look));
+    const step = withSurge(record, admitted, { ...this.#surgeFacts(name, record), look });
+    if (step.type === "surge") {
+      const surge = startSurge(this.#options, name, record, step.hash);
+      const put = putOp(keys.rollout(name), encodeRecord("rollout", surge.record));
+      return { step, compare: surge.compare, success: [put, ...surge.success] };
+    }
     if (step.type === "replace") {
       const noted = noteService(record, step.units, look);
       if (noted === record) return this.#replace(step.units, record);
@@ -99,21 +113,51 @@ export class RolloutDuty implements LeaderDuty {
       return { ...write, success: [putOp(keys.rollout(name), value), ...write.success] };
     }
     if (step.type !== "turn") return { step, compare: [], success: [] };
-    const turned = { ...record, phase: step.phase, reason: step.reason };
+    const turned = afterTurn(record, step);
     const newcomers = isOver(turned) ? this.#newcomers(name, record) : [];
     if (newcomers.length > 0) return this.#join(name, newcomers, record);
     // What new instances are made of follows when all that there are have it.
     const follows = isOver(turned) && !record.units.includes(name) && view.units.has(name);
     const { compare, success } = this.#replace(follows ? [name] : [], turned);
-    const told = putOp(keys.rollout(name), encodeRecord("rollout", turned));
+    const turn = this.#turn(name, record, step);
     const guards = isOver(turned) ? this.#noNewInstances(name) : [];
-    return { step, compare: [...compare, ...guards], success: [told, ...success] };
+    return {
+      step,
+      compare: [...turn.compare, ...compare, ...guards],
+      success: [...turn.success, ...success],
+    };
+  }
+
+  /** Changes the phase. The extra instance is destroyed in the transaction that ends the rollout. */
+  #turn(name: string, before: RolloutRecord, step: Turn): Write {
+    const turned = afterTurn(before, step);
+    const { record, compare, success } = hasEnded(turned)
+      ? endSurge(this.#options, name, turned)
+      : { record: turned, compare: [], success: [] };
+    const put = putOp(this.#options.keys.rollout(name), encodeRecord("rollout", record));
+    return { step, compare, success: [put, ...success] };
+  }
+
+  #surgeFacts(template: string, record: RolloutRecord): Omit<SurgeFacts, "look"> {
+    const { view, models } = this.#options;
+    const name = isMoving(record) ? surgeOf(template, view) : undefined;
+    return {
+      // An excused unit that has no machine is reported without waiting for the deadline.
+      extra: name
+        ? { ...this.#observer.look(name, { ...record, excused: [name] }), name }
+        : undefined,
+      fileFor: (unit) => {
+        const hash = wantedHash(record, unit) ?? "";
+        const { model } = models.get(unit, { hash, content: record.contents[hash] ?? "" });
+        return surgeObstacle(model) === undefined ? hash : undefined;
+      },
+    };
   }
 
   /** Instances that were added after the rollout began and that it has yet to handle. */
   #newcomers(template: string, record: RolloutRecord): readonly string[] {
     const { view } = this.#options;
-    const known = new Set(record.units);
+    const known = new Set([...record.units, surgeOf(template, view)]);
     const added = instancesOf(template, view).filter((unit) => !known.has(unit));
     if (record.phase !== "reverting") return added;
     const base = baseOf(template, record);
@@ -189,13 +233,13 @@ export class RolloutDuty implements LeaderDuty {
     const wanted = nextStep(parts, look);
     const step = this.#images.admit(name, wanted);
     const own = view.units.get(name);
-    if (step.type === "wait" || own === undefined) {
+    if (step.type === "wait" || step.type === "surge" || own === undefined) {
       return { step: WAIT, compare: [], success: [] };
     }
     const put = (changed: RolloutRecord): RequestOp =>
       putOp(keys.rollout(name), encodeRecord("rollout", changed));
     if (step.type === "turn") {
-      const turned = { ...record, phase: step.phase, reason: step.reason };
+      const turned = afterTurn(record, step);
       const follows = isOver(turned) && own.value.hash !== wantedHash(turned, name);
       const { compare, success } = this.#replace(follows ? [name] : [], turned);
       return { step, compare, success: [put(turned), ...success] };
@@ -228,11 +272,21 @@ function noteService(
   return { ...record, [field]: [...new Set([...(record[field] ?? []), ...added])] };
 }
 
-/** Whether all units have the file that is wanted in the end. */
+/** The first failure is kept, because it is the cause of any rollback that follows. */
+function afterTurn(record: RolloutRecord, { phase, reason, ...step }: Turn): RolloutRecord {
+  const failure = record.failure ?? step.failure;
+  return { ...record, phase, reason, ...(failure && { failure }) };
+}
+
+function hasEnded(record: RolloutRecord): boolean {
+  return isOver(record) || record.phase === "failed";
+}
+
 function isMoving({ phase }: RolloutRecord): boolean {
   return phase === "running" || phase === "reverting";
 }
 
+/** Whether all units have the file that is wanted in the end. */
 function isOver({ phase }: RolloutRecord): boolean {
   return phase === "done" || phase === "reverted";
 }

@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { type Fault, RolloutWorld } from "../../../test/support/rollout-world.js";
 
 const start = (...faults: Fault[]) => RolloutWorld.start(faults);
@@ -89,6 +89,88 @@ it("keeps ten earlier revisions, among them the last that worked", async () => {
   expect(world.record().history.map(({ revision }) => revision)).toEqual([
     2, 5, 6, 7, 8, 9, 10, 11, 12, 13,
   ]);
+});
+
+it("records which unit failed, where and how", async () => {
+  const world = await start("none", "crashes-on-v2");
+  await world.deployed("v2");
+  expect(world.record().failure).toEqual({ cause: "failed", unit: "web@2.service", machine: "m3" });
+  await world.deployed("hang", { revert: false });
+  expect(world.record().failure).toMatchObject({ cause: "timeout", unit: "web@1.service" });
+  await world.rolledBack();
+  expect(world.record().failure).toBeUndefined();
+});
+
+describe("a start-first rollout", () => {
+  const surge = { surge: true };
+
+  it.each([0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10])(
+    "loses no capacity if the leader changes after %i s",
+    async (ticks) => {
+      const world = await start("none");
+      for (const [begin, version] of [
+        [() => world.deploy("v2", surge), "v2"],
+        [world.rollback, "v1"],
+      ]) {
+        begin();
+        for (let i = 0; i < ticks; i++) await world.tick();
+        world.changeLeader();
+        await world.finish();
+        expect(world.versions()).toEqual([version]);
+      }
+      expect(world.fewestServing).toBe(1);
+    },
+  );
+
+  it.each([true, false])(
+    "tries a bad version on the extra instance only (revert: %s)",
+    async (revert) => {
+      const world = await start("none", "none");
+      expect(await world.deployed("crash", { ...surge, revert })).toBe(
+        revert ? "reverted" : "failed",
+      );
+      expect(world.record().failure).toMatchObject({ cause: "failed", unit: "web@3.service" });
+      expect(world.versions()).toEqual(["v1", "v1"]);
+      expect(world.fewestServing).toBe(2);
+    },
+  );
+
+  it("stops nothing without room for the extra instance, but can still be rolled back", async () => {
+    const world = await start("none");
+    await world.deployed("v2", surge);
+    world.breaks(2, "unplaceable");
+    expect(await world.rolledBack()).toBe("reverted");
+    expect(await world.deployed("v3", surge)).toBe("reverted");
+    expect(world.record().failure).toEqual({ cause: "unplaced", unit: "web@2.service" });
+    expect(world.versions()).toEqual(["v1"]);
+  });
+
+  it("keeps the extra instance if a user scales up to it", async () => {
+    const world = await start("none");
+    world.deploy("v2", surge);
+    await world.tick();
+    world.scale(2);
+    await world.finish();
+    expect(world.versions()).toEqual(["v2", "v2"]);
+  });
+
+  it("removes the extra instance after an earlier release has ended the rollout", async () => {
+    const world = await start("none");
+    world.deploy("v2", surge);
+    await world.tick();
+    expect(world.instances()).toHaveLength(2);
+    world.putRollout({ ...world.record(), phase: "failed" });
+    await world.tick();
+    expect(world.instances()).toHaveLength(1);
+  });
+
+  it("does not run a job once more", async () => {
+    const world = await start("none");
+    world.deploy("job", surge);
+    await world.tick();
+    expect(world.versions()).toEqual(["job"]);
+    expect(world.record().reason).toContain("instances stop first");
+  });
 });
 
 const fault = fc.constantFrom<Fault>(

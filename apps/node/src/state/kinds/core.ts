@@ -74,7 +74,20 @@ const schemas = {
       deadlineMs: v.number(),
       canaries: v.number(),
       revert: v.boolean(),
+      /** Starts an extra instance before it stops one that serves. */
+      surge: v.exactOptional(v.boolean()),
     }),
+    /** The extra instance, and the run that marks it as the rollout's own: see `surgeOf`. */
+    surge: v.exactOptional(fields({ unit: v.string(), run: v.string() })),
+    /** The failure that stopped the rollout. `reason` describes it for people. */
+    failure: v.exactOptional(
+      fields({
+        cause: v.string(),
+        unit: v.exactOptional(v.string()),
+        container: v.exactOptional(v.string()),
+        machine: v.exactOptional(v.string()),
+      }),
+    ),
     /** Of a global unit, which gets its file machine by machine: see `fileOn`. */
     given: v.exactOptional(
       fields({

@@ -13,11 +13,12 @@ const FAILURE = /^(Failed|Unhealthy)/;
 export async function lastLines(
   api: Client,
   unit: string,
-  { replaced }: { readonly replaced: boolean },
+  { replaced, machine }: { readonly replaced: boolean; readonly machine?: string | undefined },
 ): Promise<string[]> {
   const lines: JournalLine[] = [];
+  const query = { lines: LINES_BACK, ...(machine && { machine }) };
   try {
-    for await (const line of api.journal(unit, { lines: LINES_BACK })) lines.push(line);
+    for await (const line of api.journal(unit, query)) lines.push(line);
   } catch {
     // It has no machine, or that does not answer. The failure itself is still reported.
     return [];

@@ -2,7 +2,7 @@ import { ClientError, type RolloutInfo } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import { containerName, destroyUnits, replicaOf } from "../deployed.js";
+import { containerName, destroyUnits } from "../deployed.js";
 import { statesOf, statusOf } from "../status.js";
 import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller.js";
 import { lastLines } from "./last-lines.js";
@@ -21,6 +21,12 @@ export interface RunnerOptions {
   readonly timeoutMs: number | undefined;
 }
 
+/** The failure of an update, and the last lines of the container that failed. */
+interface Culprit {
+  readonly reason: string;
+  readonly lines: readonly string[];
+}
+
 /** The exit code of timeout(1). */
 const TIMED_OUT = 124;
 
@@ -32,6 +38,8 @@ export class ServiceRunner {
   readonly #options: RunnerOptions;
   /** The last status that was printed for each container. */
   #printed = new Map<string, string>();
+  /** The extra replica that the cluster runs during a start-first update. */
+  #extra: string | undefined;
 
   readonly #abandoned: AbortSignal;
 
@@ -65,7 +73,7 @@ export class ServiceRunner {
     const early = action !== "update" || onePerMachine;
     if (early) await this.#remove(remove);
     const running = instances.filter((name) => !add.includes(name) && !start.includes(name));
-    if (action === "update") await this.#update(remove.length > 0 && !early);
+    if (action === "update") await this.#update();
     else if (action === "restart") await this.#restart(running);
     if (action === "create" || action === "replace") {
       await this.#untilNoRollout();
@@ -75,7 +83,14 @@ export class ServiceRunner {
       const stored = { content: (await this.#api.unit(unit)).content, replace: true };
       for (const name of instances) await this.#api.put(name, { ...stored, desired: "launched" });
     } else {
-      for (const name of [...add, ...start]) await this.#api.put(name, { desired: "launched" });
+      // The plan may have counted the extra replica of an earlier update, which is gone by now.
+      const { units } =
+        action === "update" ? await this.#options.poller.next() : this.#options.initial;
+      const gone = (this.#service.autoscale ? [] : running).filter(
+        (name) => !units.some((one) => one.name === name),
+      );
+      for (const name of [...add, ...start, ...gone])
+        await this.#api.put(name, { desired: "launched" });
     }
     if (!early) await this.#remove(remove);
   }
@@ -89,6 +104,10 @@ export class ServiceRunner {
   async #remove(units: readonly string[]): Promise<void> {
     if (units.length === 0) return;
     await destroyUnits(this.#api, units);
+    await this.#untilGone(units);
+  }
+
+  async #untilGone(units: readonly string[]): Promise<void> {
     const deadline = performance.now() + this.#deadlineMs;
     while ((await this.#options.poller.next()).states.some(({ name }) => units.includes(name))) {
       if (performance.now() > deadline) throw this.#timedOut(`${units.join(", ")} to stop`);
@@ -110,22 +129,24 @@ export class ServiceRunner {
     }
   }
 
-  async #update(hasSurplus: boolean): Promise<void> {
-    const { unit, content, instances, update } = this.#service;
-    const { atOnce, healthyMs, revert } = update;
+  async #update(): Promise<void> {
+    const { service, unit, content, update, mode } = this.#service;
+    const { atOnce, healthyMs, revert, surge } = update;
     await this.#untilNoRollout();
-    const next = Math.max(0, ...instances.map((name) => replicaOf(name) ?? 0)) + 1;
-    const extra = update.surge && !hasSurplus ? [unit.replace("@.", `@${next}.`)] : [];
-    try {
-      for (const name of extra) await this.#api.put(name, { desired: "launched" });
-      await this.#untilReady(extra);
-      const deadlineMs = this.#deadlineMs + (this.#service.mode === "job" ? 0 : healthyMs);
-      await this.#follow(
-        await this.#api.putRollout(unit, { content, atOnce, healthyMs, deadlineMs, revert }),
-      );
-    } finally {
-      await this.#remove(extra);
-    }
+    const deadlineMs = this.#deadlineMs + (mode === "job" ? 0 : healthyMs);
+    const request = { content, atOnce, healthyMs, deadlineMs, revert };
+    const rollout = await this.#api
+      .putRollout(unit, { ...request, ...(surge && { surge }) })
+      .catch(async (error: unknown) => {
+        // An earlier release refuses the field. Any other bad request fails again without it.
+        if (!surge || !ClientError.is(error) || error.code !== "bad-request") throw error;
+        const started = await this.#api.putRollout(unit, request);
+        this.#options.context.warn(
+          `warning: ${service} stops first: start-first needs a newer flotillad`,
+        );
+        return started;
+      });
+    await this.#follow(rollout);
   }
 
   /** An earlier `up` may have been interrupted while its rollout continues. */
@@ -144,35 +165,20 @@ export class ServiceRunner {
 
   /** The cluster enforces the rollout's deadlines. */
   async #follow(first: RolloutInfo): Promise<void> {
-    const { service, unit, mode } = this.#service;
+    const { service, unit } = this.#service;
     let rollout = first;
-    let culprit: { readonly reason: string; readonly lines: string[] } | undefined;
-    const blame = async (reason: string): Promise<typeof culprit> => {
-      const name = rollout.units.find((one) => reason.startsWith(`${one.name} `))?.name;
-      if (name === undefined) return { reason, lines: [] };
-      // A pod's reason ends with the container that failed.
-      const failed = /: (\S+\.service) /.exec(reason)?.[1] ?? name;
-      const lines = await lastLines(this.#api, failed, { replaced: rollout.phase !== "failed" });
-      return { reason: reason.replace(name, containerName(service, name)), lines };
-    };
+    let culprit: Culprit | undefined;
     while (isActive(rollout)) {
       const snapshot = await this.#options.poller.next();
-      await this.#report(snapshot);
       rollout = await withRetries(() => this.#api.rollout(unit));
-      const exited =
-        rollout.phase === "running" && mode !== "job" && (await this.#exited(rollout, snapshot));
-      if (exited) {
-        // The cluster would wait until the deadline for a container that exited with code 0.
-        culprit = await blame(`${exited} exited`);
-        rollout = await this.#api.turnRollout(unit, "revert");
-      }
-      if (rollout.phase !== "running" && rollout.phase !== "done") {
-        if (culprit === undefined && rollout.phase === "reverting") {
-          await this.#say(`${service}: rolling back`);
-        }
-        culprit ??= await blame(rollout.reason);
-      }
+      this.#extra = rollout.surge ?? this.#extra;
+      await this.#report(snapshot);
+      if (culprit !== undefined || rollout.phase === "running" || rollout.phase === "done")
+        continue;
+      if (rollout.phase !== "failed") await this.#say(`${service}: rolling back`);
+      culprit = await this.#culpritOf(rollout);
     }
+    if (this.#extra !== undefined) await this.#untilGone([this.#extra]);
     if (rollout.phase === "done") return;
     const outcome = rollout.phase === "reverted" ? "it was rolled back" : "the update is stopped";
     throw new CliError(`cannot update ${service}: ${culprit?.reason}; ${outcome}`, {
@@ -182,15 +188,13 @@ export class ServiceRunner {
     });
   }
 
-  async #exited(rollout: RolloutInfo, { units, states }: Snapshot): Promise<string | undefined> {
-    for (const { name } of rollout.units.filter(({ updated }) => updated)) {
-      const unit = units.find((one) => one.name === name);
-      if (!unit || !statesOf(unit, states).some((one) => statusOf(unit, one) === "exited"))
-        continue;
-      const before = this.#options.initial.units.find((one) => one.name === name)?.hash;
-      if (unit.hash !== before && (await this.#hasExited(name))) return name;
-    }
-    return undefined;
+  async #culpritOf({ failure, reason, phase }: RolloutInfo): Promise<Culprit> {
+    if (failure?.unit === undefined) return { reason, lines: [] };
+    const { unit, container = unit, machine } = failure;
+    return {
+      reason: reason.replace(unit, containerName(this.#service.service, unit)),
+      lines: await lastLines(this.#api, container, { replaced: phase !== "failed", machine }),
+    };
   }
 
   /** A unit that is about to start has the same state. Only its machine knows an exit code. */
@@ -267,8 +271,8 @@ export class ServiceRunner {
   /** Prints each container whose status or machine has changed. */
   async #report({ units, states }: Snapshot, { silently = false } = {}): Promise<void> {
     const { members = [this.#service] } = this.#service;
-    for (const unit of units.filter(({ name }) =>
-      members.some((one) => one.instances.includes(name)),
+    for (const unit of units.filter(
+      ({ name }) => name === this.#extra || members.some((one) => one.instances.includes(name)),
     )) {
       const service = unit.compose?.service ?? this.#service.service;
       for (const state of statesOf(unit, states)) {
