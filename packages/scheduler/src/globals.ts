@@ -22,7 +22,7 @@ export function globalUnitsFor(machine: Machine, state: ClusterState): readonly 
 }
 
 /**
- * Whether this global unit is one of `globalUnitsFor(machine, state)`.
+ * Returns true if `globalUnitsFor(machine, state)` includes this unit.
  *
  * @example
  * ```ts

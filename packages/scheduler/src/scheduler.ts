@@ -21,9 +21,9 @@ import type {
   Unplaced,
 } from "./types.js";
 
-/** What the passes came to, before it is taken back. */
+/** The result of the planning passes, valid until they are rolled back. */
 interface Outcome extends Assignment {
-  /** Why units lost the place that they had; those that a unit with Replaces= moved are not in here. */
+  /** Why each unit was evicted or preempted. Units displaced by Replaces= are not included. */
   readonly reasons: ReadonlyMap<UnitNode, string>;
 }
 
@@ -101,7 +101,7 @@ export class Scheduler {
     });
   }
 
-  /** The names of the global units that must run on the machine; see {@link globalUnitsFor}. */
+  /** Returns the names of the machine's global units; see {@link globalUnitsFor}. */
   globalUnits(machineId: string): readonly string[] {
     const { cluster, dirty } = this.#base;
     const machine = cluster.machines.byId.get(machineId);
@@ -135,7 +135,7 @@ export class Scheduler {
         const names = new Set(leaving.map(({ unit }) => unit));
         return [...leaving, ...actions.filter(({ unit }) => names.has(unit))];
       }
-      // Nobody is stopped to come back, or to push others away.
+      // Drop the moves that would return a unit to its machine or displace another unit.
       leaving = moving.length < leaving.length ? moving : leaving.slice(0, -1);
     }
     return [];
@@ -151,7 +151,7 @@ export class Scheduler {
     return this.#moves("the machine is drained", () => drain(atOnce, underWay, this.#scheduling));
   }
 
-  /** The plan for when these units have left their machines. */
+  /** Returns the plan that would follow these unschedule actions. */
   #planWithout(leaving: readonly Action[]): Plan {
     this.applyActions(leaving);
     const plan = this.plan();
@@ -179,7 +179,7 @@ export class Scheduler {
     });
   }
 
-  /** Ends what does not hold on machines that changed; those where all holds are clean from now on. */
+  /** Evicts invalid placements from dirty machines. A machine without any is marked clean. */
   #evict(): Map<UnitNode, string> {
     const { cluster, dirty } = this.#base;
     const evicted = new Map<UnitNode, string>();
@@ -189,14 +189,16 @@ export class Scheduler {
       const leavers = evict(machine, cluster);
       for (const [unit, reason] of leavers) evicted.set(unit, reason);
       if (leavers.size > 0 || namesOf(machine.globals).join() !== globals) continue;
-      // Whatever was tried, all is as it was.
+      // The eviction pass had no net effect.
       cluster.rollback(mark);
       dirty.delete(machine);
     }
     return evicted;
   }
 
-  /** Runs on the cluster as it was told, with its global units settled, and takes all changes back. */
+  /**
+   * Runs `work` on the reported state, with global units settled, and then rolls its changes back.
+   */
   #undo<T>(work: () => T): T {
     const { cluster, dirty } = this.#base;
     for (const machine of dirty) cluster.resettleGlobals(machine);
@@ -209,12 +211,12 @@ export class Scheduler {
   }
 }
 
-/** What the actions lead to, each unit once. */
+/** Returns the placements that result from the actions, one per unit. */
 function placementsOf(actions: readonly Action[]): Iterable<readonly [string, string | undefined]> {
   const places = actions.map(({ type, unit, machine }) => {
     return [unit, type === "schedule" ? machine : undefined] as const;
   });
-  // Only who leaves one machine for another is in them twice.
+  // Only a unit that moves appears twice, so deduplicate only if something is unscheduled.
   return actions.some(({ type }) => type === "unschedule") ? new Map(places) : places;
 }
 

@@ -200,7 +200,7 @@ export class Oracle {
         placements = this.#assignGroup(group, placements);
       }
       if (waiting.some(({ name }) => placements.has(name))) continue;
-      const home = this.#comeHome(placements, back);
+      const home = this.#undoNeedlessEvictions(placements, back);
       if (home === placements) return placements;
       placements = home;
     }
@@ -226,7 +226,7 @@ export class Oracle {
     return this.#placeAll(leadersFirst(movers.sort(byName)), home, without);
   }
 
-  #comeHome(start: Placements, back: Set<UnitJob>): Placements {
+  #undoNeedlessEvictions(start: Placements, back: Set<UnitJob>): Placements {
     let placements = start;
     for (const unit of this.units) {
       if (back.has(unit) || !placements.has(unit.name)) continue;

@@ -7,18 +7,18 @@ import type { Strategy } from "../types.js";
 const NONE: readonly UnitNode[] = [];
 
 /**
- * Who is where: indexed so that a rule is checked in a time that does not depend on how many units
- * or machines there are. Changes can be rolled back.
+ * The placement of units on machines. It is indexed so that checking a rule does not depend on the
+ * number of units or machines. Changes can be rolled back.
  *
- * Global units stand on their machines like placed ones, but never in the way of one that was
- * placed before: they yield.
+ * Global units count on their machines like placed units, but they yield to any unit that was
+ * placed earlier.
  */
 export class Cluster {
   readonly machines: Machines;
   readonly units: Units;
-  /** How many units of each priority are placed. */
+  /** The number of placed units by priority. */
   readonly #priorities = new Map<number, number>();
-  /** What can be taken back: which unit came to which machine, or left it, as is seen there. */
+  /** The undo log, as parallel arrays. Each entry is a unit that joined or left a machine. */
   #units: UnitNode[] = [];
   #places: MachineNode[] = [];
   #lastListing = 0;
@@ -30,12 +30,12 @@ export class Cluster {
     });
   }
 
-  /** Who is asked for is there: placed, or global and not yielding. */
+  /** Returns true if a MachineOf= target runs on the machine, as a placed or a global unit. */
   isOn({ unit }: Peer, machine: MachineNode): boolean {
     return unit !== undefined && machine.has(unit);
   }
 
-  /** Where the unit runs: one machine, or for a global unit many. */
+  /** Returns the machines that run the unit: at most one, unless it is global. */
   machinesOf(unit: UnitNode): readonly MachineNode[] {
     if (!unit.global) return unit.machine === undefined ? [] : [unit.machine];
     return [...this.machines.byId.values()].filter((machine) => machine.has(unit));
@@ -46,7 +46,7 @@ export class Cluster {
     this.#remember(unit, machine);
   }
 
-  /** Takes a placed unit from its machine. */
+  /** Removes a placed unit from its machine. */
   remove(unit: UnitNode): void {
     this.removeFrom(unit, unit.machine!);
   }
@@ -56,7 +56,7 @@ export class Cluster {
     this.#remember(unit, machine);
   }
 
-  /** A point to which `rollback` can return. */
+  /** Returns a position in the undo log for `rollback`. */
   mark(): number {
     return this.#units.length;
   }
@@ -70,13 +70,15 @@ export class Cluster {
     }
   }
 
-  /** What was done so far cannot be taken back any more. */
+  /** Clears the undo log, which makes all changes permanent. */
   commit(): void {
     this.#units = [];
     this.#places = [];
   }
 
-  /** Of the units that were put somewhere or taken away since the last commit those that pass, each once. */
+  /**
+   * Lists, once each, the units that pass `test` and were placed or removed since the last commit.
+   */
   changed(test: (unit: UnitNode) => boolean): UnitNode[] {
     const listing = ++this.#lastListing;
     const changed: UnitNode[] = [];
@@ -88,7 +90,10 @@ export class Cluster {
     return changed;
   }
 
-  /** Some unit on the machine conflicts with this one, either way; asked in constant time. */
+  /**
+   * Returns true if a unit on the machine conflicts with this one, in either direction.
+   * The cost does not depend on the number of units there.
+   */
   hasConflict(unit: UnitNode, machine: MachineNode): boolean {
     if (unit.conflicts.length === 0 && unit.matches.length === 0) return false;
     const here = machine.has(unit);
@@ -103,20 +108,20 @@ export class Cluster {
     return false;
   }
 
-  /** The units on the machine that conflict with this one, by name. */
+  /** Returns the machine's units that conflict with this one, sorted by name. */
   conflictsOf(unit: UnitNode, machine: MachineNode): UnitNode[] {
     if (!this.hasConflict(unit, machine)) return [];
     return on(machine, (other) => conflict(unit, other));
   }
 
-  /** The units on the machine that would make this one move away, by name. */
+  /** Returns the machine's units whose Replaces= matches this one, sorted by name. */
   replacersOf(unit: UnitNode, machine: MachineNode): readonly UnitNode[] {
     const { number } = machine;
     if (!unit.matches.some(({ replacing }) => replacing.get(number) > 0)) return NONE;
     return on(machine, (other) => replaces(other, unit));
   }
 
-  /** The units on the machine that this one makes move away, by name. */
+  /** Returns the machine's units that this one's Replaces= would displace, sorted by name. */
   victimsOf(unit: UnitNode, machine: MachineNode): readonly UnitNode[] {
     if (unit.replaces === undefined) return NONE;
     if (unit.replaces.matching.get(machine.number) === 0) return NONE;
@@ -127,7 +132,7 @@ export class Cluster {
     return unit.peers.length === 0 || unit.peers.every((peer) => this.isOn(peer, machine));
   }
 
-  /** The machine has so much left of everything that the unit asks for. */
+  /** Returns true if the machine has enough free capacity for all of the unit's requests. */
   hasRoom({ requests }: UnitNode, { used, capacity }: MachineNode): boolean {
     return (
       (requests.cpu === 0 || used.cpu + requests.cpu <= capacity.cpu) &&
@@ -136,22 +141,25 @@ export class Cluster {
     );
   }
 
-  /** A unit of a lower priority is placed somewhere. */
+  /** Returns true if any placed unit has a lower priority. */
   hasBelow(priority: number): boolean {
     for (const other of this.#priorities.keys()) if (other < priority) return true;
     return false;
   }
 
   /**
-   * Decides anew which global units run on a machine: in order of names, where nothing conflicts
-   * and there is room. To be called when a unit left, or one came that was in no global unit's way.
+   * Starts the global units that can now run on a machine. Call it after a unit has left, or after
+   * one has arrived that blocks no global unit.
    */
   settleGlobals(machine: MachineNode): void {
     const eligible = this.#eligibleGlobals(machine);
     if (machine.globals.length < eligible.length) this.resettleGlobals(machine);
   }
 
-  /** The same, whatever happened. */
+  /**
+   * Recomputes a machine's global units after any change. They are admitted in name order if they
+   * have no conflict and there is room.
+   */
   resettleGlobals(machine: MachineNode): void {
     for (const unit of machine.globals) this.removeFrom(unit, machine);
     for (const unit of this.#eligibleGlobals(machine)) {
@@ -161,7 +169,7 @@ export class Cluster {
     }
   }
 
-  /** How many global units run there when nothing is in their way. */
+  /** Returns the number of global units that the machine runs if nothing blocks them. */
   globalsFor(machine: MachineNode): number {
     return this.#eligibleGlobals(machine).length;
   }
@@ -229,7 +237,7 @@ function on(machine: MachineNode, test: (other: UnitNode) => boolean): UnitNode[
   return machine.units().filter(test).sort(byName);
 }
 
-/** Keeps what is not zero. */
+/** Adjusts a count, and deletes the entry when it reaches zero. */
 function count<T>(counts: Map<T, number>, what: T, by: 1 | -1): void {
   const after = (counts.get(what) ?? 0) + by;
   if (after === 0) counts.delete(what);

@@ -2,23 +2,24 @@ import type { MachineNode } from "../model/machine-node.js";
 import type { Strategy } from "../types.js";
 import { MachineSet, wordWithout } from "./machine-set.js";
 
-/** Levels that a machine passes through until the first of its resources is used up. */
+/** The number of load levels between an empty machine and one with an exhausted resource. */
 const LEVELS = 256;
 
-/** CPUWeight= that counts as a thousandth of a CPU. */
+/** The CPUWeight= that counts as a thousandth of a CPU. */
 const WEIGHT_PER_MILLICPU = 10;
 
 /**
- * Machines in the order in which the strategy tries them, ties by ID: by how full they are, which is
- * the number of units there and, unless the strategy is fleet's, at least the share of the scarcest
- * resource in 256ths. One bit set for each level: a change moves one bit, and machines that cannot
- * do are skipped 32 at a time.
+ * Orders machines by load level, and then by ID. The level is the number of units. With a strategy
+ * other than `least-units`, it is at least the used share of the scarcest resource, in 256ths.
+ *
+ * Each level is a bit set, so a change moves one bit, and a search skips unsuitable machines 32 at
+ * a time.
  */
 export class LoadOrder {
   readonly #strategy: Strategy;
   readonly #machineCount: number;
   readonly #levels: Level[] = [];
-  /** No machine is on a lower level. */
+  /** A lower bound on the level of all machines. */
   #lowest = 0;
 
   constructor(strategy: Strategy, machineCount: number) {
@@ -37,7 +38,7 @@ export class LoadOrder {
     this.#levels[level]!.size -= 1;
   }
 
-  /** To be told after every change of what is on the machine, or of its capacity. */
+  /** Call this after every change to the machine's units or capacity. */
   update(machine: MachineNode): void {
     const level = this.#levelOf(machine);
     if (level === machine.level) return;
@@ -47,8 +48,9 @@ export class LoadOrder {
   }
 
   /**
-   * The rank of the first machine of `candidates`, and in none of `without`, that `accept` takes, or
-   * -1. `accept` may change what is on machines as long as it restores that before it says no.
+   * Returns the rank of the first machine that is in `candidates`, is in none of `without`, and
+   * passes `accept`, or else -1. `accept` may change placements if it restores them before it
+   * returns false.
    */
   first(
     candidates: MachineSet,
@@ -74,7 +76,7 @@ export class LoadOrder {
       used.memory / capacity.memory,
       used.tasks / capacity.tasks,
     );
-    // A capacity of nothing makes NaN, or more than all: full in both cases.
+    // A capacity of zero gives NaN or Infinity. Both count as full.
     return Math.max(load, share <= 1 ? Math.floor(share * LEVELS) : LEVELS);
   }
 
@@ -90,11 +92,11 @@ export class LoadOrder {
   }
 }
 
-/** Machines that are as full as each other. */
+/** The machines with the same load level. */
 interface Level {
   readonly machines: MachineSet;
   size: number;
-  /** The words before it hold no machine: a level is emptied from the front. */
+  /** All earlier words are zero. This speeds up searches, because levels empty from the front. */
   firstWord: number;
 }
 

@@ -1,16 +1,16 @@
-/** So many are looked through one by one; more are found by a map. */
+/** The longest list to search linearly. A map holds more. */
 const LISTED_MAX = 16;
 
 /**
- * Something counted on each machine, by the machine's number. Mostly that is on a handful of them, once
- * on each: a short list touches less memory than a table for all would, and one alone needs no list.
+ * A sparse counter, indexed by machine number. Most counters have a count of one on a few machines.
+ * A short list then touches less memory than a dense table, and a single entry needs no list.
  */
 export class MachineCounts {
-  /** One of the machines, or -1. */
+  /** The first entry, or -1. */
   #first = -1;
-  /** All others, each as often as it counts there. */
+  /** The other entries. A machine appears once per count. */
   #more: number[] | undefined;
-  /** In place of both, where there are many. */
+  /** Replaces `#first` and `#more` when the list grows too long. */
   #byNumber: Map<number, number> | undefined;
 
   get(machine: number): number {

@@ -1,4 +1,4 @@
-/** A set of machines by rank (their place in the order of IDs), a bit each. */
+/** A bit set of machines, indexed by rank (the position in ID order). */
 export class MachineSet {
   readonly words: Uint32Array;
 
@@ -27,7 +27,7 @@ export class MachineSet {
     return true;
   }
 
-  /** Each of its machines is in one of the others. */
+  /** Returns true if this set is a subset of the union of `others`. */
   isWithin(others: readonly MachineSet[]): boolean {
     for (let i = 0; i < this.words.length; i++) {
       if (wordWithout(this.words[i]!, i, others) !== 0) return false;
@@ -39,7 +39,7 @@ export class MachineSet {
     this.words.set(other.words);
   }
 
-  /** Keeps those that are in the other set, too. */
+  /** Intersects this set with the other. */
   keepOnly(other: MachineSet): void {
     for (let i = 0; i < this.words.length; i++) this.words[i]! &= other.words[i]!;
   }
@@ -53,7 +53,7 @@ export class MachineSet {
   }
 }
 
-/** What is left of the bits of the word at `index` when those of the sets are taken out. */
+/** Returns `word` without the bits that any of `sets` has in its word at `index`. */
 export function wordWithout(word: number, index: number, sets: readonly MachineSet[]): number {
   let left = word;
   for (let i = 0; i < sets.length && left !== 0; i++) left &= ~sets[i]!.words[index]!;

@@ -7,21 +7,26 @@ type Accept = (rank: number) => boolean;
 const NONE: readonly never[] = [];
 
 /**
- * The order in which a unit tries machines: what its Affinity= weighs most first; then the values of
- * its Spread= keys with the fewest of its siblings; then as the strategy says; ties by ID. Compared
- * one after the other, never added up, so that the first machine that accepts is the best: the rest
- * need not be looked at.
+ * The order in which a unit tries machines:
+ *
+ * - the highest total Affinity= weight
+ * - the fewest instances of its template under the machine's values of its Spread= keys
+ * - the strategy's load order
+ * - the machine ID
+ *
+ * The criteria are compared in turn and never summed. So the first machine that accepts the unit is
+ * the best, and the search can stop there.
  */
 export class Preference {
   readonly #machines: Machines;
-  /** Sets that are free for use: they would cost more to make than to fill. */
+  /** A pool of sets, because allocating one costs more than filling it. */
   readonly #spare: MachineSet[] = [];
 
   constructor(machines: Machines) {
     this.#machines = machines;
   }
 
-  /** The rank of the first machine of `candidates` that `accept` takes, or -1; see LoadOrder.first. */
+  /** Returns the rank of the first candidate that passes `accept`, or -1. See LoadOrder.first. */
   first(unit: UnitNode, candidates: MachineSet, accept: Accept): number {
     const { affinity, spreads } = unit;
     if (affinity === undefined) return this.#spread(spreads, 0, candidates, accept);
@@ -36,7 +41,7 @@ export class Preference {
     return -1;
   }
 
-  /** Lends a set, of any content, for the time of the call. */
+  /** Lends a set from the pool for the duration of the call. Its content is arbitrary. */
   using<T>(work: (set: MachineSet) => T): T {
     let set = this.#spare.pop();
     if (set === undefined || set.words.length !== Math.ceil(this.#machines.ranks / 32)) {
@@ -48,8 +53,9 @@ export class Preference {
   }
 
   /**
-   * Values with the same number of siblings count as one; those without any come first. Machines in
-   * one of `without` are left out: where the first that is looked at does, no set is made for that.
+   * Searches the metadata values in order of their instance counts, starting with zero. Values with
+   * equal counts are searched together. Machines in `without` are skipped, which avoids building a
+   * set in the common case that the first machine accepts.
    */
   #spread(
     groups: readonly SpreadGroup[],

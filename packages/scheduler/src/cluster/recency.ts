@@ -1,14 +1,14 @@
 import type { MachineNode } from "../model/machine-node.js";
 
 /**
- * Machines in the order in which something changed on them, newest first. What was found out about
- * a machine holds until it changes: those that changed since are looked at again, and no others.
+ * A linked list of machines, most recently changed first. A cached result for a machine is valid
+ * until that machine changes, so a cache only has to revisit the head of this list.
  */
 export class Recency {
   #clock = 0;
   #newest: MachineNode | undefined;
 
-  /** Grows with every change. */
+  /** A logical clock that increases with every change. */
   get clock(): number {
     return this.#clock;
   }
@@ -28,7 +28,7 @@ export class Recency {
     this.#clock++;
   }
 
-  /** Calls back for every machine that changed after `clock`. */
+  /** Calls `each` for every machine that changed after `clock`. */
   since(clock: number, each: (machine: MachineNode) => void): void {
     for (let at = this.#newest; at !== undefined && at.changedAt > clock; at = at.older) each(at);
   }

@@ -2,22 +2,22 @@ import type { MachineNode } from "../model/machine-node.js";
 import { MachineSet } from "./machine-set.js";
 import type { Recency } from "./recency.js";
 
-/** Where the ranks and the changes of machines are known. */
+/** The part of Machines that this cache needs. */
 interface Context {
   readonly recency: Recency;
-  /** How many ranks there are. */
+  /** The size of a MachineSet. */
   readonly ranks: number;
 }
 
 /**
- * Machines known to refuse something, until something changes there. Rules that look at one machine
- * alone make such a refusal last; nothing else may be put in.
+ * A cache of the machines that refused a placement. An entry expires when its machine changes, so
+ * add only refusals that depend on that machine alone.
  */
 export class RefusalMemory {
   #machines: MachineSet | undefined;
   #asOf = 0;
 
-  /** Takes the machines that still refuse out of the candidates. */
+  /** Removes the machines with a cached refusal from `candidates`. */
   exclude(candidates: MachineSet, context: Context): void {
     this.#refresh(context);
     if (this.#machines !== undefined) candidates.removeAll(this.#machines);
@@ -29,7 +29,7 @@ export class RefusalMemory {
     this.#machines.add(rank);
   }
 
-  /** Machines that got new ranks count as changed, so that no bit outlives its meaning. */
+  /** Drops expired entries. A machine with a new rank counts as changed, so no bit goes stale. */
   #refresh({ recency, ranks }: Context): void {
     const machines = this.#machines;
     if (machines !== undefined && machines.words.length !== Math.ceil(ranks / 32)) {

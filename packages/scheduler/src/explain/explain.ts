@@ -5,7 +5,9 @@ import { refusalsOf } from "../passes/placement.js";
 import type { MachineVerdict, Resources } from "../types.js";
 import { publicRefusal } from "./unplaced.js";
 
-/** What every machine, by ID, has to say of the unit. Takes the unit from where it is. */
+/**
+ * Evaluates every machine for the unit, in ID order. Unplaces the unit, so roll back afterwards.
+ */
 export function explainUnit(unit: UnitNode, scheduling: Scheduling): MachineVerdict[] {
   const { cluster } = scheduling;
   const machines = cluster.machines.sorted();
@@ -15,11 +17,11 @@ export function explainUnit(unit: UnitNode, scheduling: Scheduling): MachineVerd
     cluster.remove(unit);
     cluster.settleGlobals(home);
   }
-  // A global unit is in no way of its own.
+  // A global unit must not conflict or compete with itself.
   for (const machine of unit.global ? cluster.machinesOf(unit) : []) {
     cluster.removeFrom(unit, machine);
   }
-  // Where it stays, nothing speaks against it; elsewhere it is judged as if it had to move.
+  // The unit's current machine has no refusals. The others are judged as targets of a move.
   const refusals = new Map(
     machines.map((machine) => [
       machine,

@@ -4,19 +4,19 @@ import type { Scheduling } from "../passes/candidates.js";
 import { refusalOf } from "../passes/placement.js";
 import type { Refusal, Tie, Unplaced } from "../types.js";
 
-/** How many machines the one-line reason names for each cause, and how many causes. */
+/** Limits of the one-line reason: machines per cause, and causes. */
 const MACHINES_NAMED = 3;
 const CAUSES_NAMED = 4;
 /** A generated machine ID is shown by its first eight characters, as fleet does. */
 const GENERATED_ID = /^[0-9a-f]{32}$/;
 
-/** Every unit that waits, with what each machine has against it. */
+/** Returns each pending unit with every machine's first refusal. */
 export function explainUnplaced(waiting: readonly UnitNode[], scheduling: Scheduling): Unplaced[] {
   const { units, machines } = scheduling.cluster;
   const all = machines.sorted();
   const answers = new Map<Kind, Omit<Unplaced, "unit">>();
   return waiting.map((unit) => {
-    // What a unit hears from the machine that it had is not what others hear.
+    // A unit with a previous machine or a tie can get different refusals than others of its kind.
     const { tie } = unit.job;
     const kind = unit.assigned === undefined && tie === undefined ? units.kindOf(unit) : undefined;
     let answer = kind && answers.get(kind);
@@ -30,7 +30,7 @@ export function explainUnplaced(waiting: readonly UnitNode[], scheduling: Schedu
   });
 }
 
-/** Only the answer of the machine that the unit is tied to matters. */
+/** Explains a tied unit. Only the refusal of the machine that it is tied to matters. */
 function tiedReason({ machine, reason }: Tie, objections: readonly Objection[]): string {
   const own = objections.filter((objection) => objection.machine === machine);
   if (own.length > 0) return `${reason}; ${inOneLine(own)}`;
@@ -41,7 +41,7 @@ export function publicRefusal({ machine, option, reason }: Objection): Refusal {
   return { machine, option, reason };
 }
 
-/** "conflicts with web@1.service on n1; draining on n2, n3". */
+/** Summarizes refusals, as in "conflicts with web@1.service on n1; draining on n2, n3". */
 function inOneLine(objections: readonly Objection[]): string {
   if (objections.length === 0) return "there are no machines";
   const bySummary = new Map<string, string[]>();

@@ -1,8 +1,8 @@
 import type { Filter } from "./filter.js";
 
 /**
- * A machine that leaves keeps nothing; one that is cordoned or drained keeps what it has. Global
- * units do not mind a cordon: where all run, none can go elsewhere.
+ * A leaving machine keeps no units. A cordoned or draining machine keeps its units and accepts no
+ * others. Global units ignore a cordon, because they cannot move to another machine.
  */
 export const availability: Filter = {
   option: "Availability",

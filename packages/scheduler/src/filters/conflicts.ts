@@ -1,6 +1,6 @@
 import type { Filter } from "./filter.js";
 
-/** Conflicts=, of this unit or of those that are there. */
+/** Applies the Conflicts= of this unit and of the units on the machine. */
 export const conflicts: Filter = {
   option: "Conflicts",
   passes: (unit, machine, cluster) => !cluster.hasConflict(unit, machine),

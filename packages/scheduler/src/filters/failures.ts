@@ -1,6 +1,6 @@
 import type { Filter } from "./filter.js";
 
-/** A unit is not tried again where it failed, as long as its job says so. */
+/** Excludes the machines that the unit's `failedOn` lists. */
 export const failures: Filter = {
   option: "Failures",
   passes: ({ failedOn }, { id }) => !failedOn.includes(id),

@@ -3,13 +3,13 @@ import type { MachineNode } from "../model/machine-node.js";
 import type { UnitNode } from "../model/unit-node.js";
 import type { Refusal } from "../types.js";
 
-/** One rule about where a unit may run: asked often as a yes or no, and for its words only if no. */
+/** A placement constraint. `passes` is on the hot path, so messages are built separately. */
 export interface Filter {
-  /** The option that it stands for. */
+  /** The option that a refusal names. */
   readonly option: Refusal["option"];
   passes(unit: UnitNode, machine: MachineNode, cluster: Cluster): boolean;
-  /** Why not, to be read before "on MACHINE"; asked only when `passes` said no. */
+  /** Returns the reason, worded to precede "on MACHINE". It is called only if `passes` is false. */
   explain(unit: UnitNode, machine: MachineNode, cluster: Cluster): string;
-  /** The same without what differs from machine to machine, where there is such. */
+  /** Returns the reason without machine-specific details, if `explain` has any. */
   summarize?(unit: UnitNode): string;
 }

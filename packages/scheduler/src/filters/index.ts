@@ -13,7 +13,7 @@ import { ports } from "./ports.js";
 import { replaces } from "./replaces.js";
 import { RESOURCE_FILTERS } from "./resources.js";
 
-/** In fleet's order of tests, then what fleet did not know; whether the machine takes anybody is asked first. */
+/** Availability comes first, then fleet's checks in fleet's order, then those that fleet lacks. */
 const FILTERS: readonly Filter[] = [
   availability,
   machineId,
@@ -26,7 +26,7 @@ const FILTERS: readonly Filter[] = [
   ports,
 ];
 
-/** What counts for a global unit: no other option may stand with Global=. */
+/** The filters for a global unit. No other option may be combined with Global=. */
 const GLOBAL_FILTERS: readonly Filter[] = [
   availability,
   machineMetadata,
@@ -38,13 +38,13 @@ function filtersOf(unit: UnitNode): readonly Filter[] {
   return unit.global ? GLOBAL_FILTERS : FILTERS;
 }
 
-/** A rule that spoke against a machine. */
+/** A refusal with a summary that can be grouped across machines. */
 export interface Objection extends Refusal {
-  /** The reason without what differs from machine to machine. */
+  /** The reason without machine-specific details. */
   readonly summary: string;
 }
 
-/** The first rule that speaks against the machine, or undefined. */
+/** Returns the first filter's refusal, or undefined if all filters pass. */
 export function firstRefusal(
   unit: UnitNode,
   machine: MachineNode,
@@ -54,14 +54,14 @@ export function firstRefusal(
   return filter === undefined ? undefined : objection(filter, unit, machine, cluster);
 }
 
-/** Every rule that speaks against the machine, in the order of tests. */
+/** Returns the refusals of all filters, in filter order. */
 export function allRefusals(unit: UnitNode, machine: MachineNode, cluster: Cluster): Objection[] {
   return filtersOf(unit)
     .filter((each) => !each.passes(unit, machine, cluster))
     .map((filter) => objection(filter, unit, machine, cluster));
 }
 
-/** All that never changes while a plan is made allows it. */
+/** Checks the static constraints, which cannot change during planning. */
 export function fitsAtAll(unit: UnitNode, machine: MachineNode, cluster: Cluster): boolean {
   return (
     availability.passes(unit, machine, cluster) &&
@@ -71,7 +71,7 @@ export function fitsAtAll(unit: UnitNode, machine: MachineNode, cluster: Cluster
   );
 }
 
-/** All but the resources allow it. */
+/** Checks every constraint except resources. */
 export function passesRules(unit: UnitNode, machine: MachineNode, cluster: Cluster): boolean {
   return (
     fitsAtAll(unit, machine, cluster) &&
@@ -82,7 +82,7 @@ export function passesRules(unit: UnitNode, machine: MachineNode, cluster: Clust
   );
 }
 
-/** As `firstRefusal() === undefined` for a unit that is not global, without the words. */
+/** Equals `firstRefusal() === undefined` for a unit that is not global, but builds no message. */
 export function passesAll(unit: UnitNode, machine: MachineNode, cluster: Cluster): boolean {
   return passesRules(unit, machine, cluster) && cluster.hasRoom(unit, machine);
 }

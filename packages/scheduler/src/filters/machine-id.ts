@@ -2,7 +2,7 @@ import type { Tie } from "../types.js";
 import type { Filter } from "./filter.js";
 import { NAME_KEY } from "./machine-metadata.js";
 
-/** fleet's short form of a machine ID. */
+/** The length of fleet's short machine IDs. */
 const SHORT_ID_LENGTH = 8;
 /** No machine has this ID. */
 const NOWHERE = "\0";

@@ -4,7 +4,7 @@ import type { Filter } from "./filter.js";
 /** The metadata key with a machine's name. `Machine=` is a requirement on it. */
 export const NAME_KEY = "flotilla.name";
 
-/** MachineMetadata=: for every key, the machine has one of the values. */
+/** MachineMetadata=: for every key, the machine must have one of the values. */
 export const machineMetadata: Filter = {
   option: "MachineMetadata",
   passes: ({ shape }, { machine }) =>

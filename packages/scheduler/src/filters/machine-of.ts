@@ -1,6 +1,6 @@
 import type { Filter } from "./filter.js";
 
-/** MachineOf=: every unit that is named runs on that machine already. */
+/** MachineOf=: every named unit must already be on the machine. */
 export const machineOf: Filter = {
   option: "MachineOf",
   passes: (unit, machine, cluster) => cluster.hasPeers(unit, machine),

@@ -31,7 +31,7 @@ function usersOf(unit: UnitNode, machine: MachineNode): UnitNode[] {
   return machine.units().filter((other) => sharedPort(unit, other) !== undefined);
 }
 
-/** A unit does not go to a machine where one of its ports is taken. It never leaves one for that. */
+/** Excludes machines where one of the unit's ports is taken. It never evicts a placed unit. */
 export const ports: Filter = {
   option: "Ports",
   passes: (unit, machine) =>

@@ -1,8 +1,8 @@
 import type { Filter } from "./filter.js";
 
 /**
- * Replaces=: nobody there has this unit as its victim. That the unit's own victims there can move
- * is not seen from one machine: `placement.ts` tries it.
+ * Replaces=: no unit on the machine may replace this one. Whether this unit's own victims can move
+ * depends on other machines, so `passes/placement.ts` checks that.
  */
 export const replaces: Filter = {
   option: "Replaces",

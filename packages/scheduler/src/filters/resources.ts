@@ -1,7 +1,7 @@
 import type { Refusal, Resources } from "../types.js";
 import type { Filter } from "./filter.js";
 
-/** What the unit asks for of one resource is left on the machine. */
+/** Creates a filter that checks the unit's request for one resource against the free capacity. */
 function resource(option: Refusal["option"], name: keyof Resources, format: Format): Filter {
   return {
     option,
@@ -26,7 +26,7 @@ function bytes(amount: number): string {
   return `${Number((amount / 1024 ** power).toFixed(1))} ${units[power]}`;
 }
 
-/** CPU=, Memory= and tasks, as requested, against what the machine announces. */
+/** The filters for CPU=, Memory= and Tasks=. */
 export const RESOURCE_FILTERS: readonly Filter[] = [
   resource("CPU", "cpu", cpus),
   resource("Memory", "memory", bytes),

@@ -5,27 +5,29 @@ import { type Template, Templates } from "./templates.js";
 const META = /[*?[\\]/;
 const NONE: readonly Glob[] = [];
 
-/** One glob of Conflicts= or Replaces=, however many units declare it. */
+/** A pattern of Conflicts= or Replaces=, shared by all units that declare it. */
 export class Glob {
-  /** Never used twice, so that it stands for the glob in keys. */
+  /** Never reused, so it can identify the glob in cache keys. */
   readonly id: number;
   readonly pattern: string;
-  /** What every matching name begins with. */
+  /** The literal prefix of every matching name. */
   readonly literal: string;
-  /** It has no wildcard: `literal` is the one name that matches. */
+  /** True if there is no wildcard, so that only `literal` matches. */
   readonly exact: boolean;
-  /** Only names of this template can match; undefined when any can. */
+  /** The only template whose instances can match. Undefined if the prefix names none. */
   readonly template: Template | undefined;
   declarers = 0;
-  /** The glob as a list: for all units that declare or match nothing else. */
+  /** A list of only this glob, shared by all units that declare or match no other. */
   readonly alone: readonly Glob[] = [this];
-  /** On which machines there are units whose name matches it; that have it in Conflicts=; in Replaces=. */
+  /**
+   * Per-machine counts of the units that match it, have it in Conflicts=, or have it in Replaces=.
+   */
   readonly matching: MachineCounts = new MachineCounts();
   readonly conflicting: MachineCounts = new MachineCounts();
   readonly replacing: MachineCounts = new MachineCounts();
-  /** Undefined where comparing the name, or its two ends, decides. */
+  /** The general matcher. Undefined if comparing the name, or its prefix and suffix, is enough. */
   readonly #test: ((name: string) => boolean) | undefined;
-  /** Behind the first wildcard. */
+  /** The text after the first wildcard. */
   readonly #ending: string;
 
   constructor(id: number, pattern: string, templates: Templates) {
@@ -40,7 +42,7 @@ export class Glob {
     this.#test = this.exact || oneStar ? undefined : matcher(pattern);
   }
 
-  /** By far most globs have no wildcard, or one star and nothing else. */
+  /** Has fast paths for the most common globs, which have no wildcard or a single star. */
   matches(name: string): boolean {
     if (this.exact) return name === this.pattern;
     if (this.#test !== undefined) return this.#test(name);
@@ -54,15 +56,15 @@ export class Glob {
 }
 
 /**
- * All globs of Conflicts= and Replaces=, so that a unit's name finds those that match it without
- * trying every one: exact names and templates by maps, the rest by their literal beginning.
+ * Indexes the globs of Conflicts= and Replaces=, so that a name's matches are found without testing
+ * them all. Globs are keyed by exact name, by template, or else by literal prefix.
  */
 export class GlobIndex {
-  /** Those without a wildcard, by the one name that each matches. */
+  /** The globs without a wildcard, by the name that they match. */
   readonly exact: Map<string, Glob> = new Map();
   readonly #templates: Templates;
   readonly #globs = new Map<string, Glob>();
-  /** Length of the literal beginning → that beginning → the globs that are of no template. */
+  /** Prefix length → literal prefix → the globs that belong to no template. */
   readonly #byPrefix = new Map<number, Map<string, Glob[]>>();
   #last: Glob | undefined;
   #lastId = 0;
@@ -71,9 +73,9 @@ export class GlobIndex {
     this.#templates = templates;
   }
 
-  /** The one object that stands for the glob, with one declarer more. */
+  /** Returns the shared Glob for a pattern, and increments its reference count. */
   declare(pattern: string): Glob {
-    // Siblings come one after another, and declare the same.
+    // Instances of a template usually arrive consecutively, with the same pattern.
     let glob = this.#last?.pattern === pattern ? this.#last : this.#globs.get(pattern);
     if (glob === undefined) {
       glob = new Glob(++this.#lastId, pattern, this.#templates);
@@ -85,7 +87,7 @@ export class GlobIndex {
     return glob;
   }
 
-  /** One declarer less; true when that was the last one, and the glob is forgotten. */
+  /** Decrements the reference count. Returns true if it reached zero and the glob was removed. */
   release(glob: Glob): boolean {
     glob.declarers--;
     if (glob.declarers > 0) return false;
@@ -95,7 +97,7 @@ export class GlobIndex {
     return true;
   }
 
-  /** The globs with wildcards that match the name. */
+  /** Returns the wildcard globs that match the name. */
   matching(name: string): readonly Glob[] {
     const template = this.#templates.get(name);
     let found = template === undefined ? NONE : withMatching(template.globs, name, NONE);

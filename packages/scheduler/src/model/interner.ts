@@ -1,7 +1,7 @@
-/** How many values an interner shares before it begins anew: what is lost is only the sharing. */
+/** The interner is cleared at this size. That loses only the sharing, not correctness. */
 const ENTRIES_MAX = 16_384;
 
-/** One object for equal keys, so that what is found out about it serves all who share it. */
+/** Returns one object for equal keys, so that results cached on it are shared. */
 export class Interner<T> {
   readonly #values = new Map<string, T>();
 

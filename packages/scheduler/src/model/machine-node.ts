@@ -1,30 +1,30 @@
 import type { Availability, Machine, Resources } from "../types.js";
 import type { UnitNode } from "./unit-node.js";
 
-/** A machine and what runs there. */
+/** A machine with the units that run on it. */
 export class MachineNode {
   readonly id: string;
   machine: Machine;
   capacity: Resources;
   availability: Availability;
-  /** Its place in the order of IDs, and its bit in each MachineSet. */
+  /** The machine's position in ID order, which is also its bit in a MachineSet. */
   rank = -1;
 
-  /** Never used twice, and stays when the rank does not. */
+  /** A number that is never reused and, unlike the rank, never changes. */
   readonly number: number;
-  /** Units that are placed there, in no order; each knows its index. */
+  /** The placed units, unordered. A unit's `slot` is its index here. */
   readonly placed: UnitNode[] = [];
-  /** Global units that run there. */
+  /** The global units that currently run here. */
   globals: readonly UnitNode[] = [];
   readonly used: { -readonly [K in keyof Resources]: number } = { cpu: 0, memory: 0, tasks: 0 };
-  /** CPUWeight= of all units there. */
+  /** The total CPUWeight= of its units. */
   cpuWeight = 0;
-  /** How full it is, as the strategy counts; kept by LoadOrder. */
+  /** The load level under the current strategy. LoadOrder maintains it. */
   level = 0;
-  /** Global units that may run there at all, by name; undefined when to be found out anew. */
+  /** The global units that pass the static constraints, sorted by name. Undefined if stale. */
   eligibleGlobals: readonly UnitNode[] | undefined;
 
-  /** When something there changed last, and its neighbours in the order of that; kept by Recency. */
+  /** The logical time of the last change, and the list links. Recency maintains them. */
   changedAt = 0;
   newer: MachineNode | undefined;
   older: MachineNode | undefined;
@@ -37,7 +37,7 @@ export class MachineNode {
     this.availability = machine.availability ?? "active";
   }
 
-  /** How many units are there, global ones counted. */
+  /** The number of units, including global ones. */
   get load(): number {
     return this.placed.length + this.globals.length;
   }

@@ -4,7 +4,7 @@ import type { Machine, Strategy } from "../types.js";
 import { MachineNode } from "./machine-node.js";
 import { StaticFit } from "./static-fit.js";
 
-/** The machines of a cluster, with everything that orders them. */
+/** The cluster's machines and their indexes. */
 export class Machines {
   readonly byId: Map<string, MachineNode> = new Map();
   readonly fit: StaticFit = new StaticFit();
@@ -23,7 +23,7 @@ export class Machines {
     return this.#order;
   }
 
-  /** Size of every MachineSet: ranks lie below it. */
+  /** The size of every MachineSet. All ranks are below it. */
   get ranks(): number {
     return this.#ranked.length;
   }
@@ -32,12 +32,12 @@ export class Machines {
     return this.#ranked[rank]!;
   }
 
-  /** By ID. */
+  /** Returns the machines sorted by ID. */
   sorted(): MachineNode[] {
     return this.#ranked.filter((node) => this.byId.get(node.id) === node);
   }
 
-  /** Machines that were not there: all get new ranks, in the order of IDs. */
+  /** Adds new machines, and reassigns the ranks of all machines in ID order. */
   add(machines: readonly Machine[]): MachineNode[] {
     const added = machines.map((machine) => new MachineNode(machine, ++this.#lastNumber));
     for (const node of added) this.byId.set(node.id, node);
@@ -52,7 +52,7 @@ export class Machines {
     return added;
   }
 
-  /** Its units must have left. The ranks of the others stay. */
+  /** Removes a machine, which must have no units. The other machines keep their ranks. */
   remove(node: MachineNode): void {
     this.byId.delete(node.id);
     this.fit.remove(node);
@@ -67,7 +67,7 @@ export class Machines {
     this.changed(node);
   }
 
-  /** Something on the machine is not as it was. */
+  /** Updates the indexes after a change to the machine or its units. */
   changed(node: MachineNode): void {
     this.#order.update(node);
     this.recency.touch(node);

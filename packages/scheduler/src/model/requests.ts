@@ -1,20 +1,20 @@
 import { RefusalMemory } from "../cluster/refusal-memory.js";
 import type { Resources, UnitRequests } from "../types.js";
 
-/** Memory that goes with one CPU on a usual machine: makes the two comparable. */
+/** The memory per CPU of a typical machine, used to compare the two resources. */
 const MEMORY_PER_CPU = 4 * 1024 ** 3;
 
-/** What units ask for; units that ask for the same share one object. */
+/** Resource requests. Units with equal requests share one object. */
 export class Requests implements Resources {
   readonly cpu: number;
   readonly memory: number;
   readonly tasks: number;
   readonly cpuWeight: number;
-  /** Any machine has room for it. */
+  /** True if nothing is requested, so that every machine has room. */
   readonly none: boolean;
-  /** How much of a usual machine it is: the larger of its share of CPUs and of memory. */
+  /** The larger of the CPU and memory requests, measured in CPUs of a typical machine. */
   readonly size: number;
-  /** Machines that had too little room for it. */
+  /** The machines that lacked room for these requests. */
   readonly refusals: RefusalMemory = new RefusalMemory();
 
   constructor({ cpu = 0, memory = 0, tasks = 0, cpuWeight = 0 }: UnitRequests) {

@@ -2,10 +2,10 @@ import type { UnitJob } from "../types.js";
 
 const NONE: readonly never[] = [];
 
-/** All that a job may say, defaults included. */
+/** A job with all defaults filled in. */
 export type Statement = Required<UnitJob>;
 
-const UNSAID: Statement = {
+const DEFAULTS: Statement = {
   name: "",
   desired: "inactive",
   fleet: { machineMetadata: new Map(), machineOf: NONE, conflicts: NONE, global: false },
@@ -20,21 +20,21 @@ const UNSAID: Statement = {
 };
 
 /**
- * What the job says, in a shape that all share. V8 gives an object that was put together from others, as in
- * `{ ...job, spread }`, a hidden class of its own, and then takes longer to read two of its properties
- * than to copy them all.
+ * Copies a job into an object with a fixed shape. V8 gives an object built by spreading, such as `{
+ * ...job, spread }`, its own hidden class. Reading two properties of such objects then takes longer
+ * than copying all of them.
  */
 export function statementOf(job: UnitJob): Statement {
-  const copy: UnitJob = { ...UNSAID, ...job };
-  // Not every caller has a compiler that refuses `priority: undefined`.
+  const copy: UnitJob = { ...DEFAULTS, ...job };
+  // Callers without exactOptionalPropertyTypes may pass `priority: undefined`.
   const {
-    requests = UNSAID.requests,
-    priority = UNSAID.priority,
-    affinity = UNSAID.affinity,
-    spread = UNSAID.spread,
-    failedOn = UNSAID.failedOn,
-    finished = UNSAID.finished,
-    ports = UNSAID.ports,
+    requests = DEFAULTS.requests,
+    priority = DEFAULTS.priority,
+    affinity = DEFAULTS.affinity,
+    spread = DEFAULTS.spread,
+    failedOn = DEFAULTS.failedOn,
+    finished = DEFAULTS.finished,
+    ports = DEFAULTS.ports,
   } = copy;
   const { name, desired, fleet, tie } = copy;
   return {
@@ -52,7 +52,7 @@ export function statementOf(job: UnitJob): Statement {
   };
 }
 
-/** The same without any rule, so that the unit is in nobody's way. */
+/** Returns the job without constraints or requests, so that it blocks no other unit. */
 export function withoutRules({ name, desired, priority }: Statement): Statement {
-  return { ...UNSAID, name, desired, priority };
+  return { ...DEFAULTS, name, desired, priority };
 }

@@ -3,54 +3,54 @@ import type { Affinity, UnitJob } from "../types.js";
 import { Interner } from "./interner.js";
 import type { MachineNode } from "./machine-node.js";
 
-/** How many answers are kept; past that all are found out anew. */
+/** The most shapes with a cached machine set. Beyond that, the cache is cleared. */
 const ANSWERS_MAX = 4_096;
 
-/** What units demand of a machine's metadata; units that demand the same share one. */
+/** A MachineMetadata= requirement. Units with equal requirements share one object. */
 export interface Shape {
   readonly id: number;
   readonly metadata: readonly (readonly [string, readonly string[]])[];
-  /** Machines that fulfil it, as of `version` of the machines. */
+  /** The matching machines, valid while `version` is current. */
   eligible: MachineSet | undefined;
   version: number;
 }
 
-/** What units wish for of a machine's metadata; units that wish for the same share one. */
+/** A list of Affinity= terms. Units with equal terms share one object. */
 export interface AffinityTiers {
   readonly id: number;
   readonly terms: readonly Affinity[];
-  /** All machines, those that fulfil the most first, as of `version` of the machines. */
+  /** All machines grouped by total weight, highest first. Valid while `version` is current. */
   tiers: readonly MachineSet[];
   version: number;
 }
 
 /**
- * What can be said of machines by what never changes while a plan is made: availability, ID and
- * metadata, as sets of machines.
+ * Indexes machines by the properties that cannot change during planning: availability, ID and
+ * metadata.
  */
 export class StaticFit {
   readonly #shapes = new Interner<Shape>();
   readonly #affinities = new Interner<AffinityTiers>();
   readonly #anywhere: Shape = { id: 0, metadata: [], eligible: undefined, version: -1 };
   #lastId = 0;
-  /** Grows with every change of a machine: answers of an older version count no longer. */
+  /** Increases with every change to a machine, which invalidates the cached sets. */
   #version = 0;
-  /** Shapes whose machines are known. */
+  /** The shapes that have a cached machine set. */
   #answers: Shape[] = [];
   #machineCount = 0;
   #all = new MachineSet(0);
-  /** Those that do not leave. */
+  /** The machines that are not `leaving`. */
   #staying = new MachineSet(0);
-  /** Those that take nobody new, and how many. */
+  /** The machines that accept no new units. */
   #closed = new MachineSet(0);
   #closedCount = 0;
   /** Metadata key → value → machines. */
   #values = new Map<string, Map<string, MachineSet>>();
-  /** Metadata key → machines without a value of it, as of `version`. */
+  /** Metadata key → the machines that have no value for it, cached by version. */
   readonly #lacking = new Map<string, { machines: MachineSet; version: number }>();
   #byShortId = new Map<string, Set<number>>();
 
-  /** Begins anew with these machines, which have their ranks. */
+  /** Rebuilds the index. The machines must already have their ranks. */
   reset(machines: readonly MachineNode[]): void {
     this.#machineCount = machines.length;
     this.#all = new MachineSet(machines.length);
@@ -77,7 +77,7 @@ export class StaticFit {
     for (const [key, value] of Object.entries(machine.metadata)) this.#having(key, value).add(rank);
   }
 
-  /** Takes the machine out; its node must still say what it said when it was added. */
+  /** Removes a machine. Its metadata must not have changed since `add`. */
   remove({ rank, machine }: MachineNode): void {
     this.#version++;
     this.#all.delete(rank);
@@ -106,7 +106,7 @@ export class StaticFit {
     });
   }
 
-  /** The machines that do not leave and have the metadata. Not to be changed. */
+  /** Returns the machines that have the metadata and are not leaving. Do not modify the set. */
   eligible(shape: Shape): MachineSet {
     if (shape.metadata.length === 0) return this.#staying;
     if (shape.eligible !== undefined && shape.version === this.#version) return shape.eligible;
@@ -125,12 +125,14 @@ export class StaticFit {
     return eligible;
   }
 
-  /** The machines that take nobody new; undefined when all do. Not to be changed. */
+  /**
+   * The machines that accept no new units, or undefined if there are none. Do not modify the set.
+   */
   get closed(): MachineSet | undefined {
     return this.#closedCount === 0 ? undefined : this.#closed;
   }
 
-  /** All machines in sets, those whose fulfilled wishes weigh most first. Not to be changed. */
+  /** Groups all machines by total affinity weight, highest first. Do not modify the sets. */
   tiers(affinity: AffinityTiers): readonly MachineSet[] {
     if (affinity.version === this.#version) return affinity.tiers;
     let tiers = new Map([[0, this.#all]]);
@@ -143,12 +145,15 @@ export class StaticFit {
     return affinity.tiers;
   }
 
-  /** The machines whose metadata has the pair; of the empty value, also those that lack the key. Not to be changed. */
+  /**
+   * Returns the machines with this metadata value. The empty value also matches machines that lack
+   * the key. Do not modify the set.
+   */
   having(key: string, value: string): MachineSet {
     return value === "" ? this.#without(key) : this.#having(key, value);
   }
 
-  /** The ranks of the machines that MachineID= names. */
+  /** Returns the ranks of the machines that a full or short MachineID= matches. */
   named(machineId: string, byId: ReadonlyMap<string, MachineNode>): readonly number[] {
     const full = byId.get(machineId);
     const short = [...(this.#byShortId.get(machineId) ?? [])].filter((rank) => this.#all.has(rank));

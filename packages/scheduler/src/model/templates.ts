@@ -3,15 +3,15 @@ import type { UnitNode } from "./unit-node.js";
 
 const NONE: readonly never[] = [];
 
-/** So many siblings are looked through one by one; more are found by a map. */
+/** The longest list of instances to search linearly. A map holds more. */
 const LISTED_MAX = 16;
 
-/** `web@`: the units whose names begin so, and the globs that no other name can match. */
+/** A name prefix such as `web@`, with its units and the globs that can match only those. */
 export class Template {
   readonly prefix: string;
   globs: readonly Glob[] = NONE;
   #few: UnitNode[] = [];
-  /** In place of the list, where there are many. */
+  /** Replaces `#few` when the list grows too long. */
   #byName: Map<string, UnitNode> | undefined;
 
   constructor(prefix: string) {
@@ -34,7 +34,8 @@ export class Template {
 
   add(unit: UnitNode): void {
     if (this.#byName !== undefined) this.#byName.set(unit.name, unit);
-    // Many have but one, and the first that is pushed takes the memory of seventeen.
+    // Many templates have one instance, and V8 reserves 17 slots on the first push to an empty
+    // array.
     else if (this.#few.length === 0) this.#few = [unit];
     else if (this.#few.length < LISTED_MAX) this.#few.push(unit);
     else {
@@ -49,19 +50,19 @@ export class Template {
   }
 }
 
-/** `web@` of `web@1.service`; undefined for what holds no "@". */
+/** Returns `web@` for `web@1.service`, or undefined if the name has no "@". */
 export function templateOf(name: string): string | undefined {
   const at = name.indexOf("@");
   return at < 0 ? undefined : name.slice(0, at + 1);
 }
 
-/** The templates that there are units or globs of. */
+/** The templates that have at least one unit or glob. */
 export class Templates {
   readonly #byPrefix = new Map<string, Template>();
-  /** Names often come sorted, so that one is like the last. */
+  /** Caches the last lookup, because names often arrive sorted. */
   #last: Template | undefined;
 
-  /** The template of a name, where there is anything of it. */
+  /** Returns the template of a name, if it is known. */
   get(name: string): Template | undefined {
     if (this.#last !== undefined && name.startsWith(this.#last.prefix)) return this.#last;
     const prefix = templateOf(name);
@@ -70,7 +71,7 @@ export class Templates {
     return template;
   }
 
-  /** The template of a name or of a glob's literal beginning; undefined where it has none. */
+  /** Returns or creates the template of a name or glob prefix. Undefined if there is no "@". */
   of(name: string): Template | undefined {
     const known = this.get(name);
     const prefix = known === undefined ? templateOf(name) : undefined;
@@ -85,7 +86,7 @@ export class Templates {
     return this.#byPrefix.values();
   }
 
-  /** Forgets the template when nothing is left of it. */
+  /** Removes the template if it has no units and no globs. */
   prune(template: Template): void {
     if (!template.isUnused) return;
     this.#byPrefix.delete(template.prefix);

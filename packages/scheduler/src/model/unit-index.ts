@@ -2,12 +2,12 @@ import type { Templates } from "./templates.js";
 import type { UnitNode } from "./unit-node.js";
 
 /**
- * Units by name. Instances are found through their template: siblings are mostly few, and asked for
- * one after another, while every look into a map of a million names has to wait for memory.
+ * Units by name. Instances are found through their template, because a template usually has few and
+ * they are looked up consecutively. A lookup in a map of a million names misses the CPU cache.
  */
 export class UnitIndex {
   readonly #templates: Templates;
-  /** Units that are no instances. */
+  /** The units that are not template instances. */
   readonly #single = new Map<string, UnitNode>();
   #size = 0;
 
@@ -24,7 +24,7 @@ export class UnitIndex {
     return template === undefined ? this.#single.get(name) : template.get(name);
   }
 
-  /** The unit must not be there. */
+  /** The unit must not be in the index yet. */
   add(unit: UnitNode): void {
     this.#size++;
     const template = this.#templates.of(unit.name);

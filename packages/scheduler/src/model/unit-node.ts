@@ -5,37 +5,37 @@ import type { MachineNode } from "./machine-node.js";
 import type { Requests } from "./requests.js";
 import type { AffinityTiers, Shape } from "./static-fit.js";
 
-/** One for all: a list that each unit had for itself would only be thrown away. */
+/** A shared empty list, which avoids an allocation per unit. */
 const NONE: readonly never[] = [];
 
-/** How many instances of a template that spread over a metadata key are on machines of each value. */
+/** Counts the placed instances of a template for each value of one Spread= key. */
 export interface SpreadGroup {
   readonly id: string;
   readonly key: string;
   readonly counts: Map<string, number>;
-  /** How many units belong to it, placed or not. */
+  /** The number of units in the group, placed or not. */
   members: number;
 }
 
-/** A name that MachineOf= asks for, whether there is a unit of that name or not. */
+/** A MachineOf= target. A unit of that name may not exist. */
 export interface Peer {
   readonly name: string;
   unit: UnitNode | undefined;
-  /** The units that ask for it. */
+  /** The units that name this target. */
   readonly followers: Set<UnitNode>;
 }
 
-/** Units of one kind are refused alike: what one of them found out serves the others. */
+/** An equivalence class of units that get the same refusals, and so share cached results. */
 export interface Kind {
-  /** Machines that a rule other than room speaks against. */
+  /** The machines that fail a constraint other than resources. */
   readonly refusals: RefusalMemory;
-  /** Machines where pushing out lower priorities would not help. */
-  readonly unyielding: RefusalMemory;
-  /** The cluster's clock when no machine was left for it, or -1. */
+  /** The machines where preemption would not help. */
+  readonly preemptionRefusals: RefusalMemory;
+  /** The Recency clock when all machines last refused this kind, or -1. */
   exhaustedAt: number;
 }
 
-/** What a unit's job says, resolved and shared; made by Units. */
+/** A job's constraints, resolved to shared objects. Units creates them. */
 export interface UnitRules {
   readonly desired: DesiredState;
   readonly global: boolean;
@@ -53,29 +53,29 @@ export interface UnitRules {
   readonly spreads: readonly SpreadGroup[];
 }
 
-/** A unit of the cluster, and where it is. A changed job makes a new node. */
+/** A unit and its placement. A changed job gets a new node. */
 export class UnitNode {
   readonly name: string;
   readonly job: UnitJob;
-  /** Shared by siblings that say the same, and so not copied into each. */
+  /** Instances with equal constraints share this object. */
   readonly #rules: UnitRules;
   /** The globs of any unit's Conflicts= and Replaces= that match this unit's name. */
   matches: readonly Glob[] = NONE;
   /** The units that name this one in MachineOf=. */
   followers: Set<UnitNode> | undefined;
 
-  /** Machine ID that was decided before, whether that still holds or not. */
+  /** The machine ID in the reported placements, which may no longer be valid. */
   assigned: string | undefined;
-  /** Where it counts as being; always undefined for a global unit. */
+  /** The machine that it is on in the model. Always undefined for a global unit. */
   machine: MachineNode | undefined;
-  /** Its index among the units of its machine. */
+  /** Its index in `machine.placed`. */
   slot = -1;
-  /** It waits for a machine, and is in the queue: kept by Queue. */
+  /** Whether it is pending, and whether it is in the queue's arrays. Queue maintains both. */
   waits = false;
   queued = false;
-  /** The last listing of changed units that it is in: kept by Cluster. */
+  /** The last call of `Cluster.changed` that listed it, for deduplication. */
   listedIn = 0;
-  /** Known while it looks for a machine. */
+  /** Its equivalence class, cached while it is pending. */
   kind: Kind | undefined;
 
   constructor(name: string, job: UnitJob, rules: UnitRules) {
@@ -88,7 +88,7 @@ export class UnitNode {
     return this.#rules.desired;
   }
 
-  /** Loaded or launched. */
+  /** True if the desired state is loaded or launched. */
   get wanted(): boolean {
     return this.#rules.desired !== "inactive";
   }
@@ -97,7 +97,7 @@ export class UnitNode {
     return this.#rules.global;
   }
 
-  /** A batch unit that did its work: it has no rules, and looks for no machine. */
+  /** True for a completed batch unit, which has no constraints and is never scheduled. */
   get finished(): boolean {
     return this.#rules.finished;
   }
@@ -106,22 +106,22 @@ export class UnitNode {
     return this.#rules.priority;
   }
 
-  /** Machines that it is not to be tried on, by ID. */
+  /** The IDs of the machines that it must avoid. */
   get failedOn(): readonly string[] {
     return this.#rules.failedOn;
   }
 
-  /** MachineID=. */
+  /** The machine that MachineID= or a tie requires. */
   get machineId(): string | undefined {
     return this.#rules.machineId;
   }
 
-  /** MachineOf=. */
+  /** The targets of MachineOf=. */
   get peers(): readonly Peer[] {
     return this.#rules.peers;
   }
 
-  /** Conflicts=, each glob once. */
+  /** The distinct globs of Conflicts=. */
   get conflicts(): readonly Glob[] {
     return this.#rules.conflicts;
   }
@@ -150,18 +150,20 @@ export class UnitNode {
     return this.#rules.spreads;
   }
 
-  /** Wanted, and to be on one machine. */
+  /** True if the unit is wanted and not global. */
   get placeable(): boolean {
     return this.wanted && !this.global;
   }
 }
 
-/** Of units, whose names differ. */
+/** Compares units by name. Distinct units have distinct names. */
 export function byName(a: UnitNode, b: UnitNode): number {
   return a === b ? 0 : a.name < b.name ? -1 : 1;
 }
 
-/** Either names the other in Conflicts=; a unit never conflicts with itself. */
+/**
+ * Returns true if either unit's Conflicts= matches the other. A unit never conflicts with itself.
+ */
 export function conflict(a: UnitNode, b: UnitNode): boolean {
   return (
     a !== b &&
@@ -171,8 +173,8 @@ export function conflict(a: UnitNode, b: UnitNode): boolean {
 }
 
 /**
- * `a` replaces `b` and not the other way round as well: a mutual pair is ignored. So is a global
- * unit, which has no other machine to move to.
+ * Returns true if `a` replaces `b`. A mutual pair is ignored. So is a global `b`, which has no
+ * other machine to move to.
  */
 export function replaces(a: UnitNode, b: UnitNode): boolean {
   return a !== b && !b.global && names(a, b) && !names(b, a);

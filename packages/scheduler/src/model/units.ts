@@ -19,24 +19,24 @@ import {
 
 const NONE: readonly never[] = [];
 
-/** A glob begins (1) or ceases (−1) to match the name of a unit that is there already. */
+/** Called when a glob starts (1) or stops (−1) matching an existing unit. */
 type OnMatch = (unit: UnitNode, glob: Glob, by: 1 | -1) => void;
 
-/** The units of a cluster, with everything by which they find each other. */
+/** The cluster's units, with the indexes that link them: globs, peers and spread groups. */
 export class Units {
   readonly #fit: StaticFit;
   readonly #onMatch: OnMatch;
   readonly #templates = new Templates();
   readonly byName: UnitIndex = new UnitIndex(this.#templates);
   readonly #globs = new GlobIndex(this.#templates);
-  /** CPU, memory, tasks, weight → what is asked for. */
+  /** CPU → memory → tasks → CPU weight → the shared Requests. */
   readonly #requests = new Map<number, Map<number, Map<number, Map<number, Requests>>>>();
   readonly #spreads = new Map<string, SpreadGroup>();
   readonly #kinds = new Interner<Kind>();
-  /** By name. */
+  /** MachineOf= targets by name. */
   readonly #peers = new Map<string, Peer>();
   readonly #wantedGlobals = new Set<UnitNode>();
-  /** The same by name; undefined when to be sorted anew. */
+  /** `#wantedGlobals` sorted by name. Undefined if stale. */
   #globals: readonly UnitNode[] | undefined = NONE;
 
   constructor(fit: StaticFit, onMatch: OnMatch) {
@@ -44,26 +44,28 @@ export class Units {
     this.#onMatch = onMatch;
   }
 
-  /** Wanted global units, by name. */
+  /** The wanted global units, sorted by name. */
   get globals(): readonly UnitNode[] {
     this.#globals ??= [...this.#wantedGlobals].sort(byName);
     return this.#globals;
   }
 
-  /** What is known of the units that every rule treats as it treats this one. */
+  /** Returns the equivalence class of the units that every constraint treats like this one. */
   kindOf(unit: UnitNode): Kind {
     unit.kind ??= this.#kinds.get(kindKey(unit), newKind);
     return unit.kind;
   }
 
-  /** The same of units that look for a machine together: by their names, as they name each other. */
+  /**
+   * Like `kindOf`, for a MachineOf= group. The key includes names, because members name each other.
+   */
   kindOfAll(group: readonly UnitNode[]): Kind {
     if (group.length === 1) return this.kindOf(group[0]!);
     const key = group.map((unit) => `${unit.name} ${kindKey(unit)}`).join("\n");
     return this.#kinds.get(key, newKind);
   }
 
-  /** Adds units that are not there. Those that match new globs, new and old, learn of that. */
+  /** Adds new units, and updates the glob matches of both new and existing units. */
   add(jobs: readonly UnitJob[]): UnitNode[] {
     const fresh: Glob[] = [];
     let last: Statement | undefined;
@@ -77,14 +79,14 @@ export class Units {
       last = said;
       return new UnitNode(said.name, job, rules);
     });
-    if (this.byName.size > 0) this.#tellKnown(fresh);
+    if (this.byName.size > 0) this.#matchExisting(fresh);
     for (const unit of added) this.#index(unit);
     this.#matchExact(added);
     this.#findPeers(added);
     return added;
   }
 
-  /** The unit must be nowhere. */
+  /** The unit must not be on any machine. */
   remove(unit: UnitNode): void {
     this.byName.delete(unit);
     if (this.#wantedGlobals.delete(unit)) this.#globals = undefined;
@@ -126,7 +128,9 @@ export class Units {
     };
   }
 
-  /** Siblings come one after another, and mostly say the same. */
+  /**
+   * Reuses the previous job's rules. Consecutive instances of a template usually have equal ones.
+   */
   #shareRules(rules: UnitRules): UnitRules {
     for (const glob of rules.conflicts) glob.declarers++;
     if (rules.replaces !== undefined) rules.replaces.declarers++;
@@ -180,8 +184,9 @@ export class Units {
   }
 
   /**
-   * Units that are named in full by a glob. Here as for followers those who are fewer look for the
-   * others: a look into a large map costs more than anything else that is done for a unit.
+   * Matches the added units against the globs without wildcards. Like `#findPeers`, it iterates
+   * over the smaller side, because a lookup in a large map is the most expensive step in adding a
+   * unit.
    */
   #matchExact(added: readonly UnitNode[]): void {
     const { exact } = this.#globs;
@@ -208,7 +213,7 @@ export class Units {
     }
   }
 
-  #tellKnown(fresh: readonly Glob[]): void {
+  #matchExisting(fresh: readonly Glob[]): void {
     for (const glob of fresh) {
       for (const unit of this.#candidates(glob)) {
         if (!unit.finished && glob.matches(unit.name)) this.#learn(unit, glob, 1);
@@ -230,7 +235,7 @@ export class Units {
     this.#onMatch(unit, glob, by);
   }
 
-  /** Units that may match: one, those of a template, or where neither is said, all. */
+  /** Returns the units that a glob may match: one by name, a template's instances, or else all. */
   #candidates(glob: Glob): Iterable<UnitNode> {
     if (glob.exact) {
       const unit = this.byName.get(glob.pattern);
@@ -240,7 +245,7 @@ export class Units {
   }
 }
 
-/** Whether the jobs resolve to the same rules; a quick no where it would take long to tell. */
+/** Returns true if two jobs resolve to the same rules. Returns false if checking would be slow. */
 function alike(a: Statement, b: Statement): boolean {
   const { fleet: one, requests: asked } = a;
   const { fleet: other, requests: wanted } = b;
@@ -277,10 +282,14 @@ function sameList(a: readonly string[], b: readonly string[]): boolean {
 }
 
 function newKind(): Kind {
-  return { refusals: new RefusalMemory(), unyielding: new RefusalMemory(), exhaustedAt: -1 };
+  return {
+    refusals: new RefusalMemory(),
+    preemptionRefusals: new RefusalMemory(),
+    exhaustedAt: -1,
+  };
 }
 
-/** Units of the same key are refused alike. */
+/** Units with the same key get the same refusals. */
 function kindKey(unit: UnitNode): string {
   const { machineId, shape, peers, conflicts, replaces, matches, requests, priority } = unit;
   const { cpu, memory, tasks } = requests;
@@ -301,7 +310,7 @@ function entry<K, V>(map: Map<K, V>, key: K, make: () => V): V {
   return value;
 }
 
-/** The unit is now the one of that name; undefined when there is none any more. */
+/** Links a MachineOf= target to the unit of that name, or to undefined if it was removed. */
 function meet(peer: Peer, unit: UnitNode | undefined): void {
   peer.unit = unit;
   if (unit !== undefined) unit.followers = peer.followers;

@@ -3,13 +3,13 @@ import { expandSpecifiers } from "@flotilla/units";
 import type { Affinity, Resources, UnitJob, UnitRequests } from "../types.js";
 import * as values from "./values.js";
 
-/** How many of each a unit may have: each costs something whenever the unit looks for a machine. */
+/** Limits per unit. Each entry slows down every search for a machine. */
 const AFFINITIES_MAX = 8;
 const SPREAD_KEYS_MAX = 4;
 
 /**
- * Where the options may stand. fleet refuses files with options in [X-Fleet] that it does not know;
- * whoever needs a file to be good for both writes them into [X-Flotilla].
+ * The sections that may have the options. fleet rejects unknown options in [X-Fleet], so a file
+ * that must also work with fleet uses [X-Flotilla].
  */
 const SECTIONS = ["X-Fleet", "X-Flotilla"];
 
@@ -19,7 +19,7 @@ export type Placement = Pick<UnitJob, "priority" | "affinity" | "spread"> & {
   readonly requests: Partial<Resources>;
 };
 
-/** What the options may be, by name; the last of a scalar counts, lists add up. */
+/** The parsed options. The last assignment of a scalar wins, and lists accumulate. */
 interface Read {
   cpu?: number;
   memory?: number;
@@ -29,7 +29,7 @@ interface Read {
   spread: string[];
 }
 
-/** Each takes a value in, or tells what is wrong with it. */
+/** Each parser stores a valid value in `into`, or returns the problem. */
 const OPTIONS: Readonly<Record<string, (value: string, into: Read) => string | undefined>> = {
   CPU: (value, into) => values.scalar(values.cpu(value), (cpu) => (into.cpu = cpu)),
   Memory: (value, into) => values.scalar(values.memory(value), (memory) => (into.memory = memory)),
@@ -80,7 +80,6 @@ export function readPlacement(
   return { placement: placementOf(read), diagnostics };
 }
 
-/** The assignment is one of those that {@link readPlacement} reads. */
 function isPlacementOption({ section, key }: AssignmentNode): boolean {
   return SECTIONS.includes(section) && Object.hasOwn(OPTIONS, key);
 }

@@ -5,24 +5,24 @@ const PRIORITY_MAX = 100;
 const WEIGHT_MAX = 100;
 const WEIGHT_DEFAULT = 50;
 
-/** A value that was read, or what is wrong with it. */
+/** A parsed value, or the reason why it is invalid. */
 type Reading<T> = { readonly value: T } | { readonly problem: string };
 
-/** Hands a good value on; gives what is wrong with another. */
+/** Passes a valid value to `take`, or returns the problem. */
 export function scalar<T>(reading: Reading<T>, take: (value: T) => unknown): string | undefined {
   if ("problem" in reading) return reading.problem;
   take(reading.value);
   return undefined;
 }
 
-/** `0.5`, `2` or `50%` of a CPU, as thousandths. */
+/** Parses `0.5`, `2` or `50%` into thousandths of a CPU. */
 export function cpu(text: string): Reading<number> {
   const percent = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 100 : parsePercent(text);
   if (percent === undefined) return { problem: "not a number of CPUs or a percentage of one CPU" };
   return { value: Math.ceil(percent * 10) };
 }
 
-/** `512M`, as bytes. */
+/** Parses a size such as `512M` into bytes. */
 export function memory(text: string): Reading<number> {
   const bytes = parseSize(text);
   return bytes === undefined ? { problem: "not a size such as 512M" } : { value: bytes };
@@ -37,7 +37,7 @@ export function priority(text: string): Reading<number> {
   return value <= PRIORITY_MAX ? { value } : { problem: `not a number from 0 to ${PRIORITY_MAX}` };
 }
 
-/** `disk=ssd`, or with a weight: `disk=ssd 80`, `zone=b -20`. */
+/** Parses `KEY=VALUE [WEIGHT]`, such as `disk=ssd` or `zone=b -20`. */
 export function affinity(text: string): Reading<Affinity> {
   const match = /^([^=\s]+)=([^=\s]+)(?:\s+(-?\d{1,3}))?$/.exec(text);
   const weight = Number(match?.[3] ?? WEIGHT_DEFAULT);

@@ -3,23 +3,23 @@ import type { MachineNode } from "../model/machine-node.js";
 import type { UnitNode } from "../model/unit-node.js";
 import type { Scheduling } from "./candidates.js";
 import { isAlone, leadersFirst, takeGroup } from "./groups.js";
-import { comeHome } from "./homecoming.js";
 import { tryPlace } from "./placement.js";
 import { pushOut } from "./preemption.js";
 import type { Order } from "./queue.js";
+import { undoNeedlessEvictions } from "./undo-evictions.js";
 
-/** What the schedule pass came to. */
+/** The result of the schedule pass. */
 export interface Assignment {
-  /** Who found no machine, in order. */
+  /** The units that no machine accepted, in queue order. */
   readonly waiting: readonly UnitNode[];
-  /** Who had to make room for a higher priority, and why. */
+  /** The preempted units, each with the reason. */
   readonly pushed: ReadonlyMap<UnitNode, string>;
 }
 
 /**
- * fleet's schedule pass: every unit that waits gets the best machine that can run it. Units that
- * MachineOf= ties together go as a group, to the machine that can take most of them. Ends when
- * nothing more can be placed, and nobody was moved for nothing.
+ * fleet's schedule pass: gives each pending unit the best machine that can run it. A MachineOf=
+ * group goes to the machine that accepts most of its units. Rounds repeat until nothing more can be
+ * placed and no needless eviction can be undone.
  */
 export function assign(
   queue: readonly UnitNode[],
@@ -32,21 +32,21 @@ export function assign(
   for (;;) {
     const round = new Round(waiting, inOrder, pushed, scheduling);
     round.run();
-    if (!round.placedAny && !comeHome(scheduling, back)) return { waiting, pushed };
-    // A victim that moved may have made room for one that was refused before.
+    if (!round.placedAny && !undoNeedlessEvictions(scheduling, back)) return { waiting, pushed };
+    // A unit that moved may have made room for one that was refused earlier.
     waiting = waiting.filter((unit) => unit.machine === undefined);
     const leavers = round.leavers.filter((unit) => unit.machine === undefined);
     if (leavers.length > 0) waiting = [...new Set([...waiting, ...leavers])].sort(inOrder);
   }
 }
 
-/** Every waiting unit once. */
+/** One attempt to place every pending unit. */
 class Round {
   readonly #waiting: readonly UnitNode[];
   readonly #inOrder: Order;
   readonly #pushed: Map<UnitNode, string>;
   readonly #scheduling: Scheduling;
-  /** Units that lost their place to a higher priority. */
+  /** The units that were preempted in this round. */
   readonly leavers: UnitNode[] = [];
   placedAny = false;
 
@@ -72,7 +72,7 @@ class Round {
     }
   }
 
-  /** Takes the best machine for what is left of the group until no machine takes any of it. */
+  /** Places the rest of the group on the best machine, until no machine accepts any more of it. */
   #placeGroup(group: readonly UnitNode[]): void {
     let left = group;
     while (left.length > 1 && this.#placeMost(left)) {
@@ -100,7 +100,7 @@ class Round {
     else if (!this.#pushFor([unit])) candidates.exhaust(unit);
   }
 
-  /** A unit with MachineOf= can only be where the first that it names is placed. */
+  /** Restricts `set` to the machine of the unit's first MachineOf= target. */
   #besidePeer(unit: UnitNode, set: MachineSet): void {
     const peer = unit.peers[0]?.unit;
     if (peer === undefined || peer.global) return;
@@ -111,8 +111,8 @@ class Round {
   }
 
   /**
-   * Places all of the group on one machine, where lower priorities make room if need be, or else as many as any
-   * takes; false when none takes one.
+   * Places the whole group on one machine, by preemption if necessary. Failing that, places as many
+   * units as one machine accepts. Returns false if it placed none.
    */
   #placeMost(group: readonly UnitNode[]): boolean {
     const { cluster, preference, candidates } = this.#scheduling;
@@ -166,7 +166,7 @@ class Round {
 
   #placed(unit: UnitNode): void {
     this.placedAny = true;
-    // It looks for no machine any more.
+    // Only pending units need their equivalence class.
     unit.kind = undefined;
   }
 }

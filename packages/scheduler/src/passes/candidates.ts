@@ -4,7 +4,7 @@ import type { Preference } from "../cluster/preference.js";
 import type { MachineNode } from "../model/machine-node.js";
 import type { Kind, UnitNode } from "../model/unit-node.js";
 
-/** What a pass works on. */
+/** The state that the planning passes share. */
 export interface Scheduling {
   readonly cluster: Cluster;
   readonly preference: Preference;
@@ -12,9 +12,9 @@ export interface Scheduling {
 }
 
 /**
- * Which machines are worth a try for a unit: those that can run it at all, without those that
- * refused its like and have not changed since. Most units are taken by the first machine that they
- * try, so what their like went through is looked up only after a refusal.
+ * Selects the machines to try for a unit. They pass the static constraints, and have not refused an
+ * equivalent unit since they last changed. The first machine accepts most units, so the equivalence
+ * class is looked up only after a refusal.
  */
 export class Candidates {
   readonly #cluster: Cluster;
@@ -23,7 +23,7 @@ export class Candidates {
     this.#cluster = cluster;
   }
 
-  /** Puts the machines worth a try into `set`. */
+  /** Fills `set` with the unit's candidate machines. */
   of(unit: UnitNode, set: MachineSet): void {
     this.#able(unit, set);
     if (unit.replaces !== undefined) return;
@@ -32,28 +32,25 @@ export class Candidates {
     unit.kind?.refusals.exclude(set, machines);
   }
 
-  /** Leaves those in `set` that are worth a try even so, when the first refused. */
+  /** Removes the machines that refused equivalent units. Call it after the first refusal. */
   narrow(unit: UnitNode, set: MachineSet): void {
     if (unit.replaces !== undefined) return;
     const { machines, units } = this.#cluster;
     units.kindOf(unit).refusals.exclude(set, machines);
   }
 
-  /**
-   * Of machines that refused to take them all, those worth a try with units of lower priority pushed out. `kind` is
-   * that of the whole group.
-   */
-  ofPushing(group: readonly UnitNode[], { unyielding }: Kind, set: MachineSet): void {
+  /** Fills `set` with the machines to try preemption on. The Kind is that of the whole group. */
+  ofPushing(group: readonly UnitNode[], { preemptionRefusals }: Kind, set: MachineSet): void {
     this.#able(group[0]!, set);
-    unyielding.exclude(set, this.#cluster.machines);
+    preemptionRefusals.exclude(set, this.#cluster.machines);
   }
 
-  /** Pushing out who is there now makes no room for all of that kind. */
-  unyielding({ unyielding }: Kind, machine: MachineNode): void {
-    if (machine.availability === "active") unyielding.add(machine, this.#cluster.machines);
+  /** Records that preemption on the machine cannot make room for this kind. */
+  preemptionFailed({ preemptionRefusals }: Kind, machine: MachineNode): void {
+    if (machine.availability === "active") preemptionRefusals.add(machine, this.#cluster.machines);
   }
 
-  /** Nothing has changed since all machines refused a unit of its kind. */
+  /** Returns true if all machines refused an equivalent unit and none has changed since. */
   exhausted(unit: UnitNode): boolean {
     if (unit.replaces !== undefined || this.#keeper(unit) !== undefined) return false;
     return unit.kind?.exhaustedAt === this.#cluster.machines.recency.clock;
@@ -64,9 +61,9 @@ export class Candidates {
   }
 
   /**
-   * What a machine alone decides holds until it changes. Whether the victims of Replaces= can move
-   * is not of that sort, so units with victims are asked anew each time. Nor is what a machine says
-   * that keeps its units and takes no others.
+   * Caches a refusal until the machine changes. There are two exceptions. A unit with Replaces=
+   * also depends on whether its victims can move to other machines. A machine that is not active
+   * treats its own units differently from equivalent ones.
    */
   refused(unit: UnitNode, machine: MachineNode, by: "rules" | "room"): void {
     const { machines, units } = this.#cluster;
@@ -95,7 +92,7 @@ export class Candidates {
     if (back) set.add(keeper.rank);
   }
 
-  /** The machine where the unit was, when that takes nobody else. */
+  /** Returns the unit's previous machine if that machine accepts no new units. */
   #keeper({ assigned }: UnitNode): MachineNode | undefined {
     if (assigned === undefined) return undefined;
     const machine = this.#cluster.machines.byId.get(assigned);

@@ -4,10 +4,10 @@ import { connected, movable, sortedByName } from "./groups.js";
 import { moveTogether } from "./placement.js";
 
 /**
- * Moves units off the machines that are drained, in the order of IDs and names, while no more than
- * `atOnce` are on their way, `underWay` of them already. Units that MachineOf= ties together move
- * together; more of them than may move at once do so when nothing else is on its way. Nobody moves
- * who has nowhere to go. Gives who did.
+ * Moves units off draining machines, in order of machine ID and unit name, and returns them. At
+ * most `atOnce` moves are in progress, including the `underWay` that already are. A MachineOf=
+ * group moves together, and one larger than `atOnce` moves only when no other move is in progress.
+ * A unit that fits nowhere else stays.
  */
 export function drain(atOnce: number, underWay: number, scheduling: Scheduling): UnitNode[] {
   const { cluster } = scheduling;

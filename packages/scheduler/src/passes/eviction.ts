@@ -4,15 +4,15 @@ import type { MachineNode } from "../model/machine-node.js";
 import { byName, type UnitNode } from "../model/unit-node.js";
 import { sortedByName } from "./groups.js";
 
-/** The machine where the unit was decided to be, when nothing that is seen of it alone forbids that. */
+/** Returns the unit's assigned machine if it still passes the static constraints. */
 export function homeOf(unit: UnitNode, cluster: Cluster): MachineNode | undefined {
   if (unit.assigned === undefined || !unit.placeable) return undefined;
   const machine = cluster.machines.byId.get(unit.assigned);
   return machine !== undefined && fitsAtAll(unit, machine, cluster) ? machine : undefined;
 }
 
-/** Why `homeOf` gave none, for a unit that has a place. */
-export function homelessReason(unit: UnitNode, cluster: Cluster): string {
+/** Explains why `homeOf` returned undefined for an assigned unit. */
+export function misplacedReason(unit: UnitNode, cluster: Cluster): string {
   if (!unit.wanted) return "target state inactive";
   if (unit.global) return "unit is global now";
   const machine = cluster.machines.byId.get(unit.assigned!);
@@ -20,19 +20,22 @@ export function homelessReason(unit: UnitNode, cluster: Cluster): string {
   return unableReason(unit, machine, cluster);
 }
 
-/** fleet's words for a unit that must leave its machine. */
+/** Returns the reason, in fleet's wording, why a unit must leave its machine. */
 export function unableReason(unit: UnitNode, machine: MachineNode, cluster: Cluster): string {
   const why = firstRefusal(unit, machine, cluster)?.reason ?? "preempted by another unit";
   return `target Machine(${machine.id}) unable to run unit: ${why}`;
 }
 
 /**
- * fleet's unschedule pass, as far as the units of one machine together decide: every placement that
- * still holds is kept, every other ends, and no more than must. Among units that exclude each
- * other, the victims of Replaces= go, then those with the most conflicts (of equal ones the last by
- * name), then, where capacity is exceeded, those of the lowest priority (the last by name).
+ * fleet's unschedule pass for one machine: evicts only the units that must leave for the remaining
+ * placements to be valid. Units are evicted in this order:
  *
- * What it gives depends on nothing but what is on this machine. The units that left, and why.
+ * - the victims of Replaces=
+ * - those with the most conflicts
+ * - if capacity is exceeded, those with the lowest priority
+ *
+ * On a tie, the last by name leaves. The result depends only on this machine's units. Returns the
+ * evicted units, each with the reason.
  */
 export function evict(machine: MachineNode, cluster: Cluster): Map<UnitNode, string> {
   const leaving = new Set<UnitNode>();
@@ -40,12 +43,12 @@ export function evict(machine: MachineNode, cluster: Cluster): Map<UnitNode, str
     cluster.remove(unit);
     leaving.add(unit);
   };
-  removeLonely(machine, cluster, leave);
+  evictWithoutPeers(machine, cluster, leave);
   for (const victim of replacedOn(machine, cluster)) leave(victim);
   whileFound(() => mostConflicts(machine, cluster), leave);
-  whileFound(() => leastOfTooMany(machine), leave);
-  removeLonely(machine, cluster, leave);
-  takeBack(machine, cluster, leaving);
+  whileFound(() => lowestOverCapacity(machine), leave);
+  evictWithoutPeers(machine, cluster, leave);
+  restoreCompatible(machine, cluster, leaving);
   return new Map([...leaving].map((unit) => [unit, unableReason(unit, machine, cluster)]));
 }
 
@@ -53,8 +56,8 @@ function whileFound(find: () => UnitNode | undefined, each: (unit: UnitNode) => 
   for (let unit = find(); unit !== undefined; unit = find()) each(unit);
 }
 
-/** Units whose MachineOf= is not all there leave, and those that need them, until all is well. */
-function removeLonely(
+/** Evicts the units that lack a MachineOf= target on the machine, transitively. */
+function evictWithoutPeers(
   machine: MachineNode,
   cluster: Cluster,
   leave: (unit: UnitNode) => void,
@@ -88,8 +91,8 @@ function mostConflicts(machine: MachineNode, cluster: Cluster): UnitNode | undef
   return worst;
 }
 
-/** Of those that share in what is exceeded, the one that matters least. */
-function leastOfTooMany({ used, capacity, placed }: MachineNode): UnitNode | undefined {
+/** Returns the lowest-priority unit among those that request an overcommitted resource. */
+function lowestOverCapacity({ used, capacity, placed }: MachineNode): UnitNode | undefined {
   const cpu = used.cpu > capacity.cpu;
   const memory = used.memory > capacity.memory;
   const tasks = used.tasks > capacity.tasks;
@@ -106,8 +109,8 @@ function leastOfTooMany({ used, capacity, placed }: MachineNode): UnitNode | und
   return least;
 }
 
-/** Who turns out to have had to leave for nobody that stays, stays as well. */
-function takeBack(machine: MachineNode, cluster: Cluster, leaving: Set<UnitNode>): void {
+/** Restores the evicted units that are compatible with all units that stayed. */
+function restoreCompatible(machine: MachineNode, cluster: Cluster, leaving: Set<UnitNode>): void {
   for (let again = leaving.size > 0; again; ) {
     again = false;
     for (const unit of sortedByName(leaving)) {

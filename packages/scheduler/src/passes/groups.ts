@@ -2,8 +2,8 @@ import type { MachineNode } from "../model/machine-node.js";
 import { byName, type UnitNode } from "../model/unit-node.js";
 
 /**
- * The units split into groups that MachineOf= holds together: the groups in the order of their
- * first units, their units as well.
+ * Splits units into the connected components of MachineOf=. The groups, and the units in each, keep
+ * the given order.
  */
 export function connected(ordered: readonly UnitNode[]): UnitNode[][] {
   const places = new Map(ordered.map((unit, place) => [unit, place]));
@@ -14,7 +14,7 @@ export function connected(ordered: readonly UnitNode[]): UnitNode[][] {
   return groups;
 }
 
-/** Takes the unit out of those that are left, with all that MachineOf= ties to it, one by one. */
+/** Removes `start` and all units connected to it by MachineOf= from `left`, and returns them. */
 export function takeGroup(start: UnitNode, left: Set<UnitNode>): UnitNode[] {
   const group: UnitNode[] = [];
   const take = (unit: UnitNode | undefined): void => {
@@ -28,14 +28,14 @@ export function takeGroup(start: UnitNode, left: Set<UnitNode>): UnitNode[] {
   return group;
 }
 
-/** No MachineOf= names it, and it has none. */
+/** Returns true if the unit has no MachineOf= and no other unit's MachineOf= names it. */
 export function isAlone(unit: UnitNode): boolean {
   return unit.peers.length === 0 && unit.followers === undefined;
 }
 
 /**
- * Who must be there before whom: each unit after those that it names in MachineOf=, as far as they
- * do not wait for each other in a circle; apart from that in the order given.
+ * Sorts topologically, so that each unit follows its MachineOf= targets unless they form a cycle.
+ * Otherwise the given order is kept.
  */
 export function leadersFirst(ordered: readonly UnitNode[]): readonly UnitNode[] {
   if (ordered.length === 2) {
@@ -52,7 +52,7 @@ export function leadersFirst(ordered: readonly UnitNode[]): readonly UnitNode[] 
   return result;
 }
 
-/** Depth first, without recursion: a chain may be as long as there are units. */
+/** Searches depth first. It is iterative, because a chain may include every unit. */
 function visit(start: UnitNode, left: Set<UnitNode>, result: UnitNode[]): void {
   const stack = [{ unit: start, next: 0 }];
   for (let top = stack.at(-1); top !== undefined; top = stack.at(-1)) {
@@ -66,12 +66,11 @@ function visit(start: UnitNode, left: Set<UnitNode>, result: UnitNode[]): void {
   }
 }
 
-/** The units there that can run elsewhere: a batch unit that did its work runs nowhere again. */
+/** Returns the machine's units, except for completed batch units, which never run again. */
 export function movable({ placed }: MachineNode): UnitNode[] {
   return placed.filter(({ finished }) => !finished);
 }
 
-/** Sorted by name, in a new array. */
 export function sortedByName(units: Iterable<UnitNode>): UnitNode[] {
   return [...units].sort(byName);
 }

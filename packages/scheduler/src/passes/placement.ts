@@ -6,8 +6,8 @@ import type { Scheduling } from "./candidates.js";
 import { connected, leadersFirst, sortedByName } from "./groups.js";
 
 /**
- * Puts the unit on the machine if every rule allows it, moving the victims of its Replaces= to
- * other machines first. Either all of it happens or nothing.
+ * Places the unit if every constraint allows it, after moving the victims of its Replaces= to other
+ * machines. If it returns false, no placement has changed.
  */
 export function tryPlace(unit: UnitNode, machine: MachineNode, scheduling: Scheduling): boolean {
   const { cluster, candidates } = scheduling;
@@ -15,7 +15,7 @@ export function tryPlace(unit: UnitNode, machine: MachineNode, scheduling: Sched
     candidates.refused(unit, machine, "rules");
     return false;
   }
-  // What victims leave behind may be the room that it needs.
+  // Room is checked after the victims have left, because they may free enough.
   const victims = cluster.victimsOf(unit, machine);
   if (victims.length > 0) return displace(unit, machine, victims, scheduling);
   if (!cluster.hasRoom(unit, machine)) {
@@ -26,7 +26,7 @@ export function tryPlace(unit: UnitNode, machine: MachineNode, scheduling: Sched
   return true;
 }
 
-/** Why `tryPlace` would refuse: the first rule in the order of tests. Changes nothing. */
+/** Returns the first reason why `tryPlace` would fail. It changes nothing. */
 export function refusalOf(
   unit: UnitNode,
   machine: MachineNode,
@@ -35,7 +35,7 @@ export function refusalOf(
   return refusalsOf(unit, machine, scheduling)[0];
 }
 
-/** All that speaks against the machine. Changes nothing. */
+/** Returns every reason why `tryPlace` would fail. It changes nothing. */
 export function refusalsOf(
   unit: UnitNode,
   machine: MachineNode,
@@ -56,9 +56,9 @@ export function refusalsOf(
 }
 
 /**
- * The victims and everybody who must be where they are (MachineOf) leave, the unit comes, and the
- * leavers must all find another machine on which they displace nobody: no cascades, and no unit
- * loses its place to Replaces= for nothing.
+ * Places the unit in place of its victims and their MachineOf= followers. All of those must fit on
+ * other machines without displacing any unit. So there are no cascades, and Replaces= never leaves
+ * a unit without a machine.
  */
 function displace(
   unit: UnitNode,
@@ -78,8 +78,8 @@ function displace(
 }
 
 /**
- * The units come, one after the other, global units that waited may come too, and nobody there loses a peer by
- * that. What was done is to be rolled back when it fails.
+ * Places the units in order, and starts the global units that now fit. Returns false if a unit does
+ * not fit, or if any unit on the machine loses a MachineOf= target. The caller must then roll back.
  */
 export function takeIn(
   units: readonly UnitNode[],
@@ -94,7 +94,7 @@ export function takeIn(
   return machine.placed.every((other) => cluster.hasPeers(other, machine));
 }
 
-/** The units and everybody on the machine who needs one of them there, or one of those. */
+/** Returns the units with their transitive MachineOf= followers on the machine. */
 export function withFollowers(units: readonly UnitNode[], machine: MachineNode): UnitNode[] {
   const all = new Set(units);
   for (const unit of all) {
@@ -105,7 +105,7 @@ export function withFollowers(units: readonly UnitNode[], machine: MachineNode):
   return [...all];
 }
 
-/** Moves units that are nowhere now to one other machine, where they displace nobody. */
+/** Places unplaced units together on a machine other than `from`, without displacing any unit. */
 export function moveTogether(
   group: readonly UnitNode[],
   from: MachineNode,
@@ -121,7 +121,7 @@ export function moveTogether(
   return found >= 0;
 }
 
-/** Puts all on the machine, displacing nobody, or none. */
+/** Places either all of the units or none, without displacing any unit. */
 export function placeAll(
   ordered: readonly UnitNode[],
   machine: MachineNode,

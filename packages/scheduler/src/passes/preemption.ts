@@ -6,30 +6,30 @@ import type { Resources } from "../types.js";
 import type { Scheduling } from "./candidates.js";
 import { takeIn, withFollowers } from "./placement.js";
 
-/** What units ask for together, and the lowest priority of those that ask for something. */
+/** A group's total requests, and the lowest priority among its units that request anything. */
 interface Need extends Resources {
   readonly priority: number;
 }
 
-/** Units that would leave a machine, and how much that is to be regretted. */
+/** A possible preemption on one machine. */
 interface Push {
   readonly machine: MachineNode;
   readonly victims: readonly UnitNode[];
-  /** The highest priority among them. */
+  /** The highest priority among the victims. */
   readonly priority: number;
 }
 
-/** Who had to leave, and the priority that was put above theirs. */
+/** The preempted units, and the priority that preempted them. */
 export interface Pushed {
   readonly victims: readonly UnitNode[];
   readonly priority: number;
 }
 
 /**
- * Places the units (one, or all that MachineOf= ties together, leaders first) where units of lower priority take
- * the room that they need, and lets those go: on the machine where the most important of them matters least, then
- * where they are the fewest, then by preference of the first. Only room is made that way; every other rule must
- * allow the machine as it is. Gives undefined when no machine will do.
+ * Places a unit, or a MachineOf= group with its leaders first, by preempting units of lower
+ * priority. It chooses the machine with the lowest maximum victim priority, then the fewest
+ * victims, then by the first unit's preference. Preemption only frees resources: the machine must
+ * already pass all other constraints. Returns undefined if no machine qualifies.
  */
 export function pushOut(group: readonly UnitNode[], scheduling: Scheduling): Pushed | undefined {
   const { cluster, candidates } = scheduling;
@@ -42,8 +42,8 @@ export function pushOut(group: readonly UnitNode[], scheduling: Scheduling): Pus
     if (push === undefined) return undefined;
     if (carryOut(group, push, cluster)) return { victims: push.victims, priority: need.priority };
     failed.add(push.machine);
-    // Of one unit that is rare; of many each of them can be the reason.
-    if (group.length > 1) candidates.unyielding(kind, push.machine);
+    // This failure is rare for one unit, but any member of a group can cause it, so cache it.
+    if (group.length > 1) candidates.preemptionFailed(kind, push.machine);
   }
 }
 
@@ -75,7 +75,7 @@ function leastPush(
       const allowed = allowedTogether(group, machine, cluster);
       const victims = allowed ? victimsOn(machine, need) : undefined;
       if (victims === undefined) {
-        candidates.unyielding(kind, machine);
+        candidates.preemptionFailed(kind, machine);
         return false;
       }
       const priority = Math.max(...victims.map((victim) => victim.priority));
@@ -90,7 +90,7 @@ function leastPush(
   return best;
 }
 
-/** All rules but that of room allow each of them there beside those before it. Moves nobody to find out. */
+/** Checks each unit as if the earlier ones were placed, ignoring resources. It changes nothing. */
 function allowedTogether(
   group: readonly UnitNode[],
   machine: MachineNode,
@@ -112,8 +112,8 @@ function allowedTogether(
 }
 
 /**
- * The lowest priorities first, of equal ones the largest, until there is room; then those whose
- * room turns out not to be needed stay after all, the most important first.
+ * Selects victims by lowest priority, then largest size, until there is room. Then spares those
+ * that need not leave, highest priority first.
  */
 function victimsOn(machine: MachineNode, need: Need): UnitNode[] | undefined {
   const lower = machine.placed.filter((one) => one.priority < need.priority);

@@ -1,19 +1,19 @@
 import { byName, type UnitNode } from "../model/unit-node.js";
 import type { Strategy } from "../types.js";
 
-/** Who comes before whom. */
+/** A comparator for pending units. */
 export type Order = (a: UnitNode, b: UnitNode) => number;
 
 /**
- * Who is placed first: the highest priority; then, unless the strategy is fleet's, the largest, for
- * which it is the hardest to find room; then by name.
+ * Orders pending units by highest priority and then by name. With a strategy other than
+ * `least-units`, larger units go first within a priority, because they are the hardest to fit.
  */
 export function queueOrder(strategy: Strategy): Order {
   if (strategy === "least-units") return (a, b) => b.priority - a.priority || byName(a, b);
   return (a, b) => b.priority - a.priority || b.requests.size - a.requests.size || byName(a, b);
 }
 
-/** The units that wait for a machine, in order; sorted when asked for, and only what is new. */
+/** The pending units. Sorting is lazy, and covers only the units added since the last time. */
 export class Queue {
   readonly order: Order;
   #sorted: readonly UnitNode[] = [];
@@ -26,7 +26,7 @@ export class Queue {
 
   add(unit: UnitNode): void {
     unit.waits = true;
-    // Whoever left and comes back before that was noticed still has its place.
+    // Deletion is lazy, so a unit that was just deleted may still be in the arrays.
     if (unit.queued) return;
     unit.queued = true;
     this.#added.push(unit);
@@ -38,7 +38,7 @@ export class Queue {
     this.#left = true;
   }
 
-  /** Not to be changed. */
+  /** Returns the pending units in order. Do not modify the array. */
   sorted(): readonly UnitNode[] {
     if (this.#left) {
       const stays = (unit: UnitNode): boolean => {
@@ -57,7 +57,7 @@ export class Queue {
   }
 }
 
-/** Two arrays in order as one. */
+/** Merges two sorted arrays. */
 export function merge<T>(
   a: readonly T[],
   b: readonly T[],

@@ -6,12 +6,12 @@ import { isAlone, movable, sortedByName } from "./groups.js";
 import { placeAll } from "./placement.js";
 
 /**
- * Moves at most `maxMoves` units that run well where they are, and gives those. A unit that MachineOf= ties to
- * others stays, and nobody goes where it likes it less.
+ * Moves at most `maxMoves` validly placed units, and returns them. Units in a MachineOf= group
+ * stay.
  *
- * Unless the cluster is packed, one by one from the fullest machine that can give a unit away to
- * where that unit would go by itself, as long as it evens the two out. Where it is packed, machines
- * are emptied, those with the least first, each wholly or not at all.
+ * With `pack`, it empties machines, least loaded first, each completely or not at all. Otherwise it
+ * moves one unit at a time from the most loaded machine that can give one up. The target is the
+ * machine that the unit prefers most, and the move must even out the two loads.
  */
 export function rebalance(
   maxMoves: number,
@@ -30,7 +30,7 @@ export function rebalance(
   }
 }
 
-/** The fullest machine that was not tried, or where it is packed the emptiest; ties by ID. */
+/** Returns the most loaded machine not yet done, or with `pack` the least loaded. Ties go by ID. */
 function nextSource(
   { cluster }: Scheduling,
   strategy: Strategy,
@@ -53,7 +53,7 @@ function evenOut(from: MachineNode, _: number, scheduling: Scheduling): UnitNode
     if (!isAlone(unit)) continue;
     const mark = cluster.mark();
     const before = from.level;
-    // Its own machine is among the choices: where that comes first, the unit likes it best there.
+    // The current machine is a candidate too, so a unit never moves to one that it prefers less.
     const to = moveAnywhere(unit, scheduling, () => true);
     if (to !== undefined && to !== from && to.level < before) return [unit];
     cluster.rollback(mark);
@@ -75,7 +75,7 @@ function emptyOne(from: MachineNode, maxMoves: number, scheduling: Scheduling): 
   return [];
 }
 
-/** Moves the unit to the first machine of its choice that can run it and is allowed. */
+/** Moves the unit to its most preferred machine that is `allowed` and can run it. */
 function moveAnywhere(
   unit: UnitNode,
   { cluster, preference, candidates }: Scheduling,

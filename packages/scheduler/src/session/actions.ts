@@ -1,39 +1,39 @@
 import type { UnitNode } from "../model/unit-node.js";
-import { homelessReason, unableReason } from "../passes/eviction.js";
+import { misplacedReason, unableReason } from "../passes/eviction.js";
 import { leadersFirst, sortedByName } from "../passes/groups.js";
 import type { Action } from "../types.js";
 import type { Base } from "./base.js";
 
-/** What leads from the placements that were told to those that the passes came to. */
+/** Returns the actions that turn the reported placements into the planned ones. */
 export function actions(base: Base, reasons: ReadonlyMap<UnitNode, string>): Action[] {
   const { cluster, queue } = base;
   const isMoved = (unit: UnitNode): boolean => unit.assigned !== unit.machine?.id;
-  // Who waited comes first, mostly in the order of names already: that makes a million quick to sort.
+  // Pending units come first. They are mostly in name order, so even a million sort quickly.
   const moved = [
     ...queue.sorted().filter(isMoved),
     ...cluster.changed((unit) => !unit.waits && !unit.global && isMoved(unit)),
   ];
   const leaving = moved.filter((unit) => unit.assigned !== undefined);
   return [
-    ...unschedules(base, [...new Set([...leaving, ...base.homeless])], reasons),
+    ...unschedules(base, [...new Set([...leaving, ...base.misplaced])], reasons),
     ...schedules(leaving.length === 0 ? moved : moved.filter(isScheduled)),
   ];
 }
 
-/** The unit gets a machine that it did not have. */
+/** Returns true if the plan gives the unit a new machine. */
 function isScheduled(unit: UnitNode | undefined): boolean {
   return unit?.machine !== undefined && unit.assigned !== unit.machine.id;
 }
 
 function unschedules(
-  { cluster, strangers, homeless }: Base,
+  { cluster, orphanedPlacements, misplaced }: Base,
   leaving: readonly UnitNode[],
   reasons: ReadonlyMap<UnitNode, string>,
 ): Action[] {
-  const unknown = [...strangers].sort(([a], [b]) => (a < b ? -1 : 1));
+  const unknown = [...orphanedPlacements].sort(([a], [b]) => (a < b ? -1 : 1));
   const reasonOf = (unit: UnitNode): string => {
-    if (homeless.has(unit)) return homelessReason(unit, cluster);
-    // Without a reason yet are those that made room for one that replaces them.
+    if (misplaced.has(unit)) return misplacedReason(unit, cluster);
+    // Units displaced by Replaces= have no recorded reason.
     return (
       reasons.get(unit) ?? unableReason(unit, cluster.machines.byId.get(unit.assigned!)!, cluster)
     );

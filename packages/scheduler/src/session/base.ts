@@ -7,29 +7,29 @@ import { Queue, queueOrder } from "../passes/queue.js";
 import type { ClusterState, Machine, Strategy, UnitJob } from "../types.js";
 import { sameJob, sameMachine } from "./same.js";
 
-/** Unit names, each once, with the IDs of their machines. */
+/** Pairs of a unique unit name and its machine's ID. */
 type Placements = Iterable<readonly [string, string | undefined]>;
 
-/** As Changes, whose placements need not be a map. */
-interface Telling {
+/** Like Changes, but the placements can be any iterable. */
+interface BaseChanges {
   readonly machines?: ReadonlyMap<string, Machine | undefined> | undefined;
   readonly units?: ReadonlyMap<string, UnitJob | undefined> | undefined;
   readonly placements?: Placements | undefined;
 }
 
 /**
- * The cluster as it was told: every unit that has a place, and may have it as far as it alone is
- * concerned, stands there. What follows from that is a plan's business. Takes changes in a time
- * that depends on them, not on the size of the cluster.
+ * The cluster state as the caller reported it. Each assigned unit is on its machine if it passes
+ * the static constraints; conflicts between units are left to the plan. Applying changes takes time
+ * proportional to the changes, not to the size of the cluster.
  */
 export class Base {
   readonly cluster: Cluster;
   readonly queue: Queue;
-  /** Placements of units that are not there. */
-  readonly strangers: Map<string, string> = new Map();
-  /** Units that were placed and cannot stay, whatever else is there. */
-  readonly homeless: Set<UnitNode> = new Set();
-  /** Machines where it is not known that everybody there can stay. */
+  /** The placements of units that do not exist. */
+  readonly orphanedPlacements: Map<string, string> = new Map();
+  /** The assigned units that cannot stay on their machines, regardless of other units. */
+  readonly misplaced: Set<UnitNode> = new Set();
+  /** The machines whose placements must be checked by the eviction pass. */
   readonly dirty: Set<MachineNode> = new Set();
 
   constructor(strategy: Strategy) {
@@ -37,7 +37,7 @@ export class Base {
     this.queue = new Queue(queueOrder(strategy));
   }
 
-  /** Takes all that there is, where nothing was known. */
+  /** Loads a complete state. The instance must be empty. */
   begin({ machines, units, placements }: ClusterState): void {
     this.#applyMachines(new Map(machines.map((machine) => [machine.id, machine])));
     this.#applyPlacements(placements);
@@ -45,8 +45,8 @@ export class Base {
     this.cluster.commit();
   }
 
-  /** Whether anything is different now. */
-  apply({ machines, units, placements }: Telling): boolean {
+  /** Applies changes, and returns true if the state differs as a result. */
+  apply({ machines, units, placements }: BaseChanges): boolean {
     const changes = [
       machines !== undefined && this.#applyMachines(machines),
       placements !== undefined && this.#applyPlacements(placements),
@@ -69,7 +69,7 @@ export class Base {
       }
       if (machine !== undefined && sameMachine(known.machine, machine)) continue;
       changed = true;
-      // Off before the machine changes: what is counted there depends on its metadata.
+      // Remove its units before the update, because spread counts depend on the old metadata.
       for (const unit of this.#clear(known)) touched.add(unit);
       if (machine !== undefined) {
         machines.update(known, machine);
@@ -81,12 +81,12 @@ export class Base {
     }
     for (const node of added.length > 0 ? machines.add(added) : []) this.dirty.add(node);
     if (!changed && added.length === 0) return false;
-    for (const unit of this.homeless) if (changes.has(unit.assigned!)) touched.add(unit);
+    for (const unit of this.misplaced) if (changes.has(unit.assigned!)) touched.add(unit);
     for (const unit of touched) this.#settle(unit);
     return true;
   }
 
-  /** Takes all from the machine; gives those that were placed. */
+  /** Removes all units from the machine, and returns those that are not global. */
   #clear(machine: MachineNode): readonly UnitNode[] {
     const placed = [...machine.placed];
     for (const unit of machine.units()) this.cluster.removeFrom(unit, machine);
@@ -95,19 +95,19 @@ export class Base {
 
   #applyPlacements(changes: Placements): boolean {
     let changed = false;
-    // Those whom MachineOf= names may come with them: they are looked for when all others are there.
+    // Followers are settled last, because their MachineOf= targets may be in the same batch.
     const followers: UnitNode[] = [];
     for (const [name, id] of changes) {
       const unit = this.cluster.units.byName.get(name);
-      const before = unit === undefined ? this.strangers.get(name) : unit.assigned;
+      const before = unit === undefined ? this.orphanedPlacements.get(name) : unit.assigned;
       if (before === id) continue;
       changed = true;
       if (unit !== undefined) {
         unit.assigned = id;
         if (unit.peers.length > 0) followers.push(unit);
         else this.#settle(unit);
-      } else if (id === undefined) this.strangers.delete(name);
-      else this.strangers.set(name, id);
+      } else if (id === undefined) this.orphanedPlacements.delete(name);
+      else this.orphanedPlacements.set(name, id);
     }
     for (const unit of followers) this.#settle(unit);
     return changed;
@@ -132,9 +132,9 @@ export class Base {
 
   #addUnits(jobs: readonly UnitJob[]): void {
     for (const unit of this.cluster.units.add(jobs)) {
-      if (this.strangers.size > 0) {
-        unit.assigned = this.strangers.get(unit.name);
-        this.strangers.delete(unit.name);
+      if (this.orphanedPlacements.size > 0) {
+        unit.assigned = this.orphanedPlacements.get(unit.name);
+        this.orphanedPlacements.delete(unit.name);
       }
       if (unit.global && unit.wanted) this.#globalsChanged();
       this.#settle(unit);
@@ -142,15 +142,18 @@ export class Base {
   }
 
   #forget(unit: UnitNode): void {
-    if (unit.assigned !== undefined) this.strangers.set(unit.name, unit.assigned);
+    if (unit.assigned !== undefined) this.orphanedPlacements.set(unit.name, unit.assigned);
     for (const machine of this.cluster.machinesOf(unit)) this.#leave(unit, machine);
     if (unit.global && unit.wanted) this.#globalsChanged();
-    this.homeless.delete(unit);
+    this.misplaced.delete(unit);
     this.queue.delete(unit);
     this.cluster.units.remove(unit);
   }
 
-  /** Who leaves is missed by those who need it there, and may have kept a global unit away. */
+  /**
+   * Removes a unit. The machine becomes dirty if the unit has followers or may have blocked a
+   * global unit.
+   */
   #leave(unit: UnitNode, machine: MachineNode): void {
     const missed =
       unit.followers !== undefined || machine.globals.length < this.cluster.globalsFor(machine);
@@ -158,7 +161,7 @@ export class Base {
     this.cluster.removeFrom(unit, machine);
   }
 
-  /** Who comes as a plan would place it is in nobody's way: that is seen without asking the others. */
+  /** Places a unit. If it passes all filters and displaces no unit, a clean machine stays clean. */
   #come(unit: UnitNode, machine: MachineNode): void {
     const { cluster, dirty } = this;
     if (!dirty.has(machine)) {
@@ -176,15 +179,18 @@ export class Base {
     }
   }
 
-  /** Puts the unit where it was decided to be, if it can be there at all. */
+  /**
+   * Puts the unit on its assigned machine if the static constraints allow it, and updates the
+   * queue.
+   */
   #settle(unit: UnitNode): void {
     const home = homeOf(unit, this.cluster);
     if (unit.machine !== home) {
       if (unit.machine !== undefined) this.#leave(unit, unit.machine);
       if (home !== undefined) this.#come(unit, home);
     }
-    if (unit.assigned !== undefined && home === undefined) this.homeless.add(unit);
-    else this.homeless.delete(unit);
+    if (unit.assigned !== undefined && home === undefined) this.misplaced.add(unit);
+    else this.misplaced.delete(unit);
     if (unit.placeable && home === undefined && !unit.finished) this.queue.add(unit);
     else this.queue.delete(unit);
   }

@@ -4,10 +4,11 @@ import { leadersFirst, sortedByName } from "./groups.js";
 import { placeAll, withFollowers } from "./placement.js";
 
 /**
- * Who had to leave its machine for one that moved on itself goes back, with those who need it beside
- * them: otherwise it would have been moved for nothing. By name, each unit once. Whether any did.
+ * Undoes needless evictions. If a unit was displaced by one that has since moved on, it returns to
+ * its machine with its MachineOf= followers. Units are tried in name order, and `back` limits each
+ * to one return. Returns true if any unit returned.
  */
-export function comeHome(scheduling: Scheduling, back: Set<UnitNode>): boolean {
+export function undoNeedlessEvictions(scheduling: Scheduling, back: Set<UnitNode>): boolean {
   const { cluster } = scheduling;
   const away = cluster.changed(
     (unit) => unit.assigned !== undefined && unit.machine?.id !== unit.assigned,
