@@ -4,9 +4,9 @@ export type DiscoveryErrorCode =
   | "invalid-argument"
   /** The store timed out or returned an error; see `cause`. A retry may succeed. */
   | "store-unavailable"
-  /** A registration's lease ran out or was revoked by someone else. */
+  /** A registration's lease expired, or another client revoked it. */
   | "lease-lost"
-  /** The check of a registration failed: its endpoint is not in the store until it passes again. */
+  /** A registration's health check failed. Its endpoint is withdrawn until the check passes. */
   | "unhealthy"
   /** A request was made to a service that has no endpoint. */
   | "no-endpoint"

@@ -2,9 +2,8 @@ import { createHash } from "node:crypto";
 import { DiscoveryError } from "./errors.js";
 
 /**
- * Where services live in the store: SkyDNS's layout, which CoreDNS's etcd plugin reads as well. The
- * labels of a name in reverse under `/skydns`: `a.web.flotilla.local` is
- * `/skydns/local/flotilla/web/a`.
+ * The root of SkyDNS's key layout, which CoreDNS's etcd plugin also reads. A key has the name's
+ * labels in reverse: `a.web.flotilla.local` is `/skydns/local/flotilla/web/a`.
  */
 const ROOT = "/skydns";
 
@@ -78,7 +77,7 @@ export function instanceLabel(id: string): string {
   return `${readable}-${hash}`.replace(/^-+/, "").replace(/-{2,}/g, "-");
 }
 
-/** The labels of a name in lower case, checked. */
+/** Validates a name and returns its labels in lower case. `what` names it in the error. */
 export function labels(name: string, what: string): string[] {
   if (!name) throw new DiscoveryError("invalid-argument", `The ${what} is missing.`);
   const parts = name.toLowerCase().split(".");

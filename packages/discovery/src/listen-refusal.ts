@@ -2,7 +2,7 @@ import { isIPv6 } from "node:net";
 import { DiscoveryError } from "./errors.js";
 import { codeOf, messageOf } from "./store/deadline.js";
 
-/** Why a port cannot be listened on, with the port: "address-in-use" or "listen-failed". */
+/** Converts a listen error to "address-in-use" or "listen-failed", with the address. */
 export function listenRefusal(
   error: unknown,
   who: string,

@@ -41,12 +41,12 @@ export interface ServiceRecord {
   readonly targetStrip: number;
 }
 
-/** A pair as the store gives it. */
+/** A key-value pair as the store returns it. */
 export type StoredPair = Awaited<ReturnType<KeyValue["range"]>>["kvs"][number];
 
 /** SkyDNS's default. */
 export const DEFAULT_PRIORITY = 10;
-/** What CoreDNS takes for a record that names no weight. */
+/** CoreDNS's default for a record without a weight. */
 export const DEFAULT_WEIGHT = 100;
 
 const UINT16_MAX = 65_535;
@@ -54,7 +54,9 @@ const UINT31_MAX = 0x7fff_ffff;
 
 const decoder = new TextDecoder();
 
-/** Undefined for a value that is no service record: others may write below `/skydns` as well. */
+/**
+ * Returns undefined if the value is not a service record. Other programs also write to `/skydns`.
+ */
 export function parseRecord(value: Uint8Array): ServiceRecord | undefined {
   let json: unknown;
   try {
@@ -82,7 +84,7 @@ export function parseRecord(value: Uint8Array): ServiceRecord | undefined {
   };
 }
 
-/** The endpoints among the pairs below a service's prefix, by priority, then key. */
+/** Converts a service's records to endpoints, sorted by priority and then key. */
 export function endpointsOf(
   service: string,
   pairs: Iterable<readonly [key: string, record: ServiceRecord]>,
@@ -99,12 +101,11 @@ export function endpointsOf(
     .map(([, endpoint]) => endpoint);
 }
 
-/** The key of a stored pair as text. */
 export function keyOf({ key }: { readonly key: Uint8Array }): string {
   return decoder.decode(key);
 }
 
-/** The zone in `fe80::1%eth0` means something to the machine alone that wrote it, and nothing to DNS. */
+/** Removes the zone ID from `fe80::1%eth0`. It is local to the writer, and DNS cannot carry it. */
 function hostOf(text: string): string {
   return isIPv6(text) ? text.replace(/%.*/, "") : text;
 }

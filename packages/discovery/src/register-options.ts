@@ -51,7 +51,8 @@ export interface RegisterOptions {
 }
 
 /**
- * SkyDNS's JSON; `id`, `protocol` and `config` are ours, and others ignore them.
+ * Validates the options and returns the record as SkyDNS's JSON. `id`, `protocol` and `config` are
+ * extensions, which other readers ignore.
  *
  * @throws DiscoveryError "invalid-argument"
  */

@@ -65,7 +65,7 @@ class LeasedRegistration implements Registration {
   #lease: bigint | undefined;
   #registered = false;
   #problem: DiscoveryError | undefined;
-  /** When the lease ends if nothing more is heard, by performance.now(). */
+  /** When the lease expires unless it is renewed, on the clock of `performance.now()`. */
   #expiresAt = 0;
   #beatMs = 0;
   #deregistering: Promise<void> | undefined;
@@ -126,8 +126,8 @@ class LeasedRegistration implements Registration {
       } catch (error) {
         this.#firstTried();
         if (signal.aborted) break;
-        this.#judge(error);
-        // A lost lease is replaced at once; the wait is for a store that is away, or a service that is not well.
+        this.#recordFailure(error);
+        // Replace a lost lease immediately. Back off only after a store or health check failure.
         if (codeOf(error) !== "lease-lost") await backoff.wait(signal);
       }
     }
@@ -136,7 +136,7 @@ class LeasedRegistration implements Registration {
 
   async #publish(): Promise<void> {
     const { ttlSeconds = DEFAULT_TTL_SECONDS } = this.#options;
-    // A lease whose put failed is used again while it lasts: it may hold the key already.
+    // Reuse an unexpired lease after a failed put, because the put may have taken effect.
     if (this.#lease === undefined || performance.now() >= this.#expiresAt) {
       const started = performance.now();
       const { id, ttl } = await this.#call((signal) =>
@@ -154,7 +154,7 @@ class LeasedRegistration implements Registration {
       throw error;
     }
     this.#registered = true;
-    this.#tell(() => this.#options.onRegistered?.());
+    this.#notify(() => this.#options.onRegistered?.());
     for (const { resolve } of this.#waiters) resolve();
     this.#waiters.clear();
   }
@@ -196,8 +196,8 @@ class LeasedRegistration implements Registration {
     }
   }
 
-  /** Decides whether a failed beat means that the endpoint is gone. */
-  #judge(error: unknown): void {
+  /** Records a failed attempt, and reports the registration as lost if the endpoint is gone. */
+  #recordFailure(error: unknown): void {
     this.#problem = DiscoveryError.is(error) ? error : undefined;
     if (!this.#registered) return;
     if (DiscoveryError.is(error) && error.code !== "store-unavailable") this.#forget(error);
@@ -211,7 +211,7 @@ class LeasedRegistration implements Registration {
   #forget(reason: DiscoveryError): void {
     this.#registered = false;
     this.#lease = undefined;
-    this.#tell(() => this.#options.onLost?.(reason));
+    this.#notify(() => this.#options.onLost?.(reason));
   }
 
   async #end(): Promise<void> {
@@ -228,7 +228,7 @@ class LeasedRegistration implements Registration {
         this.#store.leaseRevoke(lease, { signal }),
       );
     } catch {
-      // The store is away or the lease has ended: either way the endpoint goes by itself.
+      // The store is unavailable or the lease is gone. Either way, the key expires with the lease.
     }
   }
 
@@ -236,8 +236,8 @@ class LeasedRegistration implements Registration {
     return withDeadline(CALL_TIMEOUT_MS, this.#stop.signal, call);
   }
 
-  /** A listener's fault is its own: it must not end the heartbeat. */
-  #tell(listener: () => void): void {
+  /** Calls a listener and ignores its exceptions, so that they cannot stop the heartbeat. */
+  #notify(listener: () => void): void {
     try {
       listener();
     } catch {

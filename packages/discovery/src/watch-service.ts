@@ -64,7 +64,7 @@ async function* snapshots(
   signal?.addEventListener("abort", onAbort, { once: true });
   await using cache = new RecordCache(store, prefix, () => wake());
   try {
-    for (let told = ""; ; ) {
+    for (let last = ""; ; ) {
       await changed;
       if (ended()) return;
       changed = new Promise((resolve) => {
@@ -72,8 +72,8 @@ async function* snapshots(
       });
       const next = snapshotOf(service, cache);
       const now = JSON.stringify([next.endpoints, next.stale]);
-      if (!cache.listed || now === told) continue;
-      told = now;
+      if (!cache.listed || now === last) continue;
+      last = now;
       yield next;
     }
   } finally {

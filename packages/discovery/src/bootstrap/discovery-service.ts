@@ -5,10 +5,10 @@ import { DiscoveryError } from "../errors.js";
 import { listenRefusal } from "../listen-refusal.js";
 import { type RegistryNode, SIZE_MAX, TokenRegistry } from "./token-registry.js";
 
-/** etcd's, for who asks for no size. */
+/** etcd's default cluster size, for a request that names none. */
 const DEFAULT_SIZE = 3;
 const CONNECTIONS_MAX = 1_024;
-/** A member's name and its peer URLs. */
+/** Limits a request body, which holds only a member's name and peer URLs. */
 const BODY_BYTES_MAX = 16 * 1024;
 
 /** Error codes of etcd's v2 API. */
@@ -58,7 +58,7 @@ export async function startDiscoveryService(
     response.once("close", () => gone.abort());
     answer(request, gone.signal, registry, onMember).then(
       ([status, body]) => send(response, status, body, registry.index),
-      // Only a client that is gone or sends too much gets here.
+      // The client disconnected, or its request body was too large.
       () => response.destroy(),
     );
   });
@@ -95,7 +95,7 @@ async function listen(server: Server, host: string, port: number): Promise<void>
 
 type Answer = readonly [status: number, body: string | object];
 
-/** One request. `signal` aborts when its connection is gone. */
+/** Handles one request. `signal` aborts when the connection closes. */
 async function answer(
   request: IncomingMessage,
   signal: AbortSignal,
@@ -109,25 +109,25 @@ async function answer(
   const size = registry.size(token);
   const key = [id, ...rest].join("/");
   if (size === undefined || (key.includes("/") && key !== "_config/size")) return missing(pathname);
-  if (key === "_config/size") return told("get", size);
+  if (key === "_config/size") return nodeReply("get", size);
   if (method === "PUT" && id !== undefined) {
     const value = new URLSearchParams(await readBody(request)).get("value") ?? "";
     const member = registry.register(token, id, value);
     if (member === undefined) return refusal(412, KEY_EXISTS, "Key already exists", pathname);
     onMember?.(value, registry.members(token).length, Number(size.value));
-    return told("create", member, 201);
+    return nodeReply("create", member, 201);
   }
   if (method !== "GET") return [405, "only GET, and PUT of a member, are allowed"];
   if (searchParams.get("wait") === "true") {
     const index = Number(searchParams.get("waitIndex") ?? registry.index + 1);
-    return told("create", await registry.next(token, { index, id, signal }));
+    return nodeReply("create", await registry.next(token, { index, id, signal }));
   }
   const nodes = registry.members(token);
   if (id === undefined) {
     return [200, { action: "get", node: { key: `/_etcd/registry/${token}`, dir: true, nodes } }];
   }
   const member = nodes.find((each) => each.key.endsWith(`/${id}`));
-  return member === undefined ? missing(pathname) : told("get", member);
+  return member === undefined ? missing(pathname) : nodeReply("get", member);
 }
 
 function newToken(asked: string | null, host: string, registry: TokenRegistry): Answer {
@@ -141,7 +141,7 @@ function isSize(size: number): boolean {
   return Number.isInteger(size) && size >= 1 && size <= SIZE_MAX;
 }
 
-function told(action: "get" | "create", node: RegistryNode, status = 200): Answer {
+function nodeReply(action: "get" | "create", node: RegistryNode, status = 200): Answer {
   return [status, { action, node }];
 }
 
@@ -171,7 +171,7 @@ function send(
   const isText = typeof body === "string";
   response.writeHead(status, {
     "content-type": isText ? "text/plain" : "application/json",
-    // etcd's clients wait for what comes after it.
+    // etcd's clients watch for changes after this index.
     "x-etcd-index": index,
   });
   response.end(isText ? body : JSON.stringify(body));

@@ -1,14 +1,14 @@
 import { randomBytes } from "node:crypto";
 import { EventEmitter, once } from "node:events";
 
-/** Members that one cluster may begin with. */
+/** The largest initial cluster size. */
 export const SIZE_MAX = 64;
-/** Beyond these the oldest token is forgotten: it has long done its work. */
+/** Beyond this many tokens, the oldest is dropped. Its cluster has probably formed long ago. */
 const TOKENS_MAX = 1_000;
-/** Who comes when a cluster is full may write itself down, and then sees that it is. */
+/** A member may register with a full cluster, because that is how it learns that it is full. */
 const MEMBERS_MAX = 2 * SIZE_MAX;
 
-/** A key as etcd's v2 API tells of it. */
+/** A key in the format of etcd's v2 API. */
 export interface RegistryNode {
   readonly key: string;
   readonly value: string;
@@ -21,19 +21,19 @@ interface Cluster {
   readonly members: Map<string, RegistryNode>;
 }
 
-/** What clusters that are just beginning write down: for each token the size, and who has come. */
+/** The state of bootstrapping clusters: for each token, its size and its registered members. */
 export class TokenRegistry {
   readonly #clusters = new Map<string, Cluster>();
-  /** An event for each token that a member came to. Who waits has a connection, and these are bounded. */
+  /** Emits a token when a member registers. The connection limit bounds the number of listeners. */
   readonly #news = new EventEmitter().setMaxListeners(0);
   #index = 0;
 
-  /** Grows with every key that is written. */
+  /** The store index, which increases with every write. */
   get index(): number {
     return this.#index;
   }
 
-  /** A new token, for a cluster of `size` members. */
+  /** Creates a token for a cluster of `size` members. */
   create(size: number): string {
     const token = randomBytes(16).toString("hex");
     const key = this.#node(`${token}/_config/size`, String(size));
@@ -47,12 +47,15 @@ export class TokenRegistry {
     return this.#clusters.get(token)?.size;
   }
 
-  /** In the order in which they came. */
+  /** Returns a cluster's members in registration order. */
   members(token: string): readonly RegistryNode[] {
     return [...(this.#clusters.get(token)?.members.values() ?? [])];
   }
 
-  /** Writes a member down; undefined where its ID is taken, or no more are. */
+  /**
+   * Registers a member. Returns undefined if the token is unknown, the ID is taken or the list is
+   * full.
+   */
   register(token: string, id: string, value: string): RegistryNode | undefined {
     const cluster = this.#clusters.get(token);
     if (cluster === undefined || cluster.members.has(id)) return undefined;
@@ -63,7 +66,7 @@ export class TokenRegistry {
     return member;
   }
 
-  /** The first member that came at `index` or later, now or once there is one; of `id` alone where it is given. */
+  /** Waits for the first member that registered at `index` or later. `id` selects one member. */
   async next(
     token: string,
     { index, id, signal }: { index: number; id: string | undefined; signal: AbortSignal },

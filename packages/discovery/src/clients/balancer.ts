@@ -24,7 +24,7 @@ const AVOID_MS = 5_000;
 export class Balancer {
   readonly #nowMs: () => number;
   #endpoints: readonly Endpoint[] = [];
-  /** By authority. */
+  /** The balancing state of each endpoint, by `HOST:PORT`. */
   readonly #states = new Map<string, { credit: number; avoidedUntilMs: number }>();
 
   constructor(nowMs: () => number = () => performance.now()) {

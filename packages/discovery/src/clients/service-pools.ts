@@ -27,9 +27,9 @@ export class ServicePools {
   readonly #balancer = new Balancer();
   readonly #listed: Promise<void>;
   #isListed = false;
-  /** By authority. */
+  /** The open pools by `HOST:PORT`. */
   readonly #pools = new Map<string, Pool>();
-  /** Pools that only finish their requests. */
+  /** Retired pools that are finishing their requests. */
   readonly #closing = new Map<Pool, Promise<unknown>>();
 
   constructor(options: ServicePoolsOptions) {

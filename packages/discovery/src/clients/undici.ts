@@ -5,7 +5,7 @@ import { checkStore } from "../store/check-store.js";
 import { watchService } from "../watch-service.js";
 import { ServicePools } from "./service-pools.js";
 
-/** Services that are watched at once. The one that was not used for the longest time is dropped. */
+/** The most services to watch at once. The least recently used one is dropped. */
 const SERVICES_MAX = 256;
 /** Shorter than undici's 10 s, because another endpoint is tried next. */
 const CONNECT_MS = 2_000;

@@ -3,16 +3,16 @@ import type { Answer } from "dns-packet";
 import type { ServiceRecord } from "../record.js";
 import type { Zone, ZoneRecord } from "./zone.js";
 
-/** TTLs in seconds of records that name none: SkyDNS's, and one for records that end by themselves. */
+/** Default TTLs in seconds: SkyDNS's, and a shorter one for records with a lease. */
 const DEFAULT_TTL = 300;
 const DEFAULT_LEASED_TTL = 10;
-/** RFC 8767, section 4: what is stale is told for 30 s at most. */
+/** The longest TTL of a stale answer, in seconds (RFC 8767, section 4). */
 const STALE_TTL_MAX = 30;
-/** A chain of host names within the domain is followed so far. */
+/** The longest chain of CNAMEs to follow within the domain. */
 const CHAIN_MAX = 8;
 const TXT_CHUNK_BYTES = 255;
 
-/** What a question is answered from. */
+/** The data from which a query is answered. */
 export interface AnswerSource {
   readonly zone: Zone;
   /** The domain that the answer uses: the one of `domains` that the question is in. */
@@ -22,13 +22,15 @@ export interface AnswerSource {
   readonly stale: boolean;
 }
 
-/** The sections of an answer that are not the question's own. */
+/** The answer and additional sections of a reply. */
 export interface Sections {
   readonly answers: readonly Answer[];
   readonly additionals: readonly Answer[];
 }
 
-/** A or AAAA: the addresses of the name's records; a host name becomes a CNAME and what it leads to. */
+/**
+ * Builds A or AAAA answers. A record with a host name becomes a CNAME and the target's addresses.
+ */
 export function addresses(
   name: string,
   records: readonly ZoneRecord[],
@@ -78,9 +80,9 @@ function inAskedDomain(host: string, { domain, domains }: AnswerSource): string 
 }
 
 /**
- * SRV as SkyDNS and CoreDNS's etcd plugin give it: a record's weight is its share in percent of all
- * of its priority, at least 1. An IP address gets a target made from the key, with its address in
- * the additional section.
+ * Builds SRV answers as SkyDNS and CoreDNS's etcd plugin do. A record's weight is its percentage of
+ * the total weight at its priority, and at least 1. For an IP address, the target name is derived
+ * from the key, and the address goes in the additional section.
  */
 export function services(
   name: string,
@@ -109,7 +111,7 @@ export function services(
   return { answers: [...answers.values()], additionals: [...additionals.values()] };
 }
 
-/** PTR: the names of the instances at an address. */
+/** Builds PTR answers with the names of the instances at an address. */
 export function pointers(
   name: string,
   records: readonly ZoneRecord[],
@@ -157,7 +159,7 @@ function targetAddresses(
   ];
 }
 
-/** TXT: the texts, in strings of 255 bytes. */
+/** Builds TXT answers from the records' text and configuration, split into 255-byte strings. */
 export function texts(
   name: string,
   records: readonly ZoneRecord[],
@@ -183,7 +185,7 @@ function ttlOf({ ttl, leased }: ZoneRecord["record"], { stale }: AnswerSource): 
   return stale ? Math.min(seconds, STALE_TTL_MAX) : seconds;
 }
 
-/** The labels of a name before the domain, or undefined for a name that is not in it. */
+/** Returns the labels that precede the domain, or undefined if the name is outside it. */
 export function labelsWithin(name: string, domain: string): string[] | undefined {
   if (name === domain) return [];
   if (!name.endsWith(`.${domain}`)) return undefined;

@@ -17,7 +17,9 @@ import { Zone } from "./zone.js";
 const NEGATIVE_TTL_SECONDS = 5;
 const CONNECTIONS_MAX = 128;
 const IDLE_MS = 10_000;
-/** How long a start waits for the first list; after it the server answers SERVFAIL until it has one. */
+/**
+ * How long startup waits for the records. After that, the server answers SERVFAIL until they load.
+ */
 const FIRST_LIST_MS = 2_000;
 
 /** Options of {@link startDnsServer}. */
@@ -150,7 +152,7 @@ class CachedDnsServer implements DnsServer {
   }
 
   #changed(): void {
-    // The tree is built by the next query, once for however many changes.
+    // The next query rebuilds the zone, so a burst of changes costs one rebuild.
     this.#zone = undefined;
     if (this.#cache.listed) this.#started.abort();
   }
@@ -159,12 +161,12 @@ class CachedDnsServer implements DnsServer {
     const { udp } = this.#listeners;
     udp.on("message", async (message: Buffer, from: RemoteInfo) => {
       const answer = await this.#respond(message, "udp", from.address);
-      // A client that is gone, or a full send buffer: DNS over UDP may lose what it likes.
+      // Ignore send errors, such as a full buffer. DNS clients expect UDP to lose datagrams.
       if (answer !== undefined && this.#closing === undefined) {
         udp.send(answer, from.port, from.address, () => {});
       }
     });
-    // An error of a socket that is bound concerns one datagram.
+    // Once the socket is bound, an error affects only one datagram.
     udp.on("error", () => {});
   }
 
@@ -177,7 +179,7 @@ class CachedDnsServer implements DnsServer {
       const client = socket.remoteAddress ?? "";
       void serveConnection(socket, idleMs, (message) => this.#respond(message, "tcp", client));
     });
-    // Accepting failed (no file descriptors left): the next may succeed.
+    // A failed accept, such as for lack of file descriptors, does not affect the next one.
     tcp.on("error", () => {});
   }
 

@@ -9,17 +9,17 @@ import { readMessages, writeMessage } from "./tcp-connection.js";
 
 const DNS_PORT = 53;
 const TIMEOUT_MS = 2_000;
-/** How long a resolver that did not answer is asked after the others. */
+/** How long a resolver that did not answer is tried last. */
 const DEMOTION_MS = 30_000;
-/** With these a resolver says nothing about the name, so the next one is asked. */
+/** These response codes say nothing about the name, so the next resolver is tried. */
 const FAILURES: ReadonlySet<number> = new Set([SERVFAIL, NOTIMP, REFUSED]);
 const HEADER_BYTES = 12;
-/** A message begins with the ID by which its sender knows the answer. */
+/** The size of the transaction ID at the start of a message. */
 const ID_BYTES = 2;
-/** Questions that wait for an answer; more get none from elsewhere. */
+/** The most queries in flight. Further ones are not forwarded. */
 const WAITING_MAX = 1_000;
 
-/** Whom others may be asked for: a server that asks on behalf of anybody is a tool of attacks. */
+/** The clients whose queries are forwarded. An open resolver could be abused for attacks. */
 const PRIVATE = new BlockList();
 for (const [network, prefix, family] of [
   ["10.0.0.0", 8, "ipv4"],
@@ -38,7 +38,7 @@ for (const [network, prefix, family] of [
 interface Server {
   readonly host: string;
   readonly port: number;
-  /** Until when the resolver is asked last. A firewall may block one transport only. */
+  /** The resolver is tried last until this time. A firewall may block only one transport. */
   readonly demotedUntilMs: Record<"udp" | "tcp", number>;
 }
 
@@ -47,8 +47,8 @@ export class Forwarder {
   readonly #servers: readonly Server[];
   readonly #nowMs: () => number;
   /**
-   * By question. Who asks the same waits for the same answer; so does a question that comes round in a circle of
-   * servers that ask each other, until it is given up.
+   * The queries in flight, by question. Identical queries share one upstream request. This also
+   * stops forwarding loops: a query that comes back waits for itself, and times out.
    */
   readonly #asked = new Map<string, Promise<Buffer | undefined>>();
 
@@ -120,7 +120,7 @@ function isResponseTo(query: Buffer, message: Buffer): boolean {
   return isResponse && message.readUInt16BE() === query.readUInt16BE();
 }
 
-/** From a port and with an ID that nobody can guess, so that nobody else's answer is taken. */
+/** Uses a random source port and transaction ID, so that responses are hard to spoof. */
 async function askUdp(
   message: Buffer,
   { host, port }: Server,

@@ -4,7 +4,7 @@ import { createServer, isIPv6, type Server } from "node:net";
 import { listenRefusal } from "../listen-refusal.js";
 import { codeOf } from "../store/deadline.js";
 
-/** Tries to find a port that is free for both, when any will do. */
+/** With port 0, the number of attempts to find a port that is free for both UDP and TCP. */
 const FREE_PORT_TRIES = 20;
 
 export interface Listeners {
@@ -14,7 +14,7 @@ export interface Listeners {
 }
 
 /**
- * Listens on one port over UDP and TCP; port 0 is a free one.
+ * Listens on one port over UDP and TCP. Port 0 picks a free port.
  *
  * @throws DiscoveryError "address-in-use", "listen-failed"
  */

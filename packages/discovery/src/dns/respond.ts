@@ -24,7 +24,7 @@ import {
 import { BADVERS, FORMERR, NOERROR, NOTIMP, NXDOMAIN, REFUSED, SERVFAIL } from "./rcode.js";
 import type { Zone, ZoneRecord } from "./zone.js";
 
-/** Without EDNS, and the most that is sent in one datagram: above it paths may lose fragments. */
+/** The UDP size limits without and with EDNS. Larger datagrams may be fragmented and lost. */
 const UDP_BYTES_MIN = 512;
 const UDP_BYTES_MAX = 1_232;
 const TCP_BYTES_MAX = 65_535;
@@ -38,7 +38,7 @@ export interface ResponderState {
   /** That domain and its aliases. */
   readonly domains: readonly string[];
   readonly stale: boolean;
-  /** The store's revision: the serial of the zone. */
+  /** The store's revision, which is the zone's serial number. */
   readonly revision: number;
   /** TTL of negative answers in seconds. */
   readonly negativeTtl: number;
@@ -70,7 +70,7 @@ export function encodeReply(request: Request, reply: Reply, rotation = 0): Buffe
   try {
     return fit(request, reply);
   } catch {
-    // A name that can be read but not written again, or a record that fits no packet.
+    // A decoded name cannot be encoded again, or a record is too large for any packet.
     return encode(packetOf(request, failure()));
   }
 }
@@ -80,7 +80,7 @@ export function failure(): Reply {
   return { ...EMPTY(), rcode: SERVFAIL };
 }
 
-/** The served domain that a lower-case name is in. */
+/** Returns the served domain that contains a lower-case name. */
 export function domainOf(name: string, { domains }: ResponderState): string | undefined {
   return domains.find((domain) => labelsWithin(name, domain) !== undefined);
 }
@@ -119,7 +119,8 @@ export function answer(query: DecodedPacket, state: ResponderState): Reply {
   const labels = labelsWithin(asked, domain);
   const known = question.class === "IN" || question.class === "ANY";
   if (known && question.type === "PTR" && state.zone !== undefined) {
-    // The reverse zones are others': what is not ours is refused, so that a resolver asks further.
+    // This server does not own the reverse zones. It refuses unknown addresses, so that the client
+    // tries another resolver.
     const address = addressOf(asked);
     const own = address === undefined ? [] : state.zone.at(address);
     if (own.length > 0) {
@@ -148,7 +149,7 @@ function inZone(
   return { ...reply, answers: [...answers], additionals: [...additionals] };
 }
 
-/** The domain itself has the records below `dns/apex`; it exists without any. */
+/** Returns a name's records. The apex always exists, and has the records below `dns/apex`. */
 function recordsOf(
   labels: readonly string[],
   { zone }: AnswerSource,
@@ -167,7 +168,7 @@ function hasGeneratedChildren([first = "", ...rest]: readonly string[], zone: Zo
   return /^_(tcp|udp)$/.test(first) && zone.lookup(rest) !== undefined;
 }
 
-/** `_web._tcp` is what speaks TCP of `web` (RFC 2782), unless there is such a key. */
+/** Resolves `_web._tcp` to the TCP endpoints of `web` (RFC 2782). A stored key takes precedence. */
 function byProtocol(
   [service = "", transport = "", ...rest]: readonly string[],
   zone: Zone,
@@ -232,19 +233,22 @@ function nameServer(state: ResponderState & AnswerSource): Omit<Reply, "rcode" |
 
 function ownRecord({ address, negativeTtl }: ResponderState): readonly ZoneRecord[] {
   const shared = { port: 0, protocol: "udp", priority: 0, weight: 0, targetStrip: 0 } as const;
-  // Listening on every address says nothing of one that reaches the server.
+  // A wildcard listen address does not identify an address at which clients reach the server.
   const host = address === "0.0.0.0" || address === "::" ? "" : address;
   const record = { ...shared, host, ttl: negativeTtl, leased: false };
   return [{ labels: ["ns", "dns"], record }];
 }
 
 function rotate(answers: Answer[], by: number): void {
-  // Aliases come before what they lead to.
+  // A CNAME must precede the records of its target.
   if (answers.length < 2 || answers.some(({ type }) => type === "CNAME")) return;
   answers.push(...answers.splice(0, by % answers.length));
 }
 
-/** The reply in as many bytes as there may be: additional records go first, then TC is set. */
+/**
+ * Encodes the reply within the size limit. It drops the additional section first, and then
+ * truncates the answers and sets TC.
+ */
 function fit(request: Request, reply: Reply): Buffer {
   const { query, transport } = request;
   const opt = optOf(query);

@@ -1,8 +1,8 @@
 import type { Socket } from "node:net";
 
-/** A message over TCP comes after its length in two bytes (RFC 1035, section 4.2.2). */
+/** Over TCP, each message has a two-byte length prefix (RFC 1035, section 4.2.2). */
 const LENGTH_BYTES = 2;
-/** A client that reads nothing is dropped when so much waits for it. */
+/** A client is disconnected when more than this many bytes wait to be sent to it. */
 const UNSENT_BYTES_MAX = 256 * 1024;
 
 /**
@@ -22,12 +22,12 @@ export async function serveConnection(
       writeMessage(socket, answer);
     }
   } catch {
-    // The peer is gone: there is nobody to tell.
+    // The connection failed, so the error cannot be reported to the client.
   }
   socket.destroy();
 }
 
-/** The messages of a connection until its other side ends it. */
+/** Yields a connection's messages until the peer closes it. */
 export async function* readMessages(socket: Socket): AsyncGenerator<Buffer> {
   let pending: Buffer = Buffer.alloc(0);
   for await (const chunk of socket as AsyncIterable<Buffer>) {

@@ -12,7 +12,7 @@ interface Node {
   record?: ZoneRecord;
 }
 
-/** No answer holds more; the rest of a larger set is left out. */
+/** The most records in one answer. The rest are left out. */
 const RECORDS_MAX = 1_000;
 
 /**
@@ -47,14 +47,14 @@ export class Zone {
     return this.#byAddress.get(canonical(address)) ?? [];
   }
 
-  /** Tells whether a name is the reverse name of a record's address, or an ancestor of one. */
+  /** Returns true for the reverse name of a record's address, or an ancestor of one. */
   hasReverseName(name: string): boolean {
     if (!/(^|\.)arpa$/.test(name)) return false;
     this.#reverseNames ??= new Set([...this.#byAddress.keys()].flatMap(reverseNames));
     return this.#reverseNames.has(name);
   }
 
-  /** The records of a name, or undefined when there is no such name. */
+  /** Returns the records of a name, or undefined if the name does not exist. */
   lookup(labels: readonly string[]): readonly ZoneRecord[] | undefined {
     let nodes: readonly Node[] = [this.#root];
     for (const label of labels.toReversed()) {
@@ -76,7 +76,7 @@ export class Zone {
   }
 }
 
-/** An IPv6 address can be written in many ways, and URLs know one. */
+/** Normalizes an IPv6 address with the URL parser, which also adds brackets. */
 function canonical(address: string): string {
   return isIPv6(address) ? new URL(`http://[${address}]`).hostname : address;
 }

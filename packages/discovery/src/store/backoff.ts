@@ -1,8 +1,8 @@
-/** First wait after a failure, and the longest. */
+/** The first and the longest delay after a failure. */
 const MIN_MS = 100;
 const MAX_MS = 5_000;
 
-/** Waits that double from 100 ms to 5 s, each up to a fifth shorter so that clients spread out. */
+/** Exponential backoff from 100 ms to 5 s. Jitter shortens each delay by up to a fifth. */
 export class Backoff {
   readonly #maxMs: number;
   #nextMs = MIN_MS;

@@ -1,8 +1,8 @@
 import { DiscoveryError } from "../errors.js";
 
 /**
- * Runs one call to the store with an end, as {@link inTime}. A failure is a DiscoveryError
- * `store-unavailable` with the store's error as its cause.
+ * Runs a store request with a timeout, as {@link inTime} does. Any failure becomes a DiscoveryError
+ * `store-unavailable`, with the original error as its cause.
  */
 export async function withDeadline<T>(
   timeoutMs: number,
@@ -17,7 +17,7 @@ export async function withDeadline<T>(
   }
 }
 
-/** Ends a call by `signal` or after `timeoutMs`, even when it does not heed its own signal. */
+/** Rejects when `signal` aborts or after `timeoutMs`, even if the call ignores its signal. */
 export async function inTime<T>(
   timeoutMs: number,
   signal: AbortSignal | undefined,
@@ -54,7 +54,7 @@ async function raced<T>(
     return await Promise.race([calling as Promise<T>, promise]);
   } finally {
     signal.removeEventListener("abort", abort);
-    // The loser of the race may still fail; nobody waits for it.
+    // The call may still reject after the abort. Avoid an unhandled rejection.
     calling.catch(() => {});
   }
 }
@@ -72,7 +72,7 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** The `code` of an error of whatever package, if it has one. */
+/** Returns the `code` property of any error, if it has one. */
 export function codeOf(error: unknown): unknown {
   return typeof error === "object" && error !== null && "code" in error ? error.code : undefined;
 }

@@ -3,7 +3,7 @@ import { keyOf, parseRecord, type ServiceRecord, type StoredPair } from "../reco
 import { Backoff, sleep } from "./backoff.js";
 import { codeOf, withDeadline } from "./deadline.js";
 
-/** The longest that listing may take, and how often an idle store is asked whether it is there. */
+/** The timeout of a listing, and the interval and timeout of the store's liveness probe. */
 const LIST_TIMEOUT_MS = 10_000;
 const PROBE_EVERY_MS = 5_000;
 const PROBE_TIMEOUT_MS = 2_000;
@@ -77,8 +77,8 @@ export class RecordCache implements AsyncDisposable {
         await this.#list();
         await this.#follow();
       } catch (error) {
-        // Missed changes are no outage: the list follows at once, unless that fails as well.
-        if (codeOf(error) !== "compacted") this.#away();
+        // A compaction is not an outage. The records become stale only if the next listing fails.
+        if (codeOf(error) !== "compacted") this.#markStale();
       }
       if (!signal.aborted) await this.#backoff.wait(signal);
     }
@@ -104,10 +104,10 @@ export class RecordCache implements AsyncDisposable {
     this.#records = now;
     this.#revision = revision;
     this.#listed = true;
-    this.#here(changed);
+    this.#markCurrent(changed);
   }
 
-  /** Applies changes until the watch ends. Probes tell when the store is away though it does not. */
+  /** Applies changes until the watch ends. A probe detects outages that leave the watch open. */
   async #follow(): Promise<void> {
     const following = new AbortController();
     const stop = (): void => following.abort();
@@ -122,7 +122,7 @@ export class RecordCache implements AsyncDisposable {
         let changed = false;
         for (const { type, kv } of events) changed = this.#apply(type, kv) || changed;
         this.#revision = Math.max(this.#revision, revision);
-        this.#here(changed);
+        this.#markCurrent(changed);
       }
     } finally {
       stop();
@@ -142,7 +142,7 @@ export class RecordCache implements AsyncDisposable {
   }
 
   async #probe(signal: AbortSignal): Promise<void> {
-    // No such key: the answer is empty and cheap however many records there are.
+    // No key has this prefix, so the probe is cheap regardless of the number of records.
     const nowhere = `${this.#prefix}/`;
     for (;;) {
       await sleep(PROBE_EVERY_MS, signal);
@@ -153,21 +153,21 @@ export class RecordCache implements AsyncDisposable {
         );
         if (signal.aborted) return;
         this.#backoff.reset();
-        this.#here(false);
+        this.#markCurrent(false);
       } catch {
-        if (!signal.aborted) this.#away();
+        if (!signal.aborted) this.#markStale();
       }
     }
   }
 
-  #here(changed: boolean): void {
+  #markCurrent(changed: boolean): void {
     const turned = !this.#current;
     this.#current = true;
     this.#confirmedAt = performance.now();
     if (changed || turned) this.#onChange();
   }
 
-  #away(): void {
+  #markStale(): void {
     if (!this.#current || this.#stop.signal.aborted) return;
     this.#current = false;
     this.#onChange();

@@ -5,7 +5,7 @@ type Pair = Batch["events"][number]["kv"];
 
 const encoder = new TextEncoder();
 
-/** So many changes are kept for watches; older ones count as compacted. */
+/** The number of changes kept for watches. Older ones count as compacted. */
 const HISTORY_MAX = 10_000;
 
 /**
