@@ -1,5 +1,6 @@
-// Writes the fixtures. Run it once per release, on a checkout of it after `npm install && npm run build`:
-//   RECORD_RELEASE=PATH npx vitest run test/compatibility/record.manual.ts
+// Writes the fixtures. Add a new release to RELEASES, build a checkout of it, and record its surface:
+//   RECORD_RELEASE=PATH npx vitest run test/compatibility/record.manual.ts -t surface
+// The data directory and the backup are those of the first release, and must stay so.
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
@@ -7,8 +8,9 @@ import { expect, it } from "vitest";
 import { FlotillaCluster, waitFor } from "../../src/index.js";
 import { run } from "../run.js";
 import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
+import { RELEASES } from "./release.js";
 import { journalOf, reported, storedKeys } from "./stored-state.js";
-import { surfaceOf } from "./surface.js";
+import { recordedSurface, surfaceFixture, surfaceOf } from "./surface.js";
 
 const root = process.env["RECORD_RELEASE"] ?? "";
 const fixture = (name) => join(import.meta.dirname, "fixtures", name);
@@ -16,7 +18,9 @@ const fixture = (name) => join(import.meta.dirname, "fixtures", name);
 it("records the release's public surface", async () => {
   const surface = await surfaceOf(root);
   expect(surface).toContain("command flotilla start");
-  writeFileSync(fixture("surface.txt"), `${surface.join("\n")}\n`);
+  const earlier = new Set(RELEASES.slice(0, -1).flatMap(recordedSurface));
+  const added = surface.filter((line) => !earlier.has(line));
+  writeFileSync(surfaceFixture(RELEASES.at(-1)), `${added.join("\n")}\n`);
 });
 
 it("records a data directory and a backup with every kind of record", async () => {

@@ -12,31 +12,36 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 
-/** The first release. Its programs and data must keep working. */
-export const RELEASE = "5fda3de3";
+/** The releases' commits, oldest first. Their programs and data must keep working. */
+export const RELEASES = ["5fda3de3", "0a7e35ad"] as const;
+type Release = (typeof RELEASES)[number];
 
 const exec = promisify(execFile);
 const BUILDS = join(REPOSITORY, ".flotilla/releases");
 
-/** False in a shallow clone or an archive, where tests that need the release are skipped. */
-export const hasRelease: boolean = await exec("git", ["cat-file", "-e", `${RELEASE}^{commit}`], {
-  cwd: REPOSITORY,
-}).then(
+/** False in a shallow clone or an archive, where tests that need a release are skipped. */
+export const hasRelease: boolean = await exec(
+  "git",
+  ["cat-file", "-e", `${RELEASES[0]}^{commit}`],
+  {
+    cwd: REPOSITORY,
+  },
+).then(
   () => true,
   () => false,
 );
 
 /**
- * Builds the release from git history, once per checkout, and returns its root. It uses this checkout's
+ * Builds a release from git history, once per checkout, and returns its root. It uses this checkout's
  * third-party packages, so it needs no network. Its programs are `bin/flotillad` and `bin/flotilla`.
  */
-export async function releasedBuild(): Promise<string> {
-  const root = join(BUILDS, RELEASE);
+export async function releasedBuild(release: Release = RELEASES[0]): Promise<string> {
+  const root = join(BUILDS, release);
   if (existsSync(root)) return root;
   mkdirSync(BUILDS, { recursive: true });
   const building = mkdtempSync(`${root}-`);
   try {
-    await build(building);
+    await build(release, building);
     renameSync(building, root);
   } catch (error) {
     rmSync(building, { recursive: true, force: true });
@@ -46,13 +51,14 @@ export async function releasedBuild(): Promise<string> {
   return root;
 }
 
-async function build(root: string): Promise<void> {
+async function build(release: Release, root: string): Promise<void> {
   const archive = join(root, "release.tar");
-  await exec("git", ["archive", "-o", archive, RELEASE], { cwd: REPOSITORY });
+  await exec("git", ["archive", "-o", archive, release], { cwd: REPOSITORY });
   await exec("tar", ["-xf", archive, "-C", root]);
   rmSync(archive);
   const packages = readdirSync(join(root, "packages")).map((name) => `packages/${name}`);
-  const workspaces = [...packages, "apps/node", "apps/cli"];
+  const apps = ["apps/dashboard", "apps/node", "apps/cli"];
+  const workspaces = [...packages, ...apps.filter((app) => existsSync(join(root, app)))];
   // Node finds every other package in the checkout's node_modules, further up.
   const scope = join(root, "node_modules/@flotilla");
   mkdirSync(scope, { recursive: true });

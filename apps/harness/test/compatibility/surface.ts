@@ -4,6 +4,13 @@ import ts from "typescript";
 
 const readJson = (path: string) => JSON.parse(readFileSync(path, "utf8"));
 
+export const surfaceFixture = (release: string): string =>
+  join(import.meta.dirname, `fixtures/surface-${release}.txt`);
+
+/** The lines of {@link surfaceOf} that a release added to those of earlier releases. */
+export const recordedSurface = (release: string): string[] =>
+  readFileSync(surfaceFixture(release), "utf8").trimEnd().split("\n");
+
 /** Everything that a program may rely on in the built checkout at `root`, one sorted line each. */
 export async function surfaceOf(root: string): Promise<string[]> {
   const lines = [...exportsOf(root), ...routesOf(root), ...(await flagsOf(root))];
