@@ -13,6 +13,7 @@ import type { ApiTls } from "../config/api-access.js";
 import { messageOf, NodeError } from "../errors.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { LOCAL_CALLER } from "./auth/caller.js";
+import { restrictResponse } from "./auth/credentials.js";
 import { sendError } from "./http-errors.js";
 import type { Allow, Router } from "./router.js";
 
@@ -87,6 +88,7 @@ export class ApiServer implements AsyncDisposable {
       void handle(request, response, (needed) => {
         refusePages(request);
         const caller = authenticator.check(request, needed);
+        if (needed === "read") restrictResponse(response, caller);
         this.#checks.set(response, () => authenticator.check(request, needed));
         response.once("close", () => this.#checks.delete(response));
         return caller;

@@ -2,6 +2,7 @@ import type { ServerResponse } from "node:http";
 import type { ErrorBody } from "@flotilla/client";
 import { KvError, type KvErrorCode } from "@flotilla/kv";
 import { messageOf, NodeError, type NodeErrorCode } from "../errors.js";
+import { visibleJson } from "./auth/credentials.js";
 
 const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "bad-request": 400,
@@ -49,7 +50,7 @@ export function sendError(response: ServerResponse, error: unknown): void {
 
 export function sendJson(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { "content-type": "application/json" });
-  response.end(`${JSON.stringify(body)}\n`);
+  response.end(`${visibleJson(response, body)}\n`);
 }
 
 /** The status and body that tell of an error. */

@@ -11,7 +11,8 @@ import { isDown } from "../state/launch.js";
 import type { Desired } from "../state/records.js";
 import { notLaunched, unitHash, unknownUnit } from "../state/registry.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
-import { seesCredentials } from "./auth/credentials.js";
+import type { Caller } from "./auth/caller.js";
+import { visibleContent } from "./auth/credentials.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { RebalanceSchema } from "./rebalance-route.js";
@@ -66,13 +67,7 @@ export function planRoutes(router: Router, options: PlanRoutesOptions): void {
     const { units, deploy, destroy, restart, machines, rebalance } = body;
     const wishes: Wish[] = [...units, ...(deploy === undefined ? [] : deployed(deploy, view))];
     const jobs = new Map<string, UnitJob | undefined>();
-    const planned = wishes.map((wish) => {
-      const unit = planUnit(wish, view, jobs);
-      // Warnings about a stored template can quote its lines.
-      return wish.content === undefined && !seesCredentials(caller)
-        ? { ...unit, warnings: [] }
-        : unit;
-    });
+    const planned = wishes.map((wish) => planUnit(wish, view, jobs, caller));
     planned.push(...restart.map((name) => planRestart(name, view)));
     for (const name of destroy) {
       planned.push(planRemoval(name, view));
@@ -110,6 +105,7 @@ function planUnit(
   wish: Wish,
   view: ClusterView,
   jobs: Map<string, UnitJob | undefined>,
+  caller: Caller,
 ): PlannedUnit {
   const unit = unitName({ name: wish.name });
   const { name, template } = unit;
@@ -124,7 +120,11 @@ function planUnit(
   if (content === undefined) throw unknownUnit(name);
   const desired = wish.desired ?? before?.desired ?? "inactive";
   refuseRunningTemplate(unit, desired);
-  const warnings = content === known ? [] : checkUnit(unit, content);
+  // Warnings and errors about a stored template can quote parts of its lines.
+  const checkable = wish.content ?? visibleContent(content, caller);
+  const found = content === known ? [] : checkUnit(unit, checkable);
+  // A redacted value causes warnings that the real one does not.
+  const warnings = checkable === content ? found : [];
   const after = { hash: unitHash(content), desired };
   if (!parseUnitName(name).isTemplate) {
     jobs.set(name, jobFrom(name, desired, parseUnit(name, content), view));

@@ -23,7 +23,6 @@ import { type Registry, unknownUnit } from "../state/registry.js";
 import { staysPut, whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
-import { visibleContent } from "./auth/credentials.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { bringPodUp, untilContainersFollow } from "./pod-units.js";
@@ -79,7 +78,7 @@ export function unitName(parameters: Readonly<Record<string, string>>): UnitName
 }
 
 function getUnit(
-  { response, parameters, caller }: Call,
+  { response, parameters }: Call,
   { reader, view, models }: UnitRoutesOptions,
 ): void {
   const { name } = unitName(parameters);
@@ -90,7 +89,7 @@ function getUnit(
   const states = reader.states(name);
   const detail: UnitDetail = {
     ...info,
-    content: visibleContent(content, caller),
+    content,
     states,
     ...(awaits && { awaits }),
   };
