@@ -8,6 +8,10 @@ it.each([
   "[Service]\r\nExecStart=/bin/true\r\n\r\n",
   "[Service]\nExecStart=/bin/true \\",
   "[X-Flotilla-Pins]\n# not a trailer\n",
+  "\n[X-Flotilla-Pins]\nPin=a 1",
+  "\n[X-Flotilla-Pins]\nPin=a 1\n[X-Fleet]\n",
+  "\n[X-Flotilla-Pins]\nPin=a 1\n[X-Fleet]\nGlobal=yes\n",
+  "\n[X-Flotilla-Pins]\nPin=a 1\n[Service]\nUser=u\n",
   "",
 ])("restores the submitted text %j", (source) => {
   expect(splitPins(source)).toEqual({ source, pins: {} });

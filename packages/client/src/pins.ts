@@ -1,6 +1,11 @@
+/** A stored unit file ends in this header, one line for each pin, and the pins' requirements. */
 const HEADER = "[X-Flotilla-Pins]";
-const TRAILER =
-  /\n\[X-Flotilla-Pins\]\n((?:Pin=\S+ \S+\n)+)(?:\[X-Fleet\]\n(?:MachineMetadata=\S+\n)+)?$/;
+const PIN = "Pin=";
+const FLEET_HEADER = "[X-Fleet]";
+const REQUIREMENT = "MachineMetadata=";
+
+const PIN_LINE = new RegExp(`^${PIN}(\\S+) (\\S+)$`);
+const REQUIREMENT_LINE = new RegExp(`^${REQUIREMENT}\\S+$`);
 
 /** Machine metadata whose key starts with this is derived from its architecture and capabilities. */
 export const MACHINE_FACT_PREFIX = "flotilla.";
@@ -28,14 +33,20 @@ export type Pins = Readonly<Record<string, string>>;
 /** Splits a stored unit file into the file as it was submitted and its pins. */
 export function splitPins(content: string): { readonly source: string; readonly pins: Pins } {
   const start = content.lastIndexOf(`\n${HEADER}\n`);
-  const lines = start === -1 ? undefined : TRAILER.exec(content.slice(start))?.[1];
-  if (lines === undefined) return { source: content, pins: {} };
-  const pairs = lines
-    .trimEnd()
-    .split("\n")
-    .map((line) => line.slice("Pin=".length).split(" "));
+  const pins = start === -1 ? undefined : readTrailer(content.slice(start + HEADER.length + 2));
+  if (pins === undefined) return { source: content, pins: {} };
   // Two newlines end a last line that is continued with a backslash.
-  return { source: content.slice(0, start).replace(/\n$/, ""), pins: Object.fromEntries(pairs) };
+  return { source: content.slice(0, start).replace(/\n$/, ""), pins };
+}
+
+/** Returns undefined unless the text after the header has the form that {@link withPins} writes. */
+function readTrailer(text: string): Pins | undefined {
+  if (!text.endsWith("\n")) return undefined;
+  const [pins = "", ...rest] = text.slice(0, -1).split(`\n${FLEET_HEADER}\n`);
+  const required = rest.flatMap((part) => part.split("\n"));
+  if (rest.length > 1 || !required.every((line) => REQUIREMENT_LINE.test(line))) return undefined;
+  const pairs = pins.split("\n").map((line) => PIN_LINE.exec(line)?.slice(1));
+  return pairs.every((pair) => pair !== undefined) ? Object.fromEntries(pairs) : undefined;
 }
 
 /** Returns the unit file with these pins in place of any that it has. Throws if one contains whitespace. */
@@ -43,8 +54,8 @@ export function withPins(content: string, pins: Pins): string {
   const { source } = splitPins(content);
   const lines = Object.keys(pins)
     .sort()
-    .map((reference) => `Pin=${reference} ${pins[reference]}`);
-  const bad = lines.find((line) => !/^Pin=\S+ \S+$/.test(line));
+    .map((reference) => `${PIN}${reference} ${pins[reference]}`);
+  const bad = lines.find((line) => !PIN_LINE.test(line));
   if (bad !== undefined) throw new TypeError(`invalid pin: ${JSON.stringify(bad)}`);
   if (lines.length === 0) return source;
   return `${source}\n\n${[HEADER, ...lines, ...requirements(pins)].join("\n")}\n`;
@@ -59,6 +70,6 @@ function requirements(pins: Pins): string[] {
   });
   const lines = [...new Set(facts)]
     .sort()
-    .map((fact) => `MachineMetadata=${MACHINE_FACT_PREFIX}${fact}`);
-  return lines.length === 0 ? [] : ["[X-Fleet]", ...lines];
+    .map((fact) => `${REQUIREMENT}${MACHINE_FACT_PREFIX}${fact}`);
+  return lines.length === 0 ? [] : [FLEET_HEADER, ...lines];
 }

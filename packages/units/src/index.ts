@@ -65,6 +65,7 @@ export {
   UNIT_NAME_LENGTH_MAX,
 } from "./names/unit-name.js";
 export { podContainerFiles, withPodContainers } from "./pod/bundle.js";
+export { isPodOwnedKey } from "./pod/owned-keys.js";
 export { attachmentOf } from "./pod/read.js";
 export type * from "./pod/types.js";
 export { quadletDropIns } from "./quadlet/drop-ins.js";

@@ -17,7 +17,7 @@ export const POD_PIN = "pod:";
 
 /** Returns the pod that a stored unit file is a container of. */
 export function podOf(content: string | undefined): PodVersion | undefined {
-  if (!content?.includes(`\nPin=${POD_PIN}`)) return undefined;
+  if (!content?.includes(POD_PIN)) return undefined;
   const pin = Object.entries(splitPins(content).pins).find(([key]) => key.startsWith(POD_PIN));
   return pin && { unit: pin[0].slice(POD_PIN.length), hash: pin[1] };
 }

@@ -1,12 +1,9 @@
+import { isPodOwnedKey } from "@flotilla/units";
 import type { KeyPath, Project } from "../model/project.js";
 import { replicasOf, type ServiceContext } from "./context.js";
 import type { Report } from "./report.js";
 import type { ConvertedPod } from "./types.js";
 import { type UnitKey, UnitWriter } from "./unit-writer.js";
-
-/** The keys that a pod has in place of its containers. */
-const OF_POD =
-  /^(?:Container\.(?:Network\w*|PublishPort|HostName|AddHost|DNS\w*|ShmSize|UserNS)|X-Fleet\.\w+|X-Flotilla\.(?:Machine|Sticky|Spread))$/;
 
 /** As in Docker, only the service that owns the network can set these. */
 const OF_OWNER = [
@@ -65,7 +62,8 @@ export class PodWriter {
 
   /** Takes a line of a service if it belongs in the pod's file. */
   take(service: string, key: UnitKey, value: string, from: KeyPath): boolean {
-    if (!OF_POD.test(key)) return false;
+    const [section = "", name = ""] = key.split(".");
+    if (!isPodOwnedKey(section, name)) return false;
     const own = key.replace("Container.", "Pod.") as UnitKey;
     if (own === "Pod.ShmSize") this.#shmBytes = Math.max(this.#shmBytes, Number(value));
     else if (own === "X-Fleet.Conflicts") this.#unit.once(own, `${this.#stem}-pod@*.service`);

@@ -13,11 +13,9 @@ import type { Settings } from "../model/settings.js";
 import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
 import type { UnitName } from "../types.js";
 import { checkAutoscaleLine } from "./membership.js";
+import { SHARED_KEYS } from "./owned-keys.js";
 
-const AS_IN_CONTAINERS = [
-  ...["AddHost", "DNS", "DNSOption", "DNSSearch", "HostName", "Label", "Network"],
-  ...["NetworkAlias", "NetworkLink", "PublishPort", "ShmSize", "UserNS"],
-] as const;
+const AS_IN_CONTAINERS = [...SHARED_KEYS, "Label"] as const;
 
 const POD_KEYS: Checks = {
   ...Object.fromEntries(AS_IN_CONTAINERS.map((key) => [key, SUPPORTED[key as keyof Checks]])),

@@ -1,9 +1,10 @@
 import { podNameOf, serviceNameOf } from "../container/names.js";
 import { isValidUnitName } from "../names/unit-name.js";
 import { parseUnitFile } from "../syntax/parse.js";
-import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
+import type { UnitFile } from "../syntax/tree.js";
 import type { Diagnostic, LoadResult, Span, UnitName } from "../types.js";
 import { podContainerFiles } from "./bundle.js";
+import { isPlacementKey } from "./owned-keys.js";
 import type { PodContainer, PodContainerFile } from "./types.js";
 
 /** The cluster changes all containers of a pod in one transaction. */
@@ -64,16 +65,12 @@ function loadOne(
     const hint = `Give it a [Container] section with Pod=${podFile}, and no ExecStart=.`;
     return refuse(`${own.file} is not a container of ${podFile}.`, hint);
   }
-  const misplaced = file.assignments.filter(placesUnit).map(({ key, keySpan }) => {
+  const placing = file.assignments.filter(({ section, key }) => isPlacementKey(section, key));
+  const misplaced = placing.map(({ key, keySpan }) => {
     const message = `${key}= cannot be used with Pod=: the pod is placed as a whole.`;
     return error(file, message, `Move it to ${podFile}.`, keySpan);
   });
   return { ...loaded, diagnostics: [...loaded.diagnostics, ...misplaced] };
-}
-
-function placesUnit({ section, key }: AssignmentNode): boolean {
-  if (section === "X-Fleet") return !/^(?:CPU|Memory|Tasks)$/.test(key);
-  return section === "X-Flotilla" && /^(?:Machine|Sticky|Priority|Affinity|Spread)$/.test(key);
 }
 
 function error(file: UnitFile, message: string, hint: string, at?: Span): Diagnostic {

@@ -6,11 +6,8 @@ import { isValidUnitName } from "../names/unit-name.js";
 import type { ContainerSettings } from "../quadlet/types.js";
 import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
 import type { UnitModel, UnitName } from "../types.js";
+import { isSharedKey } from "./owned-keys.js";
 import type { PodMembership } from "./types.js";
-
-/** Keys of [Container] for things that a pod's containers share. */
-const SHARED =
-  /^(?:Network(?:Alias|Link)?|PublishPort|HostName|AddHost|DNS(?:Option|Search)?|ShmSize|UserNS)$/;
 
 /** Checks the value of Pod=. */
 export function checkPodName(value: string): Refusal | undefined {
@@ -35,7 +32,7 @@ export function checkMembership(
     for (const line of file.assignments) {
       const refusal = line.isEmpty ? undefined : checkAutoscaleLine(line);
       if (refusal) settings.complainAt({ ...refusal, severity: "error" }, file, line);
-      if (line.section !== "Container" || line.isEmpty || !SHARED.test(line.key)) continue;
+      if (line.isEmpty || !isSharedKey(line.section, line.key)) continue;
       const message = `${line.key}= cannot be used with Pod=: the pod's containers share it.`;
       const hint = `Move it to [Pod] in ${Pod}.`;
       const problem = { code: "conflicting-settings", severity: "error", message, hint } as const;
