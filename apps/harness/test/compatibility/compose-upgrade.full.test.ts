@@ -21,6 +21,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { shell } from "../pods/support.js";
 import { run } from "../run.js";
 import { hasRelease, releasedBuild } from "./release.js";
 
@@ -93,8 +94,8 @@ async function flotilla(place: "machine" | "client", args: string[], programs = 
   return result.stdout;
 }
 
-const shell = (service: string, script: string) =>
-  flotilla("machine", ["compose", "exec", "-T", service, "sh", "-ec", script]);
+const inService = (service: string, script: string) =>
+  shell(cluster, `legacy-${service}@1`, script);
 
 async function processes(): Promise<string[]> {
   const running = (await cluster.api.states()).filter(({ mainPid }) => mainPid);
@@ -107,7 +108,7 @@ async function expectFiles(): Promise<void> {
     for (const path of WRITTEN[service] ?? []) expected[path] = `${service} wrote ${path}\n`;
     const paths = Object.keys(expected);
     const read = `for path in ${paths.join(" ")}; do cat $path 2>&1 || true; printf '|'; done`;
-    const contents = (await shell(service, read)).split("|");
+    const contents = (await inService(service, read)).split("|");
     expect(Object.fromEntries(paths.map((path, i) => [path, contents[i]]))).toEqual(expected);
   }
 }
@@ -129,7 +130,7 @@ async function expectUndisturbed(): Promise<void> {
     expect(await processes()).toEqual(released);
     return true;
   });
-  expect(await shell("db", "cat /db/migrations /app/config/written")).toBe("ran\nkept\n");
+  expect(await inService("db", "cat /db/migrations /app/config/written")).toBe("ran\nkept");
   await expectFiles();
   await expectIngress();
 }
@@ -159,12 +160,12 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
       await flotilla("machine", ["image", "build", "-t", BUSYBOX, busyboxContext(cluster.root)]);
       await flotilla("machine", ["compose", "up"]);
       for (const [service, paths] of Object.entries(WRITTEN)) {
-        await shell(
+        await inService(
           service,
           paths.map((path) => `echo ${service} wrote ${path} >${path}`).join(";"),
         );
       }
-      await shell("db", "echo kept >/app/config/written");
+      await inService("db", "echo kept >/app/config/written");
       writeFileSync(join(directory, "ca.pem"), await flotilla("machine", ["ingress", "ca"]));
       await expectIngress();
       released = await processes();
@@ -177,7 +178,8 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
 
     it("runs its containers, pod and proxies", () => {
       expect(released.map((line) => line.replace(/^legacy-|[@.].*/g, ""))).toEqual([
-        ...["flotilla-ingress", "flotilla-ingress", "agent", "agent"],
+        ...["flotilla-ingress", "flotilla-ingress", "agent", "agent", "cache-pod", "cache"],
+        ...["db", "exports", "media", "sidecar", "web", "web"],
       ]);
     });
 
