@@ -7,7 +7,7 @@ export default defineConfig(
     main: "src/daemon/main.ts",
     "image-service": "src/features/images/service/main.ts",
     "acme-worker": "src/features/ingress/certificates/acme/main.ts",
-    "name-server": "src/features/network/names/main.ts",
+    "name-server": "src/features/names/main.ts",
     "volume-digest": "src/features/volumes/digest/main.ts",
     "etcd/main": "src/etcd/main.ts",
   }),

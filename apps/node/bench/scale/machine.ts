@@ -7,6 +7,7 @@ import { type MachineUnits, startMachineUnits } from "../../src/agent/machine-un
 import { closeAll } from "../../src/closers.js";
 import type { DataDirectory } from "../../src/config/data-directory.js";
 import type { Config } from "../../src/config/options.js";
+import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
 import { messageOf } from "../../src/errors.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
@@ -51,8 +52,9 @@ export function connectStore(context: MachineContext): ReturnType<typeof openExt
 
 export function startReplica(store: KeyValue, { config, isWorker, log }: MachineContext): Replica {
   const view = new ClusterView({
+    constraints: CONSTRAINTS,
     store,
-    keys: registryKeys(config["key-prefix"]),
+    keys: registryKeys(config["key-prefix"], FEATURE_KINDS),
     resume: isWorker,
     onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
@@ -74,7 +76,7 @@ export async function startMachine(
   const name = `simulated-${index}`;
   const connection = connectStore(context);
   const store = connection.keyValue;
-  const keys = registryKeys(config["key-prefix"]);
+  const keys = registryKeys(config["key-prefix"], FEATURE_KINDS);
   const replica = shared ?? startReplica(store, context);
   const ttlSeconds = config["machine-ttl"];
   const presence = new MachinePresence({

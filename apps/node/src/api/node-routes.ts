@@ -18,6 +18,7 @@ import { dashboardRoutes } from "./dashboard-routes.js";
 import type { Checks } from "./doctor/checks.js";
 import { doctorRoute } from "./doctor/doctor-route.js";
 import { downMachineRoutes } from "./down-machine-routes.js";
+import type { EventSources } from "./events/cluster-event.js";
 import { eventRoutes } from "./events/event-routes.js";
 import { execRoutes } from "./exec/exec-routes.js";
 import { FLEET_PREFIXES, fleetApi } from "./fleet/fleet-api.js";
@@ -31,6 +32,7 @@ import { reportRoutes } from "./report-routes.js";
 import { rolloutRoutes } from "./rollout-routes.js";
 import { Router } from "./router.js";
 import { tokenRoutes } from "./token-routes.js";
+import type { UnitExtension } from "./unit-extension.js";
 import { UnitReader } from "./unit-info.js";
 import { unitRoutes } from "./unit-routes.js";
 
@@ -50,6 +52,8 @@ export interface NodeRoutesOptions {
   readonly misspelt?: readonly MisspeltVariable[];
   readonly resolvers?: readonly UnitResolver[];
   readonly checks?: readonly Checks[];
+  readonly events: EventSources;
+  readonly extensions: readonly UnitExtension[];
 }
 
 /** What there is to tell once the node is up. */
@@ -99,6 +103,7 @@ export class NodeRoutes {
     const { supervisor, restart } = units;
     const { config, store, keys, view, models, registry, planner } = this.#options;
     const { machineId, commands, health, peers, resolvers = [], misspelt = [] } = this.#options;
+    const { events, extensions } = this.#options;
     const { router } = this;
     const reader = this.#reader;
     const metrics = lazyMetrics({
@@ -111,7 +116,7 @@ export class NodeRoutes {
       storeConnected: () => health().store,
       storeRevision: () => view.revision,
     });
-    unitRoutes(router, { view, models, registry, planner, reader, resolvers });
+    unitRoutes(router, { view, models, registry, planner, reader, resolvers, extensions });
     planRoutes(router, { view, models, strategy: config.strategy });
     rolloutRoutes(router, { view, registry, resolvers });
     dashboardRoutes(router);
@@ -121,7 +126,7 @@ export class NodeRoutes {
     doctorRoute(router, { view, peers, reader, cluster, checks });
     downMachineRoutes(router, { store, keys, view });
     rebalanceRoute(router, { store, keys, view, planner });
-    eventRoutes(router, { store, keys, view });
+    eventRoutes(router, { store, keys, view, events });
     machineRoutes(router, {
       view,
       models,

@@ -1,8 +1,7 @@
 import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
 import * as v from "valibot";
 import { NodeError } from "../errors.js";
-import { JobError } from "../features/images/errors.js";
-import { pinnedImages } from "../features/images/pins.js";
+import { JobError } from "../job-error.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { givenIn } from "../state/file-on.js";
 import { newRollout } from "../state/new-rollout.js";
@@ -84,7 +83,6 @@ async function refuseUntrusted(name: string, options: RolloutRoutesOptions): Pro
   const { before, contents } = newRollback(name, find(name, options), view);
   for (const hash of new Set(Object.values(before))) {
     const content = contents[hash] ?? "";
-    if (pinnedImages(content).size === 0) continue;
     await resolveUnit(resolvers, name, content).catch((error: Error) => {
       if (error.cause instanceof JobError && error.cause.code === "untrusted") throw error;
     });

@@ -13,7 +13,6 @@ import {
 } from "@flotilla/units";
 import * as v from "valibot";
 import { messageOf, NodeError } from "../errors.js";
-import { explainPools } from "../features/pools/explain.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";
@@ -25,9 +24,9 @@ import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
-import { bringPodUp, untilContainersFollow } from "./pod-units.js";
 import { type Call, type Router, readJson } from "./router.js";
 import { awaitedBy, situationOf } from "./situation.js";
+import type { UnitExtension } from "./unit-extension.js";
 import type { UnitReader } from "./unit-info.js";
 
 const PutUnitSchema = v.strictObject({
@@ -41,6 +40,7 @@ export interface UnitRoutesOptions {
   readonly models: UnitModels;
   readonly registry: Registry;
   readonly resolvers?: readonly UnitResolver[];
+  readonly extensions?: readonly UnitExtension[];
   readonly planner: ClusterPlanner;
   readonly reader: UnitReader;
 }
@@ -97,7 +97,7 @@ function getUnit(
 }
 
 async function putUnit(call: Call, options: UnitRoutesOptions): Promise<void> {
-  const { registry, reader, view } = options;
+  const { registry, reader, view, extensions = [] } = options;
   const name = unitName(call.parameters);
   const body = checked(PutUnitSchema, await readJson(call.request));
   const { desired, replace } = body;
@@ -106,14 +106,14 @@ async function putUnit(call: Call, options: UnitRoutesOptions): Promise<void> {
   let created = false;
   let warnings: readonly string[] = [];
   if (content === undefined) {
-    await bringPodUp(name, desired, options);
+    for (const one of extensions) await one.beforeDesired?.(name.name, desired);
     await registry.setDesired(name.name, desired);
   } else {
     warnings = checkUnit(name, content);
     const pinned = await resolveUnit(options.resolvers ?? [], name.name, content);
     ({ created } = await registry.putUnit(name.name, pinned, desired, { replace }));
   }
-  await untilContainersFollow(name.name, options);
+  for (const one of extensions) await one.afterWrite?.(name.name);
   const unit = reader.info(name.name);
   if (unit === undefined) throw unknownUnit(name.name);
   const result: PutUnitResult = { unit, created, warnings };
@@ -214,7 +214,7 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
   const placement = options.view.schedule.get(name)?.value;
   const reasons = options.planner.current().explain(name);
   const stays = whyItStays(name, options.view, options.models);
-  const pools = info.unplaced ? explainPools(name, options.view, options.planner) : [];
+  const added = (options.extensions ?? []).map((one) => one.explain?.(info));
   const explanation: Explanation = {
     unit: name,
     global: info.global,
@@ -232,7 +232,7 @@ function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions)
       load,
     })),
     ...(stays !== undefined && { stays }),
-    ...(pools.length > 0 && { pools }),
+    ...Object.assign({}, ...added),
     departures: departuresOf(options.view, name),
   };
   sendJson(response, 200, explanation);

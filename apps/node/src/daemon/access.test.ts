@@ -5,6 +5,7 @@ import { loadConfig } from "../config/load-config.js";
 import { registryKeys } from "../state/keys.js";
 import { UnitModels } from "../state/unit-models.js";
 import { machineAccess } from "./access.js";
+import { FEATURE_KINDS } from "./features.js";
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -12,7 +13,7 @@ afterEach(() => vi.unstubAllEnvs());
 async function remoteAccess() {
   const config = loadConfig({ flags: {}, environment: {} });
   const context = {
-    keys: registryKeys("/flotilla/"),
+    keys: registryKeys("/flotilla/", FEATURE_KINDS),
     models: new UnitModels(),
     view: () => undefined,
   };

@@ -21,17 +21,6 @@ import { openDataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
 import { startEngine } from "../engine/start-engine.js";
 import { messageOf } from "../errors.js";
-import type { Feature } from "../features/feature.js";
-import { openImages } from "../features/images/index.js";
-import { openIngress } from "../features/ingress/index.js";
-import { openMembership } from "../features/membership/index.js";
-import { openContainerNames } from "../features/network/container-names.js";
-import { openNetwork } from "../features/network/index.js";
-import { openPools } from "../features/pools/index.js";
-import { openScaling } from "../features/scaling/index.js";
-import { openSecrets } from "../features/secrets/index.js";
-import { openUpdates } from "../features/updates/index.js";
-import { openVolumes } from "../features/volumes/index.js";
 import { claimCluster, firstValue } from "../state/claim-cluster.js";
 import { ClusterPlanner } from "../state/cluster-planner.js";
 import { ClusterView } from "../state/cluster-view.js";
@@ -43,7 +32,9 @@ import { UnitModels } from "../state/unit-models.js";
 import { daemonStore } from "../store/daemon-store.js";
 import { openStore } from "../store/open-store.js";
 import { machineAccess } from "./access.js";
-import { openOperations } from "./operations.js";
+import { CONSTRAINTS, FEATURE_KINDS, FEATURES } from "./features.js";
+import { openFeatures } from "./open-features.js";
+import { startRollCall } from "./roll-call.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
 
 /** Configuration, logger and abort signal for {@link createNode}. */
@@ -82,7 +73,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   // The member that is made in it is of this cluster, whatever the others say.
   if (config.store === "embedded") directory.keepCluster();
 
-  const keys = registryKeys(config["key-prefix"]);
+  const keys = registryKeys(config["key-prefix"], FEATURE_KINDS);
   const models = new UnitModels();
   // The store takes connections before there is a view.
   const policy: { view?: ClusterView } = {};
@@ -101,6 +92,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const view = new ClusterView({
     store: keyValue,
     keys,
+    constraints: CONSTRAINTS,
     resume: !adapted.isForeign,
     onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
@@ -120,23 +112,8 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const authenticator = new Authenticator(view, machineId);
   const peers = new Peers({ view, authenticator, tls: () => access.tls });
   authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
-  const features: Feature[] = [openOperations({ ...known, member: store }, adapted)];
-  for (const open of [
-    openMembership,
-    openImages,
-    openSecrets,
-    openVolumes,
-    openNetwork,
-    openContainerNames,
-    openIngress,
-    openUpdates,
-    openPools,
-    openScaling,
-  ]) {
-    const feature = await open({ ...known, directory, member: store, peers });
-    closers.push({ what: open.name, close: async () => feature.close?.() });
-    features.push(feature);
-  }
+  const context = { ...known, directory, member: store, adapted, peers };
+  const features = await openFeatures(FEATURES, context, closers);
   const resolvers = features.flatMap(({ resolver }) => resolver ?? []);
   const routes = new NodeRoutes({
     ...known,
@@ -146,6 +123,8 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     misspelt,
     resolvers,
     checks: features.flatMap(({ checks }) => checks ?? []),
+    events: Object.assign({}, ...features.map(({ events }) => events)),
+    extensions: features.flatMap(({ unitRoutes }) => unitRoutes ?? []),
   });
   if (isWorker) routes.router.intercept(workerForwarding({ view, tls: () => access.tls }));
   const api = await ApiServer.start({
@@ -203,7 +182,11 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const hooks = features.flatMap((feature) => feature.hooks ?? []);
   const units = await startMachineUnits({ ...known, directory, presence, hooks });
   const intervalMs = config["engine-interval"] * 1_000;
-  const leads = { ...known, requestBytes, presence, intervalMs };
+  const gates = features.flatMap(({ rolloutGate }) => rolloutGate ?? []);
+  const beforePlan = async (leadership: number): Promise<void> => {
+    for (const feature of features) await feature.beforePlan?.(leadership);
+  };
+  const leads = { ...known, requestBytes, presence, intervalMs, gates, beforePlan };
   const engine = config.engine && !isWorker ? startEngine(leads) : undefined;
   if (engine) joined.push({ what: "engine", close: () => engine.resign(), farewell: true });
   joined.push(...units.closers);
@@ -225,7 +208,8 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     joined,
     closers,
   });
-  const parts = { node, api, router: routes.router, presence, units, engine, resolvers };
+  const parts = { api, router: routes.router, presence, units, engine, resolvers };
+  closers.push({ what: "roll call", close: startRollCall(context, parts) });
   for (const feature of features) feature.start?.(parts);
   routes.up({ units, engine, cluster: () => node.cluster() });
   up = true;

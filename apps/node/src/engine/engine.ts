@@ -85,6 +85,7 @@ export class Engine implements AsyncDisposable {
   /** One that fails is told of in the log by its name, and keeps no other from its work. */
   addDuty(name: string, duty: LeaderDuty): void {
     this.#duties.set(name, duty);
+    this.#loop.wake();
   }
 
   get leading(): boolean {

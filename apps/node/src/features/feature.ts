@@ -5,18 +5,23 @@ import type { MachinePresence } from "../agent/machine-presence.js";
 import type { MachineUnits } from "../agent/machine-units.js";
 import type { ApiServer } from "../api/api-server.js";
 import type { Checks } from "../api/doctor/checks.js";
+import type { EventSources } from "../api/events/cluster-event.js";
 import type { Peers } from "../api/peers.js";
 import type { Router } from "../api/router.js";
+import type { UnitExtension } from "../api/unit-extension.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
-import type { FlotillaNode } from "../daemon/running-node.js";
 import type { Engine } from "../engine/engine.js";
+import type { RolloutGate } from "../engine/rollouts/gate.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { RegistryKeys } from "../state/keys.js";
+import type { RecordKind } from "../state/kinds/kind.js";
+import type { PlacementConstraint } from "../state/placement-constraint.js";
 import type { Registry } from "../state/registry.js";
 import type { UnitModels } from "../state/unit-models.js";
 import type { UnitResolver } from "../state/unit-resolver.js";
+import type { DaemonStore } from "../store/daemon-store.js";
 import type { NodeStore } from "../store/node-store.js";
 
 /** The parts of the daemon that exist before the machine registers. The view is still empty. */
@@ -25,6 +30,8 @@ export interface FeatureContext {
   readonly directory: DataDirectory;
   readonly member: NodeStore;
   readonly store: KeyValue;
+  /** How `store` was adapted to an external etcd, and the writes that it has refused. */
+  readonly adapted: DaemonStore;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly models: UnitModels;
@@ -37,7 +44,6 @@ export interface FeatureContext {
 
 /** The parts of the daemon that exist once it is up. */
 export interface RunningParts {
-  readonly node: FlotillaNode;
   readonly api: ApiServer;
   readonly router: Router;
   readonly presence: MachinePresence;
@@ -48,7 +54,7 @@ export interface RunningParts {
   readonly engine: Engine | undefined;
 }
 
-/** A part of the daemon beyond the store, the agent and the controllers. Opening one must be quick. */
+/** The contributions of an open feature. */
 export interface Feature {
   /** Advertised in the machine's record. */
   readonly capabilities?: readonly string[];
@@ -56,8 +62,25 @@ export interface Feature {
   readonly resolver?: UnitResolver;
   /** Findings for `flotilla doctor`. The checks run only after `start`. */
   readonly checks?: Checks;
+  readonly events?: EventSources;
+  readonly unitRoutes?: UnitExtension;
+  readonly rolloutGate?: RolloutGate;
+  /** Runs on the leader before each plan, to write records that the plan depends on. */
+  beforePlan?(leadership: number): Promise<void>;
   /** Adds routes, controllers and background tasks. */
   start?(parts: RunningParts): void;
   /** Called after the units were stopped or handed over, while the store is still open. */
   close?(): Promise<void>;
+}
+
+/** A part of the daemon beyond the core. Each folder of `features/` exports one from its index.ts. */
+export interface FeatureDefinition<Opened extends Feature = Feature, Needs = unknown> {
+  readonly name: string;
+  /** The store checks workers' writes before any feature is open, so kinds are declared here. */
+  readonly kinds?: Readonly<Record<string, RecordKind>>;
+  readonly constraint?: PlacementConstraint;
+  /** The features that `open` receives. They are opened earlier and closed later. */
+  readonly needs?: { readonly [K in keyof Needs]: FeatureDefinition<Needs[K] & Feature> };
+  /** Must be quick, because the machine registers only afterwards. */
+  open(context: FeatureContext, needs: Needs): Promise<Opened>;
 }

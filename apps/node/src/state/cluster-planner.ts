@@ -68,15 +68,15 @@ export class ClusterPlanner {
   }
 
   /** Returns the units whose job may be different now. */
-  #affectedBy({ units, machines, schedule, volumes }: UnseenChanges): ReadonlySet<string> {
+  #affectedBy({ units, machines, schedule, ties }: UnseenChanges): ReadonlySet<string> {
     const view = this.#view;
     const names = new Set(units);
     for (const name of this.#inGrace) {
       if (schedule.has(name) || this.grace?.tieOf(name) === undefined) names.add(name);
     }
     for (const id of machines) for (const name of view.scheduledOn(id)) names.add(name);
-    if (volumes) {
-      const moved = [...view.records.volumeMove.values()].flatMap(({ value }) => value.units);
+    if (ties) {
+      const moved = view.constraints.flatMap((rule) => [...(rule.tiedUnits?.(view) ?? [])]);
       for (const name of [...this.#withData, ...moved]) names.add(name);
     }
     for (const name of [...names].filter((one) => podNameOf(one) !== undefined)) {

@@ -1,3 +1,4 @@
+import { MACHINE_FACT_PREFIX } from "@flotilla/client";
 import { type ClusterState, type Machine, requestsOf, type UnitJob } from "@flotilla/scheduler";
 import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
@@ -7,7 +8,6 @@ import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
 import { tieOf } from "./ties.js";
-import { onVerifyingMachines } from "./trust-policy.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
 
 /** The scheduler sees Machine= as a requirement on this metadata key. */
@@ -97,12 +97,24 @@ export function jobFrom(
   return {
     name,
     desired,
-    fleet: view ? onVerifyingMachines(fleet, model, view) : fleet,
+    fleet: view ? onCapableMachines(fleet, model, view) : fleet,
     ...placement,
     requests,
     ...(ports.length > 0 && { ports }),
     ...(tie && { tie }),
   };
+}
+
+function onCapableMachines(
+  fleet: UnitModel["fleet"],
+  model: UnitModel,
+  view: ClusterView,
+): UnitModel["fleet"] {
+  const needed = view.constraints.flatMap((rule) => rule.capabilities?.(model, view) ?? []);
+  if (needed.length === 0) return fleet;
+  const machineMetadata = new Map(fleet.machineMetadata);
+  for (const name of needed) machineMetadata.set(`${MACHINE_FACT_PREFIX}${name}`, ["yes"]);
+  return { ...fleet, machineMetadata };
 }
 
 function onNamedMachines(fleet: UnitModel["fleet"], names?: readonly string[]): UnitModel["fleet"] {

@@ -2,8 +2,9 @@ import type { KeyValue, KeyValuePair } from "@flotilla/kv";
 import { sleep } from "../sleep.js";
 import { ConcernedMachines } from "./concerned-machines.js";
 import { type RegistryKeys, splitKey } from "./keys.js";
+import type { PlacementConstraint } from "./placement-constraint.js";
 import { RecordDecoder } from "./record-decoder.js";
-import { RECORD_KINDS, type Records, textOf } from "./records.js";
+import { type Records, textOf } from "./records.js";
 import { ViewChanges } from "./view-changes.js";
 
 /** A record with the revisions that guard writes based on it. */
@@ -16,6 +17,7 @@ export interface Versioned<T> {
 export interface ClusterViewOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
+  readonly constraints?: readonly PlacementConstraint[];
   /** First and longest pause before the store is asked again, milliseconds; 100 and 1,000. */
   readonly retryMs?: { readonly first: number; readonly max: number };
   /** If false, the view lists again after every reconnect, in case the store was restored. True by default. */
@@ -40,18 +42,20 @@ const SILENT_MS = 500;
  */
 export class ClusterView implements AsyncDisposable {
   /** Records by kind, then by the rest of their key. For machines and states use the fields below. */
-  readonly records: RecordMaps = recordMaps();
-  readonly units: Map<string, Versioned<Records["unit"]>> = this.records.unit;
-  readonly desired: Map<string, Versioned<Records["desired"]>> = this.records.desired;
-  readonly schedule: Map<string, Versioned<Records["schedule"]>> = this.records.schedule;
+  readonly records: RecordMaps;
+  readonly units: Map<string, Versioned<Records["unit"]>>;
+  readonly desired: Map<string, Versioned<Records["desired"]>>;
+  readonly schedule: Map<string, Versioned<Records["schedule"]>>;
   /** With what was set over what each says of itself; the revisions are those of its own record. */
   readonly machines: Map<string, Versioned<Records["machine"]>> = new Map();
-  readonly overrides: Map<string, Versioned<Records["override"]>> = this.records.override;
-  readonly rollouts: Map<string, Versioned<Records["rollout"]>> = this.records.rollout;
-  readonly finished: Map<string, Versioned<Records["finished"]>> = this.records.finished;
-  readonly failures: Map<string, Versioned<Records["failure"]>> = this.records.failure;
-  readonly timers: Map<string, Versioned<Records["timer"]>> = this.records.timer;
-  readonly tokens: Map<string, Versioned<Records["token"]>> = this.records.token;
+  readonly overrides: Map<string, Versioned<Records["override"]>>;
+  readonly rollouts: Map<string, Versioned<Records["rollout"]>>;
+  readonly finished: Map<string, Versioned<Records["finished"]>>;
+  readonly failures: Map<string, Versioned<Records["failure"]>>;
+  readonly timers: Map<string, Versioned<Records["timer"]>>;
+  readonly tokens: Map<string, Versioned<Records["token"]>>;
+  /** The rules that features derive from their records, for every planner of this view. */
+  readonly constraints: readonly PlacementConstraint[];
   /** Unit name → machine ID → state. */
   readonly states: Map<string, Map<string, Versioned<Records["state"]>>> = new Map();
   /** Keys below the prefix whose value is damaged or has a newer format, such as `desired/web.service`. */
@@ -78,12 +82,27 @@ export class ClusterView implements AsyncDisposable {
   /** Machine ID → the names of the units that are scheduled to it. */
   readonly #scheduledOn = new Map<string, Set<string>>();
   readonly #changeCounts = new Map<keyof Records, number>();
-  readonly #decoder = new RecordDecoder();
+  readonly #decoder: RecordDecoder;
   #listings = 0;
   #asking: Promise<void> | undefined;
 
   constructor(options: ClusterViewOptions) {
+    const { kinds } = options.keys;
     this.#options = options;
+    this.#decoder = new RecordDecoder(kinds);
+    this.constraints = options.constraints ?? [];
+    this.records = Object.fromEntries(
+      Object.keys(kinds).map((kind) => [kind, new Map()]),
+    ) as RecordMaps;
+    this.units = this.records.unit;
+    this.desired = this.records.desired;
+    this.schedule = this.records.schedule;
+    this.overrides = this.records.override;
+    this.rollouts = this.records.rollout;
+    this.finished = this.records.finished;
+    this.failures = this.records.failure;
+    this.timers = this.records.timer;
+    this.tokens = this.records.token;
   }
 
   start(): void {
@@ -282,9 +301,9 @@ export class ClusterView implements AsyncDisposable {
         : { value, createRevision: kv.createRevision, modRevision: kv.modRevision };
     if (folder === "engine") this.engine = versioned(kv && Buffer.from(kv.value).toString("utf8"));
     const [name, machine] = rest;
-    const kind = KIND_OF_FOLDER.get(folder);
+    const kind = this.#options.keys.kindIn(folder);
     if (name === undefined || kind === undefined) return;
-    for (const follower of this.#followers) follower.changed(folder, name);
+    for (const follower of this.#followers) follower.changed(this.#options.keys.kinds[kind], name);
     this.#changeCounts.set(kind, (this.#changeCounts.get(kind) ?? 0) + 1);
     concerned.note(this, kind, name, machine);
     const record = versioned(kv && this.#decoder.decode(kind, kv.value));
@@ -337,15 +356,6 @@ export class ClusterView implements AsyncDisposable {
 }
 
 type RecordMaps = { readonly [K in keyof Records]: Map<string, Versioned<Records[K]>> };
-
-const KINDS = Object.keys(RECORD_KINDS) as (keyof Records)[];
-const KIND_OF_FOLDER = new Map<string, keyof Records>(
-  KINDS.map((kind) => [RECORD_KINDS[kind].folder, kind]),
-);
-
-function recordMaps(): RecordMaps {
-  return Object.fromEntries(KINDS.map((kind) => [kind, new Map()])) as RecordMaps;
-}
 
 function remember<T>(map: Map<string, T>, name: string, value: T | undefined): void {
   if (value === undefined) map.delete(name);

@@ -1,4 +1,5 @@
-import { RECORD_KINDS, type Records } from "./records.js";
+import type { RecordKind } from "./kinds/kind.js";
+import { BASE_KINDS, type KindTable, type Records } from "./records.js";
 
 /**
  * Where things lie in the store. One prefix holds all of a cluster, so that one watch sees it all:
@@ -30,6 +31,9 @@ export interface RegistryKeys {
    * view contains it.
    */
   readonly privatePrefix: string;
+  readonly kinds: KindTable;
+  /** Returns the kind whose keys start with this folder. */
+  kindIn(folder: string): keyof Records | undefined;
   /** The key of a record of any kind. */
   of(kind: keyof Records, name: string): string;
   unit(name: string): string;
@@ -47,8 +51,14 @@ export interface RegistryKeys {
   state(name: string, machine: string): string;
 }
 
-/** The keys under `prefix`, which is used as it is, with a `/` at its end. */
-export function registryKeys(prefix: string): RegistryKeys {
+/** Returns the keys under `prefix`, for the core's kinds of records and those that features add. */
+export function registryKeys(
+  prefix: string,
+  added: Readonly<Record<string, RecordKind>> = {},
+): RegistryKeys {
+  const kinds = { ...BASE_KINDS, ...added } as unknown as KindTable;
+  const names = Object.keys(kinds) as (keyof Records)[];
+  const byFolder = new Map(names.map((kind) => [kinds[kind].folder, kind]));
   const root = prefix.endsWith("/") ? prefix : `${prefix}/`;
   return {
     prefix: root,
@@ -56,7 +66,9 @@ export function registryKeys(prefix: string): RegistryKeys {
     engine: `${root}engine`,
     peerKey: `${root}peer-key`,
     privatePrefix: `${root.slice(0, -1)}.private/`,
-    of: (kind, name) => `${root}${RECORD_KINDS[kind].folder}/${name}`,
+    kinds,
+    kindIn: (folder) => byFolder.get(folder),
+    of: (kind, name) => `${root}${kinds[kind].folder}/${name}`,
     unit: (name) => `${root}units/${name}`,
     desired: (name) => `${root}desired/${name}`,
     schedule: (name) => `${root}schedule/${name}`,

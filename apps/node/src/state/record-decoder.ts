@@ -1,4 +1,4 @@
-import { decodeRecord, type Records } from "./records.js";
+import { decodeAs, decodeRecord, type KindTable, type Records } from "./records.js";
 
 /**
  * Decodes records, and returns the previous record of a kind again if the bytes are the same. The
@@ -6,10 +6,17 @@ import { decodeRecord, type Records } from "./records.js";
  */
 export class RecordDecoder {
   readonly #last = new Map<keyof Records, { bytes: Uint8Array; record: unknown }>();
+  readonly #kinds: KindTable;
+
+  constructor(kinds: KindTable) {
+    this.#kinds = kinds;
+  }
 
   /** Returns undefined if the value is damaged or has a newer format. */
   decode<K extends keyof Records>(kind: K, value: Uint8Array): Records[K] | undefined {
-    if (kind !== "unit" && kind !== "desired") return decodeRecord(kind, value);
+    if (kind !== "unit" && kind !== "desired") {
+      return decodeAs(this.#kinds[kind], value) as Records[K] | undefined;
+    }
     let last = this.#last.get(kind);
     if (last === undefined || Buffer.compare(last.bytes, value) !== 0) {
       // Copied, because `value` may be a small part of a whole listing.

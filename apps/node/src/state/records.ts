@@ -1,13 +1,4 @@
 import * as v from "valibot";
-import { IMAGE_KINDS } from "../features/images/records.js";
-import { TRUST_KINDS } from "../features/images/trust/records.js";
-import { INGRESS_KINDS } from "../features/ingress/records.js";
-import { NETWORK_KINDS } from "../features/network/records.js";
-import { POOL_KINDS } from "../features/pools/records.js";
-import { AUTOSCALING_KINDS } from "../features/scaling/records.js";
-import { SECRET_KINDS } from "../features/secrets/records.js";
-import { UPDATE_KINDS } from "../features/updates/records.js";
-import { VOLUME_KINDS } from "../features/volumes/records.js";
 import { CORE_KINDS } from "./kinds/core.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
 import type { RecordKind } from "./kinds/kind.js";
@@ -16,37 +7,20 @@ import { withFacts, withoutFacts } from "./machine-facts.js";
 
 export type { Availability, Desired } from "./kinds/core.js";
 
-type Kinds = typeof CORE_KINDS &
-  typeof AUTOSCALING_KINDS &
-  typeof HISTORY_KINDS &
-  typeof IMAGE_KINDS &
-  typeof INGRESS_KINDS &
-  typeof MEMBERSHIP_KINDS &
-  typeof NETWORK_KINDS &
-  typeof POOL_KINDS &
-  typeof SECRET_KINDS &
-  typeof TRUST_KINDS &
-  typeof UPDATE_KINDS &
-  typeof VOLUME_KINDS;
+/** The kinds that exist without any feature. Authentication reads those of members and clients. */
+export const BASE_KINDS = { ...CORE_KINDS, ...HISTORY_KINDS, ...MEMBERSHIP_KINDS } as const;
 
-/** Every kind of record in the cluster state. */
-export const RECORD_KINDS: Kinds = {
-  ...CORE_KINDS,
-  ...AUTOSCALING_KINDS,
-  ...HISTORY_KINDS,
-  ...IMAGE_KINDS,
-  ...INGRESS_KINDS,
-  ...MEMBERSHIP_KINDS,
-  ...NETWORK_KINDS,
-  ...POOL_KINDS,
-  ...SECRET_KINDS,
-  ...TRUST_KINDS,
-  ...UPDATE_KINDS,
-  ...VOLUME_KINDS,
-} satisfies Record<string, RecordKind>;
+/** A copy of an object type that an interface can extend. */
+export type KindsOf<T extends Record<string, RecordKind>> = { readonly [K in keyof T]: T[K] };
+
+/** Every kind of record in the cluster state. Each feature's records.ts extends this interface. */
+export interface Kinds extends KindsOf<typeof BASE_KINDS> {}
 
 /** The value of each kind of record. */
 export type Records = { [K in keyof Kinds]: v.InferOutput<Kinds[K]["schema"]> };
+
+/** The kinds that a daemon was assembled with. */
+export type KindTable = Readonly<Record<keyof Records, RecordKind>>;
 
 export type UnitRecord = Records["unit"];
 export type MachineRecord = Records["machine"];
@@ -60,7 +34,7 @@ export type StateRecord = Records["state"];
 /**
  * The record format that this version reads and writes. A record without a `format` field has format
  * 1. Adding an optional field needs no new format; a change that older readers would misread does.
- * Write a newer format only once `storedFormat` in updates/context.ts allows it.
+ * Write a newer format only once `storedFormat` in features/updates/context.ts allows it.
  */
 export const RECORD_FORMAT = 1;
 
@@ -75,19 +49,27 @@ export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("utf8");
 }
 
-/** Returns undefined if the value is damaged or has a newer format. Unknown fields are kept. */
-export function decodeRecord<K extends keyof Records>(
+/** Decodes a record of the core. See {@link decodeAs}. */
+export function decodeRecord<K extends keyof typeof BASE_KINDS>(
   kind: K,
   value: Uint8Array,
 ): Records[K] | undefined {
+  return decodeAs(BASE_KINDS[kind], value) as Records[K] | undefined;
+}
+
+/** Returns undefined if the value is damaged or has a newer format. Unknown fields are kept. */
+export function decodeAs<Kind extends RecordKind>(
+  kind: Kind,
+  value: Uint8Array,
+): v.InferOutput<Kind["schema"]> | undefined {
   try {
     const json = JSON.parse(textOf(value)) as { format?: number };
     if ((json.format ?? 1) > RECORD_FORMAT) return undefined;
-    const parsed = v.safeParse(RECORD_KINDS[kind].schema, json);
+    const parsed = v.safeParse(kind.schema, json);
     if (!parsed.success) return undefined;
-    const record = parsed.output as Records[K];
-    if (kind !== "machine") return record;
-    return { ...record, metadata: withoutFacts(record as MachineRecord) };
+    if (kind.schema !== BASE_KINDS.machine.schema) return parsed.output;
+    const record = parsed.output as MachineRecord;
+    return { ...record, metadata: withoutFacts(record) };
   } catch {
     return undefined;
   }
@@ -95,6 +77,6 @@ export function decodeRecord<K extends keyof Records>(
 
 /** The fields of a record that only a newer version knows, for a writer that builds the next one from scratch. */
 export function unknownFields(kind: "failure", record: FailureRecord | undefined): object {
-  const { entries } = RECORD_KINDS[kind].schema;
+  const { entries } = BASE_KINDS[kind].schema;
   return Object.fromEntries(Object.entries(record ?? {}).filter(([key]) => !(key in entries)));
 }

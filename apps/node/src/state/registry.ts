@@ -261,6 +261,9 @@ export function desireOp(
 
 /** Returns the operations that delete all records of a unit or template. */
 export function destroyOps(keys: RegistryKeys, name: string): RequestOp[] {
+  const owned = Object.values(keys.kinds).filter(
+    (kind) => kind.belongsToTemplate && name.includes("@."),
+  );
   return [
     deleteOp(keys.unit(name)),
     deleteOp(keys.desired(name)),
@@ -270,7 +273,7 @@ export function destroyOps(keys: RegistryKeys, name: string): RequestOp[] {
     deleteOp(keys.failure(name)),
     deleteOp(keys.timer(name)),
     deleteOp(keys.of("departure", name)),
-    ...(name.includes("@.") ? [deleteOp(keys.of("autoscaler", name))] : []),
+    ...owned.map(({ folder }) => deleteOp(`${keys.prefix}${folder}/${name}`)),
   ];
 }
 

@@ -61,3 +61,8 @@ export function nextHistory(
 export function isDone({ phase }: Revision): boolean {
   return phase === "done";
 }
+
+/** Tells whether a rollout may still change units without a further command. */
+export function isActive({ phase }: RolloutRecord): boolean {
+  return phase === "running" || phase === "paused" || phase === "reverting";
+}

@@ -1,3 +1,5 @@
+import type { RecordKind } from "./kinds/kind.js";
+
 /** What of a view a follower has not seen yet. */
 export interface UnseenChanges {
   /** The view was listed anew: whatever was known may be different. */
@@ -9,12 +11,9 @@ export interface UnseenChanges {
   readonly schedule: ReadonlySet<string>;
   /** Names of units whose state on some machine changed. */
   readonly states: ReadonlySet<string>;
-  /** The machine of a volume has changed, or a move has begun or ended. */
-  readonly volumes: boolean;
+  /** A record that can tie units to a machine has changed. */
+  readonly ties: boolean;
 }
-
-/** What tells of a unit itself, rather than of where it is. */
-const OF_UNITS: readonly string[] = ["units", "desired", "finished", "failures", "sticky"];
 
 /** A follower with more unseen names than this reads the whole view again. */
 const NAMES_MAX = 200_000;
@@ -29,7 +28,7 @@ export class ViewChanges {
   #machines = new Set<string>();
   #schedule = new Set<string>();
   #states = new Set<string>();
-  #volumes = false;
+  #ties = false;
 
   /** All since the last call. */
   take(): UnseenChanges {
@@ -39,29 +38,28 @@ export class ViewChanges {
       machines: this.#machines,
       schedule: this.#schedule,
       states: this.#states,
-      volumes: this.#volumes,
+      ties: this.#ties,
     };
     this.#everything = false;
     this.#units = new Set();
     this.#machines = new Set();
     this.#schedule = new Set();
     this.#states = new Set();
-    this.#volumes = false;
+    this.#ties = false;
     return taken;
   }
 
-  /** Told by the view: a record of this kind and name is not as it was. */
-  changed(kind: string, name: string): void {
+  /** Called by the view when a record changes. */
+  changed({ folder, replans }: RecordKind, name: string): void {
     const held = this.#units.size + this.#machines.size + this.#schedule.size + this.#states.size;
     if (held >= NAMES_MAX) this.reset();
     if (this.#everything) return;
-    if (OF_UNITS.includes(kind)) this.#units.add(name);
-    else if (kind === "machines" || kind === "overrides") this.#machines.add(name);
-    else if (kind === "schedule") this.#schedule.add(name);
-    else if (kind === "states") this.#states.add(name);
-    else if (kind === "volumes" || kind === "volume-moves") this.#volumes = true;
-    // The trust policy decides which machines any container may use.
-    else if (kind === "trust-keys" || kind === "trust-settings") this.#everything = true;
+    if (replans === "unit") this.#units.add(name);
+    else if (replans === "tied") this.#ties = true;
+    else if (replans === "all") this.#everything = true;
+    else if (folder === "machines" || folder === "overrides") this.#machines.add(name);
+    else if (folder === "schedule") this.#schedule.add(name);
+    else if (folder === "states") this.#states.add(name);
   }
 
   /** Told by the view: it was listed anew. */

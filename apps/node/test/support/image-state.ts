@@ -1,5 +1,6 @@
 import { startStore } from "@flotilla/kv";
 import { onTestFinished } from "vitest";
+import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
 import { Catalog } from "../../src/features/images/catalog.js";
 import { CatalogWriter } from "../../src/features/images/catalog-writer.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
@@ -14,8 +15,8 @@ export async function startImageState(...machines: string[]) {
   const member = await startStore();
   onTestFinished(() => member.stop());
   const store = member.local;
-  const keys = registryKeys("/flotilla/");
-  const view = new ClusterView({ store, keys });
+  const keys = registryKeys("/flotilla/", FEATURE_KINDS);
+  const view = new ClusterView({ store, keys, constraints: CONSTRAINTS });
   view.start();
   onTestFinished(() => view[Symbol.asyncDispose]());
   async function put(kind: Parameters<typeof keys.of>[0], name: string, record: object) {

@@ -3,6 +3,7 @@ import type { Provider, ProviderError, Server } from "@flotilla/cloud/providers"
 import { type KeyValue, type StoreMember, startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { onTestFinished } from "vitest";
+import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
 import { PoolReconciler } from "../../src/features/pools/controller/reconciler.js";
 import type { Pool } from "../../src/features/pools/record-helpers.js";
 import { parseJoinToken } from "../../src/pki/join-token.js";
@@ -15,7 +16,7 @@ import { deleteOp, putOp, unitHash } from "../../src/state/registry.js";
 import { UnitModels } from "../../src/state/unit-models.js";
 
 export const MINUTE = 60_000;
-export const keys = registryKeys("/flotilla/");
+export const keys = registryKeys("/flotilla/", FEATURE_KINDS);
 const GIB = 2 ** 30;
 
 type Call = "list" | "create" | "delete";
@@ -57,7 +58,7 @@ export class PoolWorld {
 
   private constructor(store: StoreMember) {
     this.#store = store;
-    this.view = new ClusterView({ store: store.local, keys });
+    this.view = new ClusterView({ constraints: CONSTRAINTS, store: store.local, keys });
     this.planner = new ClusterPlanner(this.view, this.models);
   }
 

@@ -3,11 +3,11 @@ import { type AddressInfo, createServer } from "node:net";
 import { startStore } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import { expect, it, onTestFinished } from "vitest";
+import { compactionFindings, ifStoreAnswers } from "../../features/operations/findings.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { launchOf } from "../../state/launch.js";
 import { runChecks } from "./checks.js";
 import { retriedUnitFindings } from "./state-findings.js";
-import { compactionFindings, ifStoreAnswers } from "./store-findings.js";
 
 it("reports a check that throws or hangs, and keeps the findings of the others", async () => {
   const cancel = new AbortController();

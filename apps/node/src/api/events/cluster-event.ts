@@ -1,19 +1,39 @@
 import type { ClusterEvent, EventBase } from "@flotilla/client";
 import type { WatchEvent } from "@flotilla/kv";
-import { poolEvent } from "../../features/pools/events.js";
+
+/** A change of one record. A side is undefined if the record is absent or unreadable there. */
+export interface RecordChange<T> {
+  readonly name: string;
+  readonly before: T | undefined;
+  readonly after: T | undefined;
+}
+
+type Details<E = ClusterEvent> = E extends ClusterEvent ? Omit<E, keyof EventBase> : never;
+type Describe<T> = (change: RecordChange<T>) => Details | undefined;
+
+/** Turns changes of a feature's records into events. A function may return undefined for none. */
+export type EventSources = { readonly [K in keyof Records]?: Describe<Records[K]> };
+
 import { type RegistryKeys, splitKey } from "../../state/keys.js";
-import { decodeRecord, type Records, type StateRecord } from "../../state/records.js";
+import {
+  type BASE_KINDS,
+  decodeAs,
+  decodeRecord,
+  type Records,
+  type StateRecord,
+} from "../../state/records.js";
 
 /** What a change of the registry means to people; undefined for what tells them nothing. */
 export function clusterEvent(
   { type, kv, prevKv }: WatchEvent,
   keys: RegistryKeys,
   time: number | undefined,
+  sources: EventSources = {},
 ): ClusterEvent | undefined {
   const [kind, name = "", machine = ""] = splitKey(keys, Buffer.from(kv.key).toString("utf8"));
   const base: EventBase = { revision: kv.modRevision, ...(time === undefined ? {} : { time }) };
   const gone = type === "delete";
-  const read = <K extends keyof Records>(record: K): Records[K] | undefined => {
+  const read = <K extends keyof typeof BASE_KINDS>(record: K): Records[K] | undefined => {
     const from = gone ? prevKv : kv;
     return from === null ? undefined : decodeRecord(record, from.value);
   };
@@ -64,20 +84,17 @@ export function clusterEvent(
       const { phase, reason } = rollout;
       return { ...base, type: "rollout", unit: name, phase, reason };
     }
-    case "autoscalers": {
-      const decision = gone ? undefined : read("autoscaler")?.decisions[0];
-      if (decision === undefined) return undefined;
-      const { from, to, reason } = decision;
-      return { ...base, type: "autoscale", unit: name, kind: decision.kind, from, to, reason };
+    default: {
+      const added = keys.kindIn(kind ?? "");
+      if (added === undefined) return undefined;
+      const describe = sources[added] as Describe<unknown> | undefined;
+      const details = describe?.({
+        name,
+        before: prevKv === null ? undefined : decodeAs(keys.kinds[added], prevKv.value),
+        after: gone ? undefined : decodeAs(keys.kinds[added], kv.value),
+      });
+      return details && { ...base, ...details };
     }
-    case "pools":
-    case "pool-status":
-    case "pool-machines": {
-      const details = poolEvent(kind, name, { type, kv, prevKv });
-      return details && { ...base, type: "pool", ...details };
-    }
-    default:
-      return undefined;
   }
 }
 

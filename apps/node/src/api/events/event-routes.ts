@@ -7,13 +7,14 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { numberOption } from "../query.js";
 import type { Call, Router } from "../router.js";
-import { clusterEvent } from "./cluster-event.js";
+import { clusterEvent, type EventSources } from "./cluster-event.js";
 import { RevisionClock } from "./revision-clock.js";
 
 export interface EventRoutesOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
+  readonly events?: EventSources;
   /** Between two signs of life, milliseconds; 15,000 by default. */
   readonly heartbeatMs?: number;
 }
@@ -111,7 +112,7 @@ class EventStream {
     const [unit, machine] = [query.get("unit"), query.get("machine")];
     return events.flatMap((change) => {
       const time = this.#clock.timeOf(change.kv.modRevision);
-      const event = clusterEvent(change, this.#options.keys, time);
+      const event = clusterEvent(change, this.#options.keys, time, this.#options.events);
       if (event === undefined) return [];
       if (unit !== null && !("unit" in event && event.unit === unit)) return [];
       if (machine !== null && !("machine" in event && event.machine === machine)) return [];

@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { KvError } from "@flotilla/kv";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
-import { clusterKeyPath } from "../../features/secrets/cluster-key.js";
+import { clusterKeyPath } from "../../features/secrets/index.js";
 import { limited } from "../../limited.js";
 import { sleep } from "../../sleep.js";
 import { createNode } from "../node.js";

@@ -2,7 +2,7 @@ import type { MachineRole } from "@flotilla/client";
 import { parseAddress } from "../../address.js";
 import type { Config } from "../../config/options.js";
 import { messageOf, NodeError } from "../../errors.js";
-import { machineRemoved } from "../../features/membership/controller/admission.js";
+import { machineRemoved } from "../../features/membership/index.js";
 import { isRenewalDue } from "../../pki/renewal-time.js";
 import { sleep } from "../../sleep.js";
 import { knownMembers, managerAddresses } from "../../state/member-view.js";

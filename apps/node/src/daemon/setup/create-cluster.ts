@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { DataDirectory } from "../../config/data-directory.js";
-import { clusterKeyPath, writeClusterKey } from "../../features/secrets/cluster-key.js";
+import { clusterKeyPath, writeClusterKey } from "../../features/secrets/index.js";
 import { createAuthority } from "../../pki/authority.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { addPendingRecords, clearPendingRecords } from "../../pki/pending-records.js";

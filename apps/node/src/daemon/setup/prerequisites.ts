@@ -1,6 +1,5 @@
-import { accessSync, constants, statSync } from "node:fs";
-import { delimiter, join } from "node:path";
 import { NodeError } from "../../errors.js";
+import { findProgram } from "../../find-program.js";
 import { warn } from "./report.js";
 
 const NETWORK_PROGRAMS = [
@@ -8,22 +7,6 @@ const NETWORK_PROGRAMS = [
   ["conntrack", "conntrack", "without it connections to a dead container hang"],
   ["wg", "wireguard-tools", "without it container traffic between machines is unencrypted"],
 ] as const;
-
-/** Returns the path of a program in the directories of `path`. */
-export function findProgram(name: string, path: string): string | undefined {
-  const candidates = path
-    .split(delimiter)
-    .filter(Boolean)
-    .map((directory) => join(directory, name));
-  return candidates.find((file) => {
-    try {
-      accessSync(file, constants.X_OK);
-      return statSync(file).isFile();
-    } catch {
-      return false;
-    }
-  });
-}
 
 /** Warns of each missing program that some units need. Throws if Perl is missing: no unit runs without it. */
 export function checkPrerequisites(path: string): void {

@@ -4,8 +4,8 @@ import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { OPTIONS } from "../../config/options.js";
 import { messageOf, NodeError } from "../../errors.js";
+import { findProgram } from "../../find-program.js";
 import { readIfPresent, writeDurably } from "../../pki/files.js";
-import { findProgram } from "./prerequisites.js";
 import { pathOf as setupPath } from "./saved-setup.js";
 
 const MARKER = "# Written by flotillad init or join. Change it with: systemctl edit";

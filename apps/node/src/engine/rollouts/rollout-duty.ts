@@ -13,13 +13,14 @@ import type { UnitModels } from "../../state/unit-models.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
 import type { LeaderDuty } from "../engine.js";
-import { ImageGate } from "./image-gate.js";
+import { admit, type RolloutGate } from "./gate.js";
 import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
 import { type SurgeFacts, withSurge } from "./surge-step.js";
 import { endSurge, startSurge } from "./surge-writes.js";
 
 export interface RolloutDutyOptions {
+  readonly gates?: readonly RolloutGate[];
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
@@ -46,13 +47,11 @@ interface Write {
 export class RolloutDuty implements LeaderDuty {
   readonly #options: RolloutDutyOptions;
   readonly #observer: Observer;
-  readonly #images: ImageGate;
   readonly #attempts: Attempts;
 
   constructor(options: RolloutDutyOptions) {
     this.#options = options;
     this.#observer = new Observer(options);
-    this.#images = new ImageGate(options);
     this.#attempts = new Attempts(options.log, options.now);
   }
 
@@ -98,7 +97,7 @@ export class RolloutDuty implements LeaderDuty {
     if (record.surge && hasEnded(record)) {
       return this.#turn(name, record, { type: "turn", phase: record.phase, reason: record.reason });
     }
-    const admitted = this.#images.admit(name, nextStep(record, look));
+    const admitted = admit(this.#options.gates ?? [], name, nextStep(record, look));
     const step = withSurge(record, admitted, { ...this.#surgeFacts(name, record), look });
     if (step.type === "surge") {
       const surge = startSurge(this.#options, name, record, step.hash);
@@ -231,7 +230,7 @@ export class RolloutDuty implements LeaderDuty {
     const look = (part: string): UnitLook =>
       this.#observer.lookOn(name, machines.get(part) ?? "", record);
     const wanted = nextStep(parts, look);
-    const step = this.#images.admit(name, wanted);
+    const step = admit(this.#options.gates ?? [], name, wanted);
     const own = view.units.get(name);
     if (step.type === "wait" || step.type === "surge" || own === undefined) {
       return { step: WAIT, compare: [], success: [] };

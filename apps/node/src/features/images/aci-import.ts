@@ -1,8 +1,8 @@
 import { ACI_SCHEME } from "@flotilla/image/reference";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { keysFor, policyOf } from "../../state/trust-policy.js";
 import type { Catalog } from "./catalog.js";
 import type { AciImport } from "./jobs.js";
+import { keysFor, policyOf } from "./trust/policy.js";
 import type { SignatureStore } from "./trust/signature-store.js";
 
 /** The parts that an import's inputs come from. */

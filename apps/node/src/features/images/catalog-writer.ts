@@ -1,11 +1,11 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
+import { JobError } from "../../job-error.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/registry.js";
 import type { Catalog, FoundImage } from "./catalog.js";
-import { JobError } from "./errors.js";
 import type { ImageSummary } from "./jobs.js";
 import { imageUsers } from "./pins.js";
 import { displayName } from "./references.js";

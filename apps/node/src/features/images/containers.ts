@@ -8,9 +8,9 @@ import type {
   Prepared,
   PreparedImage,
 } from "@flotilla/supervisor";
+import { JobError, toJobError } from "../../job-error.js";
 import { sleep } from "../../sleep.js";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { JobError, toJobError } from "./errors.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageSummary, JobOptions } from "./jobs.js";
 import type { LocalImages } from "./local-images.js";

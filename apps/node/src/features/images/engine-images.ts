@@ -5,10 +5,10 @@ import { ContainerError, type DockerEngine } from "@flotilla/container";
 import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { messageOf } from "../../errors.js";
+import { JobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
 import { sleep } from "../../sleep.js";
 import { lackingInEngine } from "../../state/docker-engine.js";
-import { JobError } from "./errors.js";
 import type { ImageService } from "./image-service.js";
 import type { LocalImages } from "./local-images.js";
 

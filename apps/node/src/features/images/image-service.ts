@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { ClientError, Connection, readOutcome } from "@flotilla/client";
 import type { Logger } from "pino";
-import { JobError, toJobError } from "./errors.js";
+import { JobError, toJobError } from "../../job-error.js";
 import type { AciExport, ExportEntry, JobOptions, Jobs, ServiceSettings } from "./jobs.js";
 
 /** The process exits after this long without a job, which returns its memory. */

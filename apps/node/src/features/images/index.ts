@@ -1,8 +1,8 @@
 import { join, resolve } from "node:path";
 import { checkContainerSupport, openDockerEngine } from "@flotilla/container";
 import { DOCKER_ENGINE } from "../../state/docker-engine.js";
-import type { Feature, FeatureContext } from "../feature.js";
-import { sealerOf } from "../secrets/index.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
 import { ClusterImages } from "./cluster-images.js";
@@ -13,8 +13,10 @@ import type { ServiceSettings } from "./jobs.js";
 import { LocalImages } from "./local-images.js";
 import { Logins } from "./logins.js";
 import { machineHandlers } from "./machine-jobs.js";
+import { IMAGE_KINDS } from "./records.js";
 import { Replicator } from "./replicator.js";
 import { ImageResolver } from "./resolver.js";
+import { ImageGate } from "./rollout-gate.js";
 import { attacher } from "./routes/attach.js";
 import { containerRoutes } from "./routes/container-routes.js";
 import { imageReadRoutes, imageWriteRoutes } from "./routes/image-routes.js";
@@ -23,10 +25,33 @@ import { runRoute } from "./routes/run-route.js";
 import { trustRoutes } from "./routes/trust-routes.js";
 import { createTrust } from "./trust/create-trust.js";
 import { trustFindings } from "./trust/findings.js";
+import { signatureConstraint } from "./trust/policy.js";
+import { TRUST_KINDS } from "./trust/records.js";
 import { startUpkeep } from "./upkeep.js";
 
-/** Adds container images to the daemon. */
-export async function openImages(context: FeatureContext): Promise<Feature> {
+export { imageUsers } from "./pins.js";
+export { ONE_OFF_LABEL } from "./run-unit.js";
+
+/** The services that images offer to other features. */
+export interface Images extends Feature {
+  /** Returns the cluster's stored logins for the registry of a reference. */
+  loginsFor(reference: string): ReturnType<Logins["for"]>;
+}
+
+interface Needs {
+  readonly secrets: Secrets;
+}
+
+/** Container images, builds and trust. */
+export const imagesFeature: FeatureDefinition<Images, Needs> = {
+  name: "images",
+  kinds: { ...IMAGE_KINDS, ...TRUST_KINDS },
+  constraint: signatureConstraint,
+  needs: { secrets: secretsFeature },
+  open: openImages,
+};
+
+async function openImages(context: FeatureContext, { secrets }: Needs): Promise<Images> {
   const { view, machineId, member } = context;
   const { commands } = context.directory;
   const log = context.log.child({ part: "images" });
@@ -39,7 +64,7 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   const catalog = new Catalog(view, machineId);
   const base = { ...context, log, service, catalog };
   const writer = new CatalogWriter(base);
-  const logins = new Logins({ ...base, sealer: member.isWorker ? undefined : sealerOf(context) });
+  const logins = new Logins({ ...base, sealer: member.isWorker ? undefined : secrets.sealer });
   const trust = createTrust({ ...base, writer, logins });
   const { verifier } = trust;
   const local = new LocalImages({
@@ -82,6 +107,8 @@ export async function openImages(context: FeatureContext): Promise<Feature> {
   const { signal } = closing;
 
   return {
+    loginsFor: (reference) => logins.for(reference),
+    rolloutGate: new ImageGate(context),
     capabilities: available
       ? ["images", "containers", "trust", ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"])]
       : ["images"],

@@ -5,7 +5,7 @@ import type { Logger } from "pino";
 import { messageOf, NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { Sealer } from "../secrets/key-ring.js";
+import type { Sealer } from "../secrets/index.js";
 
 /** The parts that stored logins depend on. */
 export interface LoginsOptions {

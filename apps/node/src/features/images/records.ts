@@ -32,3 +32,7 @@ export const IMAGE_KINDS = {
   /** By `DIGEST/MACHINE`. It has no lease, because a copy outlasts a restart of its machine. */
   imageCopy: { folder: "image-copies", schema: imageCopy, writer: "machine" },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof IMAGE_KINDS> {}
+}

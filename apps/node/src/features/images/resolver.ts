@@ -2,13 +2,13 @@ import type { Pins } from "@flotilla/client";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import type { ContainerSection } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
+import { JobError, toJobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { instancesOf } from "../../state/instances.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
 import type { CatalogWriter } from "./catalog-writer.js";
-import { JobError, toJobError } from "./errors.js";
 import type { ImageSummary } from "./jobs.js";
 import { ACI_PIN, architecturesPin, imagePin, SIGNATURE_PIN } from "./pins.js";
 import {

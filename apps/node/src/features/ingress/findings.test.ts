@@ -1,5 +1,7 @@
 import { expect, it } from "vitest";
+import { FEATURE_KINDS } from "../../daemon/features.js";
 import { ClusterView } from "../../state/cluster-view.js";
+import { registryKeys } from "../../state/keys.js";
 import { UnitModels } from "../../state/unit-models.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { ingressFindings } from "./findings.js";
@@ -8,7 +10,7 @@ const DAY = 86_400_000;
 
 /** A view with one healthy instance, on a machine with a running proxy. */
 function cluster() {
-  const view = new ClusterView({});
+  const view = new ClusterView({ keys: registryKeys("/flotilla/", FEATURE_KINDS) });
   const put = (map, name, value) => map.set(name, { value, createRevision: map.size });
   const content = "[Service]\nExecStart=/bin/true\n[X-Flotilla]\nIngress=a.test 80 cert=c\n";
   const state = { hash: "h", active: "active" };

@@ -1,8 +1,8 @@
 import { resolve } from "node:path";
-import { findProgram } from "../../daemon/setup/prerequisites.js";
-import type { Feature, FeatureContext } from "../feature.js";
-import { networkOf } from "../network/index.js";
-import { deliveryOf, sealerOf } from "../secrets/index.js";
+import { findProgram } from "../../find-program.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { type Network, networkFeature } from "../network/index.js";
+import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { CertificateStore } from "./certificates/certificate-store.js";
 import { Issuer } from "./certificates/issuer.js";
 import { ClusterRoutes } from "./cluster-routes.js";
@@ -11,18 +11,31 @@ import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { ingressFindings } from "./findings.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
+import { INGRESS_KINDS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
 import { rulesByHost } from "./route-table.js";
 import { ingressRoutes } from "./routes.js";
 
-/** Adds ingress to the daemon. It must be opened after secrets and the network. */
-export async function openIngress(context: FeatureContext): Promise<Feature> {
+interface Needs {
+  readonly secrets: Secrets;
+  readonly network: Network;
+}
+
+/** HTTP and HTTPS routes to containers, and their certificates. */
+export const ingressFeature: FeatureDefinition<Feature, Needs> = {
+  name: "ingress",
+  kinds: INGRESS_KINDS,
+  needs: { secrets: secretsFeature, network: networkFeature },
+  open: openIngress,
+};
+
+async function openIngress(context: FeatureContext, { secrets, network }: Needs): Promise<Feature> {
   const { config, view, models } = context;
   const log = context.log.child({ part: "ingress" });
   const routes = new ClusterRoutes(view, models);
   const parts = { ...context, routes, log };
   const closing = new AbortController();
-  const delivery = deliveryOf(context);
+  const { delivery } = secrets;
   delivery.addConsumer((machine) => {
     if (!view.machines.get(machine)?.value.capabilities?.includes(INGRESS_CAPABILITY)) return [];
     const hosts = [...rulesByHost(routes.table().routes).keys()];
@@ -38,7 +51,7 @@ export async function openIngress(context: FeatureContext): Promise<Feature> {
       ? undefined
       : new MachineProxy({
           ...parts,
-          network: networkOf(context),
+          network: network.machine,
           program: resolve(program),
           http: config["ingress-http"],
           https: config["ingress-https"],
@@ -55,7 +68,7 @@ export async function openIngress(context: FeatureContext): Promise<Feature> {
       proxy?.start(units.supervisor, () => presence.lease);
       if (engine === undefined) return;
       const read = (id: string): Promise<Uint8Array> => delivery.fetch(id, closing.signal);
-      const certificates = new CertificateStore({ ...parts, sealer: sealerOf(context), read });
+      const certificates = new CertificateStore({ ...parts, sealer: secrets.sealer, read });
       const issuer = new Issuer({ view, certificates, read });
       const controller = new CertificateController({ ...parts, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());

@@ -70,3 +70,7 @@ export const INGRESS_KINDS = {
   /** By machine ID, under its lease, while Caddy runs there. */
   ingressProxy: { folder: "ingress-proxies", schema: schemas.proxy, writer: "machine" },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof INGRESS_KINDS> {}
+}

@@ -5,8 +5,8 @@ import { clearPendingRecords, readPendingRecords } from "../../pki/pending-recor
 import { sleep } from "../../sleep.js";
 import { MANAGER_CAPABILITY, MemberTable } from "../../state/member-table.js";
 import { knownMembers, managerAddresses } from "../../state/member-view.js";
-import type { Feature, FeatureContext } from "../feature.js";
-import { sealerOf } from "../secrets/index.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { backUpAuthority } from "./controller/authority-backup.js";
 import { VoterController } from "./controller/voter-controller.js";
 import { certificateRoutes } from "./routes/certificate-routes.js";
@@ -15,10 +15,23 @@ import { enrollmentRoutes } from "./routes/enrollment-routes.js";
 import { joinTokenRoutes } from "./routes/join-token-routes.js";
 import { memberRoutes } from "./routes/member-routes.js";
 
+export { machineRemoved } from "./controller/admission.js";
+export { readAuthorityBackup } from "./controller/authority-backup.js";
+
 const RETRY_MS = 1_000;
 
-/** Adds join tokens, certificates and machine roles to the daemon. */
-export async function openMembership(context: FeatureContext): Promise<Feature> {
+interface Needs {
+  readonly secrets: Secrets;
+}
+
+/** Join tokens, certificates and machine roles. */
+export const membershipFeature: FeatureDefinition<Feature, Needs> = {
+  name: "membership",
+  needs: { secrets: secretsFeature },
+  open: openMembership,
+};
+
+async function openMembership(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
   const { config, directory, store, keys, view } = context;
   const log = context.log.child({ part: "membership" });
   const enrollment = new Enrollment(directory.path);
@@ -70,7 +83,7 @@ export async function openMembership(context: FeatureContext): Promise<Feature> 
       if (member === undefined) return;
       written = writePendingRecords();
       voters = new VoterController({ member, table, view, log });
-      const sealer = sealerOf(context);
+      const sealer = secrets.sealer;
       void backUpAuthority({ store, keys, sealer, enrollment, log, signal: closing.signal });
     },
     async close() {

@@ -8,7 +8,7 @@ import {
   tablesBlockingInput,
 } from "@flotilla/network";
 import { messageOf } from "../../errors.js";
-import { type NetworkView, SETTINGS_NAME } from "../../state/network.js";
+import { type NetworkView, SETTINGS_NAME } from "./attachments.js";
 import { hasProgram } from "./availability.js";
 import { explained, type MachineNetwork } from "./machine-network.js";
 

@@ -7,13 +7,13 @@ import {
   type Peer,
   serviceRange,
 } from "@flotilla/network";
+import type { Records } from "../../state/records.js";
 import {
   type Attachment,
   liveAttachments,
   type NetworkView,
   SETTINGS_NAME,
-} from "../../state/network.js";
-import type { Records } from "../../state/records.js";
+} from "./attachments.js";
 
 type Endpoint = HostState["protectedEndpoints"][number];
 

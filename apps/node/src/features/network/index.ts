@@ -2,26 +2,39 @@ import { join } from "node:path";
 import type { PreparationHook } from "@flotilla/supervisor";
 import { attachmentOf } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
-import type { DataDirectory } from "../../config/data-directory.js";
 import { messageOf } from "../../errors.js";
-import type { Feature, FeatureContext, RunningParts } from "../feature.js";
+import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
 import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
 import { MachineNetwork } from "./machine-network.js";
+import { NETWORK_KINDS } from "./records.js";
 import { networkRoutes } from "./routes.js";
+
+export {
+  type Attachment,
+  liveAttachments,
+  type NetworkView,
+  networkRevision,
+} from "./attachments.js";
+export type { MachineNetwork } from "./machine-network.js";
 
 const CAPABILITY = "network";
 
-const networks = new WeakMap<DataDirectory, MachineNetwork>();
-
-/** The machine's container network, for features that open later. Undefined if it is off or unavailable. */
-export function networkOf({ directory }: FeatureContext): MachineNetwork | undefined {
-  return networks.get(directory);
+/** The services that the network offers to other features. */
+export interface Network extends Feature {
+  /** The machine's container network. Undefined if it is off or unavailable. */
+  readonly machine: MachineNetwork | undefined;
 }
 
-/** Adds container networks to the daemon. With `network` off, it only leases addresses to other machines. */
-export async function openNetwork(context: FeatureContext): Promise<Feature> {
+/** Container networks. With `network` off, a machine only leases addresses to the others. */
+export const networkFeature: FeatureDefinition<Network> = {
+  name: "network",
+  kinds: NETWORK_KINDS,
+  open: openNetwork,
+};
+
+async function openNetwork(context: FeatureContext): Promise<Network> {
   const { config, directory, view } = context;
   const log = context.log.child({ part: "network" });
   let lock: Disposable | undefined;
@@ -35,9 +48,9 @@ export async function openNetwork(context: FeatureContext): Promise<Feature> {
   }
   const stateDirectory = join(directory.path, "network");
   const network = lock && new MachineNetwork({ ...context, stateDirectory, log });
-  if (network !== undefined) networks.set(directory, network);
 
   return {
+    machine: network,
     capabilities: network === undefined ? [] : [CAPABILITY],
     hooks: network === undefined ? [] : [networkHook(network), podAddressHook(network)],
     checks: {

@@ -1,5 +1,7 @@
+import { attachmentOf } from "@flotilla/units";
 import * as v from "valibot";
-import { fields } from "../../state/kinds/kind.js";
+import { fields, type WorkerWrite } from "../../state/kinds/kind.js";
+import { mayAttach } from "./attachment-policy.js";
 
 const ipv4 = v.pipe(v.string(), v.ipv4());
 const cidr = v.pipe(
@@ -60,6 +62,13 @@ const attachment = fields({
   healthy: v.boolean(),
 });
 
+/** The value of an `attachment` record. */
+export type AttachmentRecord = v.InferOutput<typeof attachment>;
+
+function mayWriteAttachment({ record, stored, model }: WorkerWrite<AttachmentRecord>): boolean {
+  return mayAttach(record, stored, attachmentOf(model));
+}
+
 /** Record kinds for container networks. None has a lease, so all outlast a restart of flotillad. */
 export const NETWORK_KINDS = {
   /** One record, named `cluster`. It exists once a unit has needed a network. */
@@ -69,7 +78,12 @@ export const NETWORK_KINDS = {
   /** By machine ID. */
   networkPeer: { folder: "network-peers", schema: networkPeer, writer: "machine" },
   /** By `UNIT/MACHINE`. Read them with `liveAttachments`, which skips those of dead machines. */
-  attachment: { folder: "attachments", schema: attachment, writer: "machine" },
+  attachment: {
+    folder: "attachments",
+    schema: attachment,
+    writer: "machine",
+    mayWrite: mayWriteAttachment,
+  },
   /** By `NETWORK/ALIAS`. */
   serviceAddress: {
     folder: "service-addresses",
@@ -77,3 +91,7 @@ export const NETWORK_KINDS = {
     writer: "manager",
   },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof NETWORK_KINDS> {}
+}

@@ -1,7 +1,7 @@
 import type { NetworkInfo, NetworkMachine } from "@flotilla/client";
 import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
-import { liveAttachments, type NetworkView, SETTINGS_NAME } from "../../state/network.js";
+import { liveAttachments, type NetworkView, SETTINGS_NAME } from "./attachments.js";
 import { chooseBackend } from "./controller/plan-leases.js";
 import { servicesOf } from "./host-state.js";
 

@@ -1,21 +1,25 @@
 import type { PoolEvent } from "@flotilla/client";
-import type { WatchEvent } from "@flotilla/kv";
-import { decodeRecord, type Records } from "../../state/records.js";
+import type { EventSources } from "../../api/events/cluster-event.js";
+import type { Records } from "../../state/records.js";
 
 type Details = Pick<PoolEvent, "pool" | "reason" | "machineName" | "state">;
 
-/** Describes a change of a pool's records. Returns undefined if it is not worth an event. */
-export function poolEvent(folder: string, name: string, change: WatchEvent): Details | undefined {
-  const { type, kv, prevKv } = change;
-  const read = <K extends keyof Records>(kind: K): [Records[K]?, Records[K]?] =>
-    [
-      prevKv === null ? undefined : decodeRecord(kind, prevKv.value),
-      type === "delete" ? undefined : decodeRecord(kind, kv.value),
-    ] as [Records[K]?, Records[K]?];
-  if (folder === "pool-machines") return machineChange(name, ...read("poolMachine"));
-  const reason = folder === "pools" ? poolChange(...read("pool")) : problem(...read("poolStatus"));
-  return reason === undefined ? undefined : { pool: name, reason };
-}
+/** Reports changes of pools, of their problems and of their machines. */
+export const poolEvents: EventSources = {
+  pool: ({ name, before, after }) => ({
+    type: "pool",
+    pool: name,
+    reason: poolChange(before, after),
+  }),
+  poolStatus({ name, before, after }) {
+    const reason = problem(before, after);
+    return reason === undefined ? undefined : { type: "pool", pool: name, reason };
+  },
+  poolMachine({ name, before, after }) {
+    const details = machineChange(name, before, after);
+    return details && { type: "pool", ...details };
+  },
+};
 
 function poolChange(before?: Records["pool"], after?: Records["pool"]): string {
   if (after === undefined) return "removed";

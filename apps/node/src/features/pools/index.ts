@@ -1,23 +1,43 @@
-import { sendJson } from "../../api/http-errors.js";
-import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { Enrollment } from "../../pki/enrollment.js";
 import { authorityFingerprint } from "../../pki/fingerprint.js";
-import type { Feature, FeatureContext } from "../feature.js";
-import { sealerOf } from "../secrets/index.js";
-import { Vault } from "../secrets/vault.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { leftoverSweeper } from "./controller/leftovers.js";
 import type { PoolController } from "./controller/pool-controller.js";
+import { poolEvents } from "./events.js";
+import { explainPools } from "./explain.js";
 import { POOLS_CAPABILITY } from "./record-helpers.js";
+import { POOL_KINDS } from "./records.js";
 import type { PoolApi } from "./routes/pool-api.js";
+import { poolRoutes } from "./routes/pool-routes.js";
 
-/** Adds machine pools to the daemon. Most of their code is loaded when the first pool needs it. */
-export async function openPools(context: FeatureContext): Promise<Feature> {
+interface Needs {
+  readonly secrets: Secrets;
+}
+
+/** Machine pools. Most of their code is loaded when the first pool needs it. */
+export const poolsFeature: FeatureDefinition<Feature, Needs> = {
+  name: "pools",
+  kinds: POOL_KINDS,
+  needs: { secrets: secretsFeature },
+  open: openPools,
+};
+
+async function openPools(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
   const { config, directory, view, member } = context;
   const enrollment = new Enrollment(directory.path);
   const isEnrolled = config["api-cert-file"] === enrollment.certFile;
   const closing = new AbortController();
-  const vault = new Vault({ ...context, sealer: sealerOf(context) });
+  const { vault } = secrets;
+  vault.guardRemoval((kind, name) => {
+    const [pool] = [...view.records.pool].find(([, { value }]) => value.secret === name) ?? [];
+    if (kind === "secret" && pool !== undefined) {
+      throw new NodeError("pool-conflict", `cannot remove secret ${name}: used by pool ${pool}`, {
+        hint: `flotilla pool rm ${pool} removes both`,
+      });
+    }
+  });
   const parts = { ...context, log: context.log.child({ part: "pools" }), vault, fingerprint };
   let controller: PoolController | undefined;
 
@@ -46,6 +66,13 @@ export async function openPools(context: FeatureContext): Promise<Feature> {
 
   return {
     capabilities: isEnrolled && !member.isWorker ? [POOLS_CAPABILITY] : [],
+    events: poolEvents,
+    unitRoutes: {
+      explain({ name, unplaced }) {
+        const pools = unplaced ? explainPools(name, view, context.planner) : [];
+        return pools.length > 0 ? { pools } : {};
+      },
+    },
     checks: {
       async cluster() {
         if (view.records.pool.size === 0) return [];
@@ -53,7 +80,7 @@ export async function openPools(context: FeatureContext): Promise<Feature> {
       },
     },
     start({ router, engine }) {
-      addRoutes(router, loadApi, () => view.records.pool.size > 0);
+      poolRoutes(router, loadApi, () => view.records.pool.size > 0);
       engine?.addDuty("pool leftovers", leftoverSweeper(context, config["certificate-lifetime"]));
       engine?.addDuty("pools", {
         async run(leadership) {
@@ -67,23 +94,4 @@ export async function openPools(context: FeatureContext): Promise<Feature> {
       await controller?.close();
     },
   };
-}
-
-function addRoutes(router: Router, load: () => Promise<PoolApi>, hasPools: () => boolean): void {
-  router
-    .on("GET /flotilla/v1/pools", async ({ response }) => {
-      sendJson(response, 200, hasPools() ? (await load()).list() : []);
-    })
-    .on("PUT /flotilla/v1/pools/:name", async ({ request, response, parameters, signal }) => {
-      const body = await readJson(request);
-      sendJson(response, 200, await (await load()).create(parameters["name"] ?? "", body, signal));
-    })
-    .on("PUT /flotilla/v1/pools/:name/size", async ({ request, response, parameters }) => {
-      const body = await readJson(request);
-      sendJson(response, 200, await (await load()).scale(parameters["name"] ?? "", body));
-    })
-    .on("DELETE /flotilla/v1/pools/:name", async ({ response, parameters, query }) => {
-      await (await load()).remove(parameters["name"] ?? "", query.get("keepServers") === "true");
-      response.writeHead(204).end();
-    });
 }

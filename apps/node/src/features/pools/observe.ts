@@ -5,7 +5,7 @@ import { MANAGER_CAPABILITY } from "../../state/member-table.js";
 import type { MachineRecord } from "../../state/records.js";
 import { isSticky, modelOf } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import { imageUsers } from "../images/pins.js";
+import { imageUsers } from "../images/index.js";
 import { machinesOfPool, type PoolMachine } from "./record-helpers.js";
 
 /** A machine is busy if its units request at least this share of its CPU or memory. */

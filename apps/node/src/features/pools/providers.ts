@@ -4,8 +4,8 @@ import type { ProviderSettings } from "@flotilla/client";
 import { type Provider, ProviderError } from "@flotilla/cloud/providers";
 import { messageOf } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { currentVersion, referenceOf, valueId } from "../secrets/usage.js";
-import type { Vault } from "../secrets/vault.js";
+import type { Vault } from "../secrets/index.js";
+import { currentVersion, referenceOf, valueId } from "../secrets/index.js";
 import type { Pool } from "./record-helpers.js";
 
 /** A call of a provider is aborted after this many milliseconds. */

@@ -1,6 +1,6 @@
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
-import { currentVersion, referenceOf } from "../secrets/usage.js";
+import { currentVersion, referenceOf } from "../secrets/index.js";
 
 /** A pool's settings. */
 export type Pool = Records["pool"];

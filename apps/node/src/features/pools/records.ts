@@ -94,3 +94,7 @@ export const POOL_KINDS = {
   /** By the machine's name. It is written before the server is created, and outlives the server. */
   poolMachine: { folder: "pool-machines", schema: poolMachine, writer: "manager" },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof POOL_KINDS> {}
+}

@@ -2,18 +2,27 @@ import { parseUnitName } from "@flotilla/units";
 import { checkUnit } from "../../api/unit-routes.js";
 import { parseUnit } from "../../state/unit-models.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
-import type { Feature, FeatureContext } from "../feature.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { AutoscaleController } from "./controller/autoscale-controller.js";
+import { scalingEvents } from "./events.js";
 import { checkPolicy, Policies } from "./policy.js";
+import { AUTOSCALING_KINDS } from "./records.js";
 import { autoscalerRoutes } from "./routes/autoscaler-routes.js";
 import { scaleRoutes } from "./routes/scale-routes.js";
 import { usageRoute } from "./routes/usage-route.js";
 import { Scaler } from "./scaler.js";
 
-/** Adds the scale route and service autoscaling. Nothing is sampled until a template has a policy. */
-export async function openScaling(context: FeatureContext): Promise<Feature> {
+/** The scale route and service autoscaling. Nothing is sampled until a template has a policy. */
+export const scalingFeature: FeatureDefinition = {
+  name: "scaling",
+  kinds: AUTOSCALING_KINDS,
+  open: openScaling,
+};
+
+async function openScaling(context: FeatureContext): Promise<Feature> {
   const policies = new Policies(context.view, context.models);
   return {
+    events: scalingEvents,
     async resolver({ name, model, content }) {
       const { autoscale } = model.flotilla;
       if (autoscale !== undefined) checkPolicy(name, autoscale, parseUnit(name, content));

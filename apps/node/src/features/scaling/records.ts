@@ -31,5 +31,14 @@ const schemas = {
 /** Record kinds for service autoscaling. Samples are never stored. */
 export const AUTOSCALING_KINDS = {
   /** By template. */
-  autoscaler: { folder: "autoscalers", schema: schemas.autoscaler, writer: "manager" },
+  autoscaler: {
+    folder: "autoscalers",
+    schema: schemas.autoscaler,
+    writer: "manager",
+    belongsToTemplate: true,
+  },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof AUTOSCALING_KINDS> {}
+}

@@ -1,67 +1,58 @@
-import assert from "node:assert/strict";
 import { unitStatus } from "../../agent/unit-status.js";
-import type { DataDirectory } from "../../config/data-directory.js";
 import { PassLoop } from "../../pass-loop.js";
-import type { Feature, FeatureContext, RunningParts } from "../feature.js";
+import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { clusterKeyPath } from "./cluster-key.js";
 import { SecretController } from "./controller/secret-controller.js";
 import { Delivery } from "./delivery.js";
 import { SecretHook } from "./hook.js";
 import { KeyRing, type Sealer } from "./key-ring.js";
 import { findTmpfs, MemoryDirectory } from "./memory-directory.js";
+import { SECRET_KINDS } from "./records.js";
 import { secretResolver } from "./references.js";
 import { askThrough, secretPeerRoutes } from "./routes/peer-routes.js";
 import { secretRoutes } from "./routes/secret-routes.js";
 import { Vault } from "./vault.js";
 
+export {
+  type ClusterKey,
+  clusterKeyPath,
+  readClusterKey,
+  unseal,
+  writeClusterKey,
+} from "./cluster-key.js";
+export type { Sealer } from "./key-ring.js";
+export { currentKeyId } from "./managers.js";
+export { referencesOf } from "./references.js";
+export { currentVersion, referenceOf, usesOf, valueId } from "./usage.js";
+export { type Vault, valueKey } from "./vault.js";
+
 /** How soon values that no unit on this machine needs are deleted from tmpfs. */
 const PRUNE_MS = 2_000;
 
-/** Features open in a fixed order, and all of them share their daemon's one key ring. */
-const rings = new WeakMap<DataDirectory, KeyRing>();
-
-const deliveries = new WeakMap<DataDirectory, Delivery>();
-
-function ringOf(context: FeatureContext): KeyRing {
-  const { config, directory, member, peers, log } = context;
-  const external = config.engine && !member.isWorker ? "engine" : "worker";
-  const ring =
-    rings.get(directory) ??
-    new KeyRing({
-      ...context,
-      file: clusterKeyPath(directory.path),
-      role: config.store === "embedded" ? "member" : external,
-      memberCount: () => member.describe().members.length,
-      ask: askThrough(peers),
-      log: log.child({ part: "secrets" }),
-    });
-  rings.set(directory, ring);
-  return ring;
+/** The services that secrets offer to other features. */
+export interface Secrets extends Feature {
+  /** Encrypts and decrypts with the cluster key. */
+  readonly sealer: Sealer;
+  readonly vault: Vault;
+  readonly delivery: Delivery;
 }
 
-/** The cluster key, for other features. */
-export function sealerOf(context: FeatureContext): Sealer {
-  return ringOf(context);
-}
+/** Secrets and config files. */
+export const secretsFeature: FeatureDefinition<Secrets> = {
+  name: "secrets",
+  kinds: SECRET_KINDS,
+  open: openSecrets,
+};
 
-/** The delivery of decrypted values, for features that are opened after secrets. */
-export function deliveryOf({ directory }: FeatureContext): Delivery {
-  const delivery = deliveries.get(directory);
-  assert(delivery !== undefined, "secrets must be opened first");
-  return delivery;
-}
-
-/** Adds secrets and config files to the daemon. */
-export async function openSecrets(context: FeatureContext): Promise<Feature> {
+async function openSecrets(context: FeatureContext): Promise<Secrets> {
   const { view, peers, machineId } = context;
   const log = context.log.child({ part: "secrets" });
   let running: RunningParts | undefined;
   let pruning: PassLoop | undefined;
   const lease = (): bigint | undefined => running?.presence.lease;
-  const ring = ringOf(context);
+  const ring = createRing(context);
   const vault = new Vault({ ...context, sealer: ring });
   const delivery = new Delivery({ ...context, ring, vault, ask: askThrough(peers), lease });
-  deliveries.set(context.directory, delivery);
   const tmpfs = findTmpfs();
   if (tmpfs === undefined)
     log.warn("no tmpfs on /run or /dev/shm: units with secrets run elsewhere");
@@ -87,6 +78,9 @@ export async function openSecrets(context: FeatureContext): Promise<Feature> {
   }
 
   return {
+    sealer: ring,
+    vault,
+    delivery,
     capabilities: tmpfs === undefined ? [] : ["secrets"],
     hooks: [hook],
     resolver: secretResolver(view),
@@ -105,4 +99,17 @@ export async function openSecrets(context: FeatureContext): Promise<Feature> {
       if ((await memory.prune("units", isUp)) + hook.active.size === 0) await memory.remove();
     },
   };
+}
+
+function createRing(context: FeatureContext): KeyRing {
+  const { config, directory, member, peers, log } = context;
+  const external = config.engine && !member.isWorker ? "engine" : "worker";
+  return new KeyRing({
+    ...context,
+    file: clusterKeyPath(directory.path),
+    role: config.store === "embedded" ? "member" : external,
+    memberCount: () => member.describe().members.length,
+    ask: askThrough(peers),
+    log: log.child({ part: "secrets" }),
+  });
 }

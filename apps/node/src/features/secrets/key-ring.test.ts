@@ -5,13 +5,14 @@ import { startStore } from "@flotilla/kv";
 import { waitFor } from "@flotilla/test-support";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
+import { FEATURE_KINDS } from "../../daemon/features.js";
 import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
 import { newClusterKey } from "./cluster-key.js";
 import { KeyRing } from "./key-ring.js";
 import { managersOf } from "./managers.js";
 
-const keys = registryKeys("/flotilla/");
+const keys = registryKeys("/flotilla/", FEATURE_KINDS);
 const value = Buffer.from("value");
 
 async function startCluster() {

@@ -37,3 +37,7 @@ export const SECRET_KINDS = {
   secretManager: { folder: "secret-managers", schema: schemas.manager, writer: "manager" },
   secretRecipient: { folder: "secret-recipients", schema: schemas.recipient, writer: "machine" },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof SECRET_KINDS> {}
+}

@@ -1,6 +1,7 @@
 import { type Pins, type SecretKind, splitPins } from "@flotilla/client";
 import type { ClusterView, Versioned } from "../../state/cluster-view.js";
-import type { Records, RolloutRecord } from "../../state/records.js";
+import type { Records } from "../../state/records.js";
+import { isActive } from "../../state/rollout-history.js";
 
 /** The metadata of a secret or config file. */
 export type SecretRecord = Records["secret"];
@@ -38,11 +39,6 @@ export function secretPins(content: string): Pins {
 /** The values that a stored unit file needs. */
 export function valueIdsOf(content: string): string[] {
   return Object.entries(secretPins(content)).map(([name, version]) => valueId(name, version));
-}
-
-/** Tells whether a rollout may still change units without a further command. */
-export function isActive({ phase }: RolloutRecord): boolean {
-  return phase === "running" || phase === "paused" || phase === "reverting";
 }
 
 /** One use of a version by a unit, a rollout in progress, or a possible rollback. */

@@ -17,6 +17,9 @@ export interface VaultOptions {
   readonly sealer: Sealer;
 }
 
+/** Throws NodeError if another feature still needs the secret or config file. */
+export type RemovalGuard = (kind: SecretKind, name: string) => void;
+
 /** How often a write is tried if other writes overtake it. */
 const ATTEMPTS = 10;
 
@@ -45,9 +48,15 @@ export function unknownSecret(kind: SecretKind, name: string): NodeError {
 /** The cluster's secrets and config files: metadata in ordinary records, values encrypted beside them. */
 export class Vault {
   readonly #options: VaultOptions;
+  readonly #removalGuards: RemovalGuard[] = [];
 
   constructor(options: VaultOptions) {
     this.#options = options;
+  }
+
+  /** Adds a check that every removal must pass, even a forced one. */
+  guardRemoval(guard: RemovalGuard): void {
+    this.#removalGuards.push(guard);
   }
 
   /** Lists the metadata by name. Works on any machine. */
@@ -123,12 +132,7 @@ export class Vault {
       await view.refresh();
       const known = view.records[kind].get(name);
       if (known === undefined) throw unknownSecret(kind, name);
-      const [pool] = [...view.records.pool].find(([, { value }]) => value.secret === name) ?? [];
-      if (kind === "secret" && pool !== undefined) {
-        throw new NodeError("pool-conflict", `cannot remove secret ${name}: used by pool ${pool}`, {
-          hint: `flotilla pool rm ${pool} removes both`,
-        });
-      }
+      for (const guard of this.#removalGuards) guard(kind, name);
       refuseInUse(`${kind} ${name}`, usesOf(view).get(reference) ?? [], force);
       const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));
       const result = await store.txn({

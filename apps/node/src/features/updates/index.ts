@@ -5,23 +5,36 @@ import { ociArchitecture } from "@flotilla/update";
 import type { ChannelSource } from "@flotilla/update/channels";
 import { PassLoop } from "../../pass-loop.js";
 import type { Records } from "../../state/records.js";
-import type { Feature, FeatureContext } from "../feature.js";
-import { Logins } from "../images/logins.js";
-import { sealerOf } from "../secrets/index.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { type Images, imagesFeature } from "../images/index.js";
 import { bootedSlots } from "./booted-slots.js";
 import { UPDATES_CAPABILITY } from "./context.js";
 import { ChannelController } from "./controller/channel-controller.js";
 import { UpdateController } from "./controller/update-controller.js";
 import { updateFindings } from "./findings.js";
 import { launchedSlots, launcherPath } from "./launcher.js";
+import { UPDATE_KINDS } from "./records.js";
 import { ReleaseStore } from "./release-store.js";
 import { releasePeers, updateRoutes } from "./routes/update-routes.js";
 import { UpdateAgent } from "./update-agent.js";
 
+export { isArchive, isOsImage, setUpSlots } from "./launcher.js";
+
 const COLLECT_MS = 600_000;
 
-/** Adds updates of Flotilla itself to the daemon. It must be opened after secrets. */
-export async function openUpdates(given: FeatureContext): Promise<Feature> {
+interface Needs {
+  readonly images: Images;
+}
+
+/** Updates of Flotilla itself and of the operating system. */
+export const updatesFeature: FeatureDefinition<Feature, Needs> = {
+  name: "updates",
+  kinds: UPDATE_KINDS,
+  needs: { images: imagesFeature },
+  open: openUpdates,
+};
+
+async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Feature> {
   const { view, directory, peers, member } = given;
   const context = { ...given, log: given.log.child({ part: "updates" }) };
   const slots = launchedSlots(directory.path) ?? (await bootedSlots(directory.path));
@@ -51,7 +64,7 @@ export async function openUpdates(given: FeatureContext): Promise<Feature> {
       const channels = new ChannelController({
         ...context,
         releases,
-        connect: (name, { source }, signal) => connect(given, name, source, signal),
+        connect: (name, { source }, signal) => connect(given, images, name, source, signal),
         signal: closing.signal,
       });
       engine?.addDuty("update channels", channels);
@@ -74,6 +87,7 @@ function bypassFindings({ config, directory }: FeatureContext): Finding[] {
 
 async function connect(
   context: FeatureContext,
+  images: Images,
   track: string,
   source: Records["updateChannel"]["source"],
   signal: AbortSignal,
@@ -90,7 +104,7 @@ async function connect(
     });
   }
   const { createRegistryClient, proxyFromEnvironment } = await import("@flotilla/image/registry");
-  const logins = await new Logins({ ...context, sealer: sealerOf(context) }).for(source.reference);
+  const logins = await images.loginsFor(source.reference);
   const client = createRegistryClient({
     proxy: proxyFromEnvironment(process.env),
     insecure: config["insecure-registries"],

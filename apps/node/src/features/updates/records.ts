@@ -106,3 +106,7 @@ export const UPDATE_KINDS = {
   /** One record, `latest`. Without it, the format is 1. */
   storedFormat: { folder: "formats", schema: fields({ usable: v.number() }), writer: "manager" },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof UPDATE_KINDS> {}
+}

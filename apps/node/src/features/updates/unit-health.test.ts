@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { FEATURE_KINDS } from "../../daemon/features.js";
 import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
 import { UnitModels } from "../../state/unit-models.js";
@@ -11,7 +12,10 @@ it.each([
 ])(
   "judges an unscheduled unit with %s on a rebooted machine that is %s",
   (key, availability, problem) => {
-    const view = new ClusterView({ store: undefined, keys: registryKeys("/flotilla/") });
+    const view = new ClusterView({
+      store: undefined,
+      keys: registryKeys("/flotilla/", FEATURE_KINDS),
+    });
     const content = `[Service]\nExecStart=/bin/db\n[X-Flotilla]\n${key}\n`;
     view.units.set("db.service", { value: { content, hash: "1" } });
     view.desired.set("db.service", { value: { state: "launched" } });

@@ -3,9 +3,10 @@ import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { nameOfMachine } from "../../state/roster.js";
-import { activeMove, modelOf, usersByVolume } from "../../state/ties.js";
-import { allCopies, isStaged, type VolumeCopy } from "../../state/volume-copies.js";
+import { modelOf } from "../../state/ties.js";
 import type { VolumeContext } from "./context.js";
+import { allCopies, isStaged, type VolumeCopy } from "./copies.js";
+import { activeMove, usersByVolume } from "./placement.js";
 
 type Known = Pick<VolumeContext, "view" | "models">;
 

@@ -1,9 +1,9 @@
 import { messageOf, NodeError } from "../../errors.js";
 import { sleep } from "../../sleep.js";
-import type { VolumeMove } from "../../state/ties.js";
-import type { CopyName } from "../../state/volume-copies.js";
 import type { VolumeContext } from "./context.js";
+import type { CopyName } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
+import type { VolumeMove } from "./placement.js";
 
 /** Reads the original of a volume that is being moved, from the machine that has it. */
 export interface CopySource {

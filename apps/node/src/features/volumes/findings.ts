@@ -2,11 +2,12 @@ import type { Finding } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { dataLossWarning, STICKY_HINT } from "../../state/local-data.js";
 import { nameOfMachine } from "../../state/roster.js";
-import { activeMove, modelOf, staysPut, tieOf, volumesOf } from "../../state/ties.js";
-import { keptCopies } from "../../state/volume-copies.js";
+import { modelOf, staysPut, tieOf, volumesOf } from "../../state/ties.js";
 import { allModels, listVolumes, missingHint, newerOrphan } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
+import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
+import { activeMove } from "./placement.js";
 
 /** Finds units that may lose their data or wait for it, failed moves and orphaned copies. */
 export function clusterFindings(context: VolumeContext): Finding[] {

@@ -8,17 +8,12 @@ import type {
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
 import { messageOf } from "../../errors.js";
-import { activeMove, isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
-import {
-  anonymousName,
-  type CopyName,
-  isStaged,
-  keptCopies,
-  newCopyId,
-} from "../../state/volume-copies.js";
-import { ONE_OFF_LABEL } from "../images/run-unit.js";
+import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
+import { ONE_OFF_LABEL } from "../images/index.js";
 import { conflict, type VolumeContext, waitUntil } from "./context.js";
+import { anonymousName, type CopyName, isStaged, keptCopies, newCopyId } from "./copies.js";
 import type { LocalVolumes, Use } from "./local-volumes.js";
+import { activeMove } from "./placement.js";
 
 /**
  * Provides a unit's volumes. It is also the machine's own check of the placement: a unit with data

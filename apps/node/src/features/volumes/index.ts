@@ -4,26 +4,38 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { isSticky } from "../../state/ties.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
-import type { Feature, FeatureContext } from "../feature.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { conflict } from "./context.js";
+import { Binder } from "./controller/binder.js";
+import { MoveDuty } from "./controller/move-duty.js";
 import { Fetcher } from "./fetcher.js";
 import { clusterFindings, machineFindings } from "./findings.js";
 import { VolumeHook } from "./hook.js";
 import { LocalVolumes } from "./local-volumes.js";
-import { startRollCall } from "./roll-call.js";
+import { dataConstraint } from "./placement.js";
+import { VOLUME_KINDS } from "./records.js";
 import { copySource, volumePeerRoutes } from "./routes/peer-routes.js";
 import { volumeRoutes } from "./routes/volume-routes.js";
 import { VolumeDisk } from "./volume-disk.js";
 
-/** Adds volumes and sticky units to the daemon. It must come after images, whose result its hook reads. */
-export async function openVolumes(given: FeatureContext): Promise<Feature> {
+/** Volumes and sticky units. */
+export const volumesFeature: FeatureDefinition = {
+  name: "volumes",
+  kinds: VOLUME_KINDS,
+  constraint: dataConstraint,
+  open: openVolumes,
+};
+
+async function openVolumes(given: FeatureContext): Promise<Feature> {
   const { view, directory } = given;
   const context = { ...given, log: given.log.child({ part: "volumes" }) };
   const closing = new AbortController();
   const disk = new VolumeDisk(resolve(directory.path, "volumes"), closing.signal);
   const local = new LocalVolumes(context, disk);
   const hook = new VolumeHook(context, local, directory.directoryId);
+  const binder = new Binder(context);
   return {
+    beforePlan: (leadership) => binder.run(leadership),
     capabilities: ["volumes"],
     hooks: [hook],
     resolver: async (request) => requiredPins(request, view),
@@ -34,7 +46,6 @@ export async function openVolumes(given: FeatureContext): Promise<Feature> {
     start(running) {
       const { router } = running;
       const { supervisor } = running.units;
-      startRollCall(given, running, closing.signal);
       for (const { name, mainPid, active } of supervisor.list()) {
         const content = supervisor.content(name) ?? "";
         const isRunning = mainPid > 0 || active === "deactivating";
@@ -45,6 +56,7 @@ export async function openVolumes(given: FeatureContext): Promise<Feature> {
       const parts = { ...context, local };
       volumePeerRoutes(router, parts);
       volumeRoutes(router, parts);
+      running.engine?.addDuty("moves", new MoveDuty(context));
       local.start();
       new Fetcher(context, local, copySource(parts)).start(closing.signal);
     },

@@ -3,10 +3,10 @@ import { messageOf, NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
-import { allCopies, type CopyName, copyKey } from "../../state/volume-copies.js";
 import { digestOf, pack, unpack } from "./archive.js";
 import { missingHint } from "./catalog.js";
 import { conflict, type VolumeContext } from "./context.js";
+import { allCopies, type CopyName, copyKey } from "./copies.js";
 import type { VolumeDisk } from "./volume-disk.js";
 
 /** A copy that a unit has mounted. */

@@ -54,11 +54,15 @@ const sticky = fields({
 /** Record kinds for data on machines. None has a lease, and destroying a unit removes none. */
 export const VOLUME_KINDS = {
   /** By name. Anonymous volumes have none: each machine uses its newest copy. */
-  volume: { folder: "volumes", schema: volume, writer: "manager" },
+  volume: { folder: "volumes", schema: volume, writer: "manager", replans: "tied" },
   /** By `NAME@ID/MACHINE`. It is written once the directory is on the disk. */
   volumeCopy: { folder: "volume-copies", schema: volumeCopy, writer: "machine" },
   /** By a random ID. It is deleted in the transaction that completes the move. */
-  volumeMove: { folder: "volume-moves", schema: volumeMove, writer: "manager" },
+  volumeMove: { folder: "volume-moves", schema: volumeMove, writer: "manager", replans: "tied" },
   /** By unit: the machine of a unit with Sticky=yes. */
-  sticky: { folder: "sticky", schema: sticky, writer: "manager" },
+  sticky: { folder: "sticky", schema: sticky, writer: "manager", replans: "unit" },
 } as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof VOLUME_KINDS> {}
+}

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { chmod, mkdir, open, readdir, rename, rmdir, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { type CopyName, isCopyName } from "../../state/volume-copies.js";
+import { type CopyName, isCopyName } from "./copies.js";
 import { runProgram } from "./run-program.js";
 
 /** Holds copies that are incomplete or half deleted. No volume name starts with a dot. */

@@ -176,14 +176,14 @@ const schemas = {
 
 /** Record kinds for units and machines. */
 export const CORE_KINDS = {
-  unit: { folder: "units", schema: schemas.unit, writer: "manager" },
-  desired: { folder: "desired", schema: schemas.desired, writer: "manager" },
+  unit: { folder: "units", schema: schemas.unit, writer: "manager", replans: "unit" },
+  desired: { folder: "desired", schema: schemas.desired, writer: "manager", replans: "unit" },
   schedule: { folder: "schedule", schema: schemas.schedule, writer: "manager" },
   machine: { folder: "machines", schema: schemas.machine, writer: "machine" },
   override: { folder: "overrides", schema: schemas.override, writer: "manager" },
   rollout: { folder: "rollouts", schema: schemas.rollout, writer: "manager" },
-  finished: { folder: "finished", schema: schemas.finished, writer: "host" },
-  failure: { folder: "failures", schema: schemas.failure, writer: "manager" },
+  finished: { folder: "finished", schema: schemas.finished, writer: "host", replans: "unit" },
+  failure: { folder: "failures", schema: schemas.failure, writer: "manager", replans: "unit" },
   timer: { folder: "timers", schema: schemas.timer, writer: "manager" },
   token: { folder: "tokens", schema: schemas.token, writer: "manager" },
   state: { folder: "states", schema: schemas.state, writer: "machine" },

@@ -1,3 +1,4 @@
+import type { UnitModel } from "@flotilla/units";
 import * as v from "valibot";
 
 /** A kind of record in the cluster state. Every machine may read it, and its view follows it. */
@@ -10,6 +11,23 @@ export interface RecordKind {
    * the key (`machine`), or the machine that runs the unit that the key names (`host`).
    */
   readonly writer: "manager" | "machine" | "host";
+  /** A further condition on a worker's write of a record whose key is `UNIT/MACHINE`. */
+  mayWrite?(write: WorkerWrite<never>): boolean;
+  /**
+   * The units that are planned again when a record changes: the one that its key names (`unit`),
+   * those that data may tie to a machine (`tied`), or `all`.
+   */
+  readonly replans?: "unit" | "tied" | "all";
+  /** The key is a template's name, and destroying the template deletes the record. */
+  readonly belongsToTemplate?: boolean;
+}
+
+/** A worker's request to store a record about one of its units. */
+export interface WorkerWrite<T> {
+  readonly record: T;
+  readonly stored: T | undefined;
+  /** Undefined if the unit does not belong on that worker. */
+  readonly model: UnitModel | undefined;
 }
 
 /** An object schema that keeps unknown fields, so that those of a newer version survive a rewrite. */

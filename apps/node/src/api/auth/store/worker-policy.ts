@@ -1,21 +1,14 @@
 import { instanceKey, instanceLabel, servicePrefix } from "@flotilla/discovery";
 import type { AccessPolicy, AppliedState } from "@flotilla/kv";
-import { attachmentOf } from "@flotilla/units";
 import { fileOn } from "../../../state/file-on.js";
 import { splitKey } from "../../../state/keys.js";
-import { decodeRecord, RECORD_KINDS, type Records } from "../../../state/records.js";
-import { mayAttach } from "./attachment-policy.js";
+import type { RecordKind, WorkerWrite } from "../../../state/kinds/kind.js";
+import { decodeAs, decodeRecord, type Records } from "../../../state/records.js";
 import { contains, folderRange, keyText, singleKey, storeKey } from "./key-ranges.js";
 import type { PolicyContext } from "./policy-context.js";
 
 const DISCOVERY = "/skydns/";
 const MACHINE_ID = /^[0-9a-f]{32}$/;
-const KIND_OF_FOLDER = new Map(
-  (Object.keys(RECORD_KINDS) as (keyof Records)[]).map((kind) => [
-    RECORD_KINDS[kind].folder as string,
-    kind,
-  ]),
-);
 
 /**
  * The policy of a worker. It reads the cluster state and discovery, but not the peer key or the
@@ -72,8 +65,8 @@ class WorkerWrites {
     }
     const kind = this.#ownKind(key);
     if (kind === "finished") return decodeRecord(kind, value)?.machine === this.#id;
-    if (kind === "attachment") return this.#mayAttach(key, value);
-    if (kind !== "machine") return kind !== undefined;
+    if (kind === undefined) return false;
+    if (kind !== "machine") return this.#kindAllows(this.#context.keys.kinds[kind], key, value);
     const record = decodeRecord(kind, value);
     return record?.id === this.#id && record.name !== "" && this.#mayUseName(record.name);
   }
@@ -82,9 +75,9 @@ class WorkerWrites {
   #ownKind(key: string): keyof Records | undefined {
     const { keys } = this.#context;
     const [folder = "", ...parts] = splitKey(keys, key);
-    const kind = KIND_OF_FOLDER.get(folder);
+    const kind = keys.kindIn(folder);
     if (kind === undefined) return undefined;
-    const { writer } = RECORD_KINDS[kind];
+    const { writer } = keys.kinds[kind];
     if (writer === "host") return this.#runs(parts.join("/")) ? kind : undefined;
     if (writer !== "machine" || parts.pop() !== this.#id) return undefined;
     // Readers take the machine from a fixed position, so `states/UNIT/OTHER/SELF` would count for OTHER.
@@ -92,7 +85,8 @@ class WorkerWrites {
     return parts.length <= depth && !parts.some((part) => MACHINE_ID.test(part)) ? kind : undefined;
   }
 
-  #mayAttach(key: string, value: Uint8Array): boolean {
+  #kindAllows(kind: RecordKind, key: string, value: Uint8Array): boolean {
+    if (kind.mayWrite === undefined) return true;
     const { keys, models } = this.#context;
     const [, unit = ""] = splitKey(keys, key);
     const view = this.#context.view();
@@ -100,11 +94,10 @@ class WorkerWrites {
     const model = file && models.get(unit, file).model;
     const isHere = model?.fleet.global || this.#runs(unit);
     const [record, stored] = [value, this.#state.get(key)].map(
-      (bytes) => bytes && decodeRecord("attachment", bytes),
+      (bytes) => bytes && decodeAs(kind, bytes),
     );
-    return (
-      record !== undefined && mayAttach(record, stored, isHere ? attachmentOf(model) : undefined)
-    );
+    const write = { record, stored, model: isHere ? model : undefined };
+    return record !== undefined && kind.mayWrite(write as WorkerWrite<never>);
   }
 
   #runs(unit: string): boolean {

@@ -1,12 +1,12 @@
 import { open } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { readOutcome } from "@flotilla/client";
+import { splitUpload } from "../../../api/job-stream.js";
 import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
 import { type Call, inTime, type Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { splitUpload } from "../job-stream.js";
 import type { JobOptions } from "../jobs.js";
 import type { LocalImages } from "../local-images.js";
 import type { MachineHandlers, MachineJobs, RunOnMachine } from "../machine-jobs.js";

@@ -3,7 +3,7 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { type Call, type Handler, type Router, readJson } from "../../../api/router.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { policyOf } from "../../../state/trust-policy.js";
+import { policyOf } from "../trust/policy.js";
 import type { PolicyWriter } from "../trust/policy-writer.js";
 import type { Signing } from "../trust/signing.js";
 import { withStatus } from "./image-routes.js";

@@ -4,7 +4,7 @@ import { type Image, type ImageStore, parsePlatform } from "@flotilla/image";
 import type { ImportedAci, ImportOptions } from "@flotilla/image/aci";
 import { repositoryName } from "@flotilla/image/reference";
 import { isListed } from "@flotilla/image/registry";
-import { toJobError } from "../errors.js";
+import { toJobError } from "../../../job-error.js";
 import type { AciExport, AciImport, ImportedImage, ServiceSettings } from "../jobs.js";
 import { parseReference } from "../references.js";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";

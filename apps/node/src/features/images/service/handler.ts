@@ -1,5 +1,5 @@
 import type { Lease, TransferOptions } from "@flotilla/image";
-import type { Report } from "../job-stream.js";
+import type { Report } from "../../../api/job-stream.js";
 import type { Jobs } from "../jobs.js";
 
 /** What a job gets besides its parameters. */

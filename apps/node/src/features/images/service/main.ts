@@ -5,8 +5,8 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
+import { splitUpload, streamJob } from "../../../api/job-stream.js";
 import { messageOf } from "../../../errors.js";
-import { splitUpload, streamJob } from "../job-stream.js";
 import type { AciExport, ExportEntry, Jobs, ServiceSettings } from "../jobs.js";
 import { aciHandlers, sendAci } from "./acis.js";
 import { Builds } from "./builds.js";

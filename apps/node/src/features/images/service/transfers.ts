@@ -17,7 +17,7 @@ import {
   type RegistryClient,
 } from "@flotilla/image/registry";
 import { messageOf } from "../../../errors.js";
-import { toJobError } from "../errors.js";
+import { toJobError } from "../../../job-error.js";
 import type { ImageLocation, ImageSummary, Jobs, ServiceSettings } from "../jobs.js";
 import { displayName } from "../references.js";
 import { type JobContext, transferOptions } from "./handler.js";

@@ -1,10 +1,10 @@
 import type { TrustInfo } from "@flotilla/client";
 import type { FoundSignatures } from "@flotilla/image/signature";
+import { JobError } from "../../../job-error.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { keysFor, needsSignature, policyOf } from "../../../state/trust-policy.js";
-import { JobError } from "../errors.js";
 import { displayName, mayBeInRegistry } from "../references.js";
 import { type Candidate, judge } from "./judge.js";
+import { keysFor, needsSignature, policyOf } from "./policy.js";
 
 /** What a build needs to verify its base images. The image service has no view of the cluster. */
 export interface BuildTrust {

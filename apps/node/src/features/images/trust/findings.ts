@@ -1,7 +1,7 @@
 import type { Finding } from "@flotilla/client";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { policyOf } from "../../../state/trust-policy.js";
 import { displayName } from "../references.js";
+import { policyOf } from "./policy.js";
 import type { Verifier } from "./verifier.js";
 
 /** Reports the units that cannot start again, and the machines that cannot verify signatures. */

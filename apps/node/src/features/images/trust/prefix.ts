@@ -5,7 +5,7 @@ import {
   tryParseReference,
 } from "@flotilla/image/reference";
 import { NodeError } from "../../../errors.js";
-import { withoutDefaultPort } from "../../../state/trust-policy.js";
+import { withoutDefaultPort } from "./policy.js";
 
 /** Returns the canonical form of a prefix of image names. Throws `bad-request`. */
 export function normalizePrefix(text: string): string {

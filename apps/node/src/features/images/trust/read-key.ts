@@ -1,6 +1,6 @@
 import type { TrustedKey } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import { JobError, toJobError } from "../errors.js";
+import { JobError, toJobError } from "../../../job-error.js";
 
 /** A public key without its prefix. */
 export type PublicKey = Pick<TrustedKey, "type" | "fingerprint" | "key">;

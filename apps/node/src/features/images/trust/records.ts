@@ -25,9 +25,18 @@ const signature = v.variant("format", [
 /** Record kinds for image trust. */
 export const TRUST_KINDS = {
   /** By `PREFIX/FINGERPRINT`. */
-  trustKey: { folder: "trust-keys", schema: trustKey, writer: "manager" },
+  trustKey: { folder: "trust-keys", schema: trustKey, writer: "manager", replans: "all" },
   /** There is one, named `cluster`. */
-  trustSettings: { folder: "trust-settings", schema: trustSettings, writer: "manager" },
+  trustSettings: {
+    folder: "trust-settings",
+    schema: trustSettings,
+    writer: "manager",
+    replans: "all",
+  },
   /** By `DIGEST/FINGERPRINT/FORMAT`. */
   signature: { folder: "trust-signatures", schema: signature, writer: "manager" },
 } as const;
+
+declare module "../../../state/records.js" {
+  interface Kinds extends KindsOf<typeof TRUST_KINDS> {}
+}

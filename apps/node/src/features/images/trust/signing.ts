@@ -6,14 +6,14 @@ import type {
   SigningTarget,
 } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import { JobError, toJobError } from "../../../job-error.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { keysFor, policyOf } from "../../../state/trust-policy.js";
 import type { CatalogWriter } from "../catalog-writer.js";
-import { JobError, toJobError } from "../errors.js";
 import type { ImageService } from "../image-service.js";
 import type { Logins } from "../logins.js";
 import { canonical, displayName, mayBeInRegistry, parseReference } from "../references.js";
 import { judge } from "./judge.js";
+import { keysFor, policyOf } from "./policy.js";
 import { readKey } from "./read-key.js";
 import type { SignatureStore, StoredSignature } from "./signature-store.js";
 

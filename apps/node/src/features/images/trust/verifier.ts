@@ -2,13 +2,13 @@ import type { CredentialsByRegistry, TrustInfo, UnverifiedUnit } from "@flotilla
 import { ACI_SCHEME, repositoryName } from "@flotilla/image/reference";
 import type { FoundSignatures } from "@flotilla/image/signature";
 import { messageOf } from "../../../errors.js";
+import { JobError } from "../../../job-error.js";
 import { limited } from "../../../limited.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { keysFor, needsSignature, policyOf } from "../../../state/trust-policy.js";
-import { JobError } from "../errors.js";
 import { pinnedImages } from "../pins.js";
 import { displayName, mayBeInRegistry, parseReference } from "../references.js";
 import { judge } from "./judge.js";
+import { keysFor, needsSignature, policyOf } from "./policy.js";
 import type { SignatureStore } from "./signature-store.js";
 
 /** An image under the name that a unit gives it. The name selects the keys. */

@@ -4,9 +4,8 @@ import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
-import type { Sealer } from "../../secrets/key-ring.js";
-import { currentKeyId } from "../../secrets/managers.js";
-import { valueKey } from "../../secrets/vault.js";
+import type { Sealer } from "../../secrets/index.js";
+import { currentKeyId, valueKey } from "../../secrets/index.js";
 import type { CheckedPair } from "./key-pair.js";
 import type { CertificateRecord, Failure, Issued } from "./next-action.js";
 

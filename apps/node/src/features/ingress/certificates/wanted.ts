@@ -1,7 +1,6 @@
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { currentKeyId } from "../../secrets/managers.js";
-import { currentVersion, referenceOf, valueId } from "../../secrets/usage.js";
+import { currentKeyId, currentVersion, referenceOf, valueId } from "../../secrets/index.js";
 import { sourceOf, type Wanted } from "./next-action.js";
 
 /** The name of the record with the ACME settings. */

@@ -4,7 +4,7 @@ import type { LeaderDuty } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import { sleep } from "../../../sleep.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { currentKeyId } from "../../secrets/managers.js";
+import { currentKeyId } from "../../secrets/index.js";
 import type { CertificateStore, HostState } from "../certificates/certificate-store.js";
 import type { Issuer } from "../certificates/issuer.js";
 import {

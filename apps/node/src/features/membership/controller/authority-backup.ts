@@ -5,7 +5,7 @@ import type { Authority } from "../../../pki/authority.js";
 import type { Enrollment } from "../../../pki/enrollment.js";
 import { sleep } from "../../../sleep.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import type { Sealer } from "../../secrets/key-ring.js";
+import type { Sealer } from "../../secrets/index.js";
 
 const LABEL = "pki/authority";
 const RETRY_MS_FIRST = 1_000;

@@ -4,12 +4,12 @@ import type { Logger } from "pino";
 import type { LeaderDuty } from "../../../engine/engine.js";
 import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { liveAttachments, networkRevision, SETTINGS_NAME } from "../../../state/network.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, touchOp, unchanged } from "../../../state/registry.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import type { ViewChanges } from "../../../state/view-changes.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
+import { liveAttachments, networkRevision, SETTINGS_NAME } from "../attachments.js";
 import { type Leases, planLeases } from "./plan-leases.js";
 
 /** The parts of the daemon that {@link NetworkController} uses. */

@@ -7,8 +7,7 @@ import type { Desired, UnitRecord } from "../../../state/records.js";
 import { unitHash } from "../../../state/registry.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import { unreadableOfUnit } from "../../../state/unreadable.js";
-import { referencesOf } from "../../secrets/references.js";
-import { referenceOf } from "../../secrets/usage.js";
+import { referenceOf, referencesOf } from "../../secrets/index.js";
 
 /** The records that one container of a pod lacks. At least one of the two is present. */
 export interface ContainerChange {

@@ -12,7 +12,7 @@ import { managersOf } from "../../../state/member-table.js";
 import { knownMembers } from "../../../state/member-view.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/registry.js";
-import type { Vault } from "../../secrets/vault.js";
+import type { Vault } from "../../secrets/index.js";
 import { observeMachines } from "../observe.js";
 import { createProvider, PROVIDER_CALL_MS } from "../providers.js";
 import { POOLS_CAPABILITY, type Pool } from "../record-helpers.js";

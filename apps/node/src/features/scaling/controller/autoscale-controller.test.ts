@@ -1,6 +1,7 @@
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { FEATURE_KINDS } from "../../../daemon/features.js";
 import { ClusterView } from "../../../state/cluster-view.js";
 import { registryKeys } from "../../../state/keys.js";
 import { Registry, sameCreation } from "../../../state/registry.js";
@@ -11,7 +12,7 @@ import { Scaler } from "../scaler.js";
 import { AutoscaleController } from "./autoscale-controller.js";
 import { ServiceLoop } from "./service-loop.js";
 
-const keys = registryKeys("/flotilla/");
+const keys = registryKeys("/flotilla/", FEATURE_KINDS);
 const WEB = "web@.service";
 const PLAIN = "[Service]\nExecStart=/bin/web\n[X-Flotilla]\nCPU=0.1\n";
 const FILE = `${PLAIN}AutoscaleMax=6\nAutoscaleCPU=50%\nAutoscaleUpWindow=30s\nAutoscaleDownWindow=1min\n`;

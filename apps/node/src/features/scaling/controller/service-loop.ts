@@ -3,7 +3,7 @@ import { decideService, type ScalerState } from "@flotilla/cloud/service-scaling
 import type { Compare } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { messageOf, NodeError } from "../../../errors.js";
-import { isActive } from "../../secrets/usage.js";
+import { isActive } from "../../../state/rollout-history.js";
 import {
   countOf,
   type NumberedInstance,

@@ -2,6 +2,7 @@ import { splitPins } from "@flotilla/client";
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
+import { FEATURE_KINDS } from "../../../daemon/features.js";
 import { RolloutDuty } from "../../../engine/rollouts/rollout-duty.js";
 import { ClusterPlanner } from "../../../state/cluster-planner.js";
 import { ClusterView } from "../../../state/cluster-view.js";
@@ -13,7 +14,7 @@ import { secretResolver } from "../references.js";
 import { Vault } from "../vault.js";
 import { SecretController } from "./secret-controller.js";
 
-const keys = registryKeys("/flotilla/");
+const keys = registryKeys("/flotilla/", FEATURE_KINDS);
 const file = (command, uses = "db") =>
   `[Service]\nExecStart=/bin/${command}\n[X-Flotilla]\nSecret=${uses}\n`;
 

@@ -6,18 +6,11 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
-import {
-  activeMove,
-  connectedGroup,
-  hasHome,
-  isSticky,
-  modelOf,
-  usersByVolume,
-  volumesOf,
-} from "../../../state/ties.js";
+import { hasHome, isSticky, modelOf, volumesOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import type { UnitModels } from "../../../state/unit-models.js";
-import { keptCopies, newCopyId } from "../../../state/volume-copies.js";
+import { keptCopies, newCopyId } from "../copies.js";
+import { activeMove, connectedGroup, usersByVolume } from "../placement.js";
 import { homeOfGroup, machineForAll, volumeMachines } from "./homes.js";
 
 /** The parts that the volume controllers depend on. */

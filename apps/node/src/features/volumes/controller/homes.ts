@@ -1,6 +1,6 @@
 import type { Scheduler } from "@flotilla/scheduler";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import type { DataGroup } from "../../../state/ties.js";
+import type { DataGroup } from "../placement.js";
 
 /** Refusals that no change of other units can lift. */
 const LASTING: readonly string[] = ["MachineID", "MachineMetadata"];

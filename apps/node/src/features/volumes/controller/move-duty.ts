@@ -4,8 +4,9 @@ import { isFinished } from "../../../state/launch.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
 import { downMachines } from "../../../state/roster.js";
-import { isSticky, modelOf, type VolumeMove, volumesOf } from "../../../state/ties.js";
-import { type CopyName, copyKey } from "../../../state/volume-copies.js";
+import { isSticky, modelOf, volumesOf } from "../../../state/ties.js";
+import { type CopyName, copyKey } from "../copies.js";
+import type { VolumeMove } from "../placement.js";
 import { stickyRecord, type VolumeControllerOptions } from "./binder.js";
 import { nextStep } from "./next-step.js";
 

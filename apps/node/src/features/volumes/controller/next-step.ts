@@ -1,5 +1,5 @@
 import type { Records } from "../../../state/records.js";
-import type { VolumeMove } from "../../../state/ties.js";
+import type { VolumeMove } from "../placement.js";
 
 /** The facts that decide how a move continues. */
 export interface MoveFacts {

@@ -2,16 +2,11 @@ import type { PostMove } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { hostDataOf } from "../../../state/local-data.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import {
-  connectedGroup,
-  type DataGroup,
-  isSticky,
-  usersByVolume,
-  type VolumeMove,
-} from "../../../state/ties.js";
-import { keptCopies, newCopyId, type VolumeCopy } from "../../../state/volume-copies.js";
+import { isSticky } from "../../../state/ties.js";
 import { allModels } from "../catalog.js";
 import { conflict } from "../context.js";
+import { keptCopies, newCopyId, type VolumeCopy } from "../copies.js";
+import { connectedGroup, type DataGroup, usersByVolume, type VolumeMove } from "../placement.js";
 import type { VolumeControllerOptions } from "./binder.js";
 
 type Known = Pick<VolumeControllerOptions, "view" | "models" | "planner">;

@@ -1,16 +1,16 @@
 import { pipeline } from "node:stream/promises";
 import { readOutcome } from "@flotilla/client";
+import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
 import type { Call, Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { activeMove } from "../../../state/ties.js";
-import { type CopyName, isCopyName } from "../../../state/volume-copies.js";
-import { bodyOf, streamJob } from "../../images/job-stream.js";
 import { digestOf } from "../archive.js";
 import { type VolumeContext, waitUntil } from "../context.js";
+import { type CopyName, isCopyName } from "../copies.js";
 import type { CopySource } from "../fetcher.js";
 import type { LocalVolumes } from "../local-volumes.js";
+import { activeMove } from "../placement.js";
 
 /** The parts that machines need to exchange volumes. */
 export interface PeerContext extends VolumeContext {

@@ -7,19 +7,13 @@ import { isFinished } from "../../../state/launch.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged, unknownUnit } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import {
-  activeMove,
-  type DataGroup,
-  hasHome,
-  modelOf,
-  type VolumeMove,
-  volumesOf,
-} from "../../../state/ties.js";
+import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
 import { refuseUnreadable } from "../../../state/unreadable.js";
-import { allCopies, copyKey, recordOf } from "../../../state/volume-copies.js";
 import { findMachine, findVolume, listVolumes, newerOrphan, unknownVolume } from "../catalog.js";
 import { conflict, type VolumeContext, waitUntil } from "../context.js";
 import { planMove } from "../controller/plan-move.js";
+import { allCopies, copyKey, recordOf } from "../copies.js";
+import { activeMove, type DataGroup, type VolumeMove } from "../placement.js";
 
 /** The parts that requests about volumes depend on. */
 export interface ChangeContext extends VolumeContext {

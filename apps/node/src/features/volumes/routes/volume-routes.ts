@@ -3,15 +3,16 @@ import { isVolumeName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
+import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
-import { connectedGroup, modelOf, usersByVolume, type VolumeMove } from "../../../state/ties.js";
-import { newCopyId } from "../../../state/volume-copies.js";
-import { bodyOf, streamJob } from "../../images/job-stream.js";
+import { modelOf } from "../../../state/ties.js";
 import { allModels, findMachine, findVolume, listVolumes, unknownVolume } from "../catalog.js";
 import { conflict } from "../context.js";
 import { homeOfGroup, machineForAll, volumeMachines } from "../controller/homes.js";
+import { newCopyId } from "../copies.js";
+import { connectedGroup, usersByVolume, type VolumeMove } from "../placement.js";
 import { type PeerContext, sendArchive, storeArchive } from "./peer-routes.js";
 import {
   type ChangeContext,

@@ -1,7 +1,7 @@
 import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
-import { ImageGate } from "./image-gate.js";
+import { ImageGate } from "./rollout-gate.js";
 
 const DIGEST = digestOf("1");
 const REPLACE = { type: "replace", units: ["web@1.service"] };

@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from "node:crypto";
 import { isVolumeName } from "@flotilla/units";
-import type { ClusterView } from "./cluster-view.js";
-import type { Records } from "./records.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { Records } from "../../state/records.js";
 
 /** One directory with a volume's data. A move or a restore makes a new one. */
 export interface CopyName {

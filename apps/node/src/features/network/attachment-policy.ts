@@ -1,8 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ContainerSection } from "@flotilla/units";
-import type { Records } from "../../../state/records.js";
-
-type AttachmentRecord = Records["attachment"];
+import type { AttachmentRecord } from "./records.js";
 
 /**
  * Tells whether a worker may store an attachment of one of its units. Without this check it could give

@@ -1,11 +1,10 @@
-import type { UnitName } from "@flotilla/units";
-import { containerChanges } from "../features/pods/controller/container-records.js";
-import type { ClusterView } from "../state/cluster-view.js";
-import { isDown } from "../state/launch.js";
-import { podOf } from "../state/pods.js";
-import type { Desired } from "../state/records.js";
-import type { Registry } from "../state/registry.js";
-import type { UnitModels } from "../state/unit-models.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { isDown } from "../../state/launch.js";
+import { podOf } from "../../state/pods.js";
+import type { Desired } from "../../state/records.js";
+import type { Registry } from "../../state/registry.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import { containerChanges } from "./controller/container-records.js";
 
 /** The parts of the daemon that these functions use. */
 export interface PodUnitsOptions {
@@ -19,7 +18,7 @@ const CONTAINERS_MS = 5_000;
 
 /** As with BindsTo= in systemd, starting or loading a container does the same to its pod. */
 export async function bringPodUp(
-  { name }: UnitName,
+  name: string,
   desired: Desired,
   options: PodUnitsOptions,
 ): Promise<void> {

@@ -1,7 +1,7 @@
-import { MACHINE_FACT_PREFIX, type TrustedKey, type TrustInfo } from "@flotilla/client";
+import type { TrustedKey, TrustInfo } from "@flotilla/client";
 import { DOCKER_HUB, tryParseReference } from "@flotilla/image/reference";
-import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "./cluster-view.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { PlacementConstraint } from "../../../state/placement-constraint.js";
 
 /** The name of the one `trustSettings` record. */
 export const TRUST_SETTINGS = "cluster";
@@ -44,17 +44,10 @@ export function needsSignature(policy: TrustInfo, image: string): boolean {
  * Keeps a container that needs a signature off the machines that cannot verify it. A unit's pin
  * does the same, but a unit that is older than the key has none.
  */
-export function onVerifyingMachines(
-  fleet: UnitModel["fleet"],
-  { container }: UnitModel,
-  view: ClusterView,
-): UnitModel["fleet"] {
-  if (container === undefined || !needsSignature(policyOf(view), container.image)) return fleet;
-  const machineMetadata = new Map(fleet.machineMetadata).set(`${MACHINE_FACT_PREFIX}trust`, [
-    "yes",
-  ]);
-  return { ...fleet, machineMetadata };
-}
+export const signatureConstraint: PlacementConstraint = {
+  capabilities: ({ container }, view) =>
+    container !== undefined && needsSignature(policyOf(view), container.image) ? ["trust"] : [],
+};
 
 /** Returns one spelling for all that reach the same registry. */
 export function withoutDefaultPort(registry: string): string {

@@ -1,5 +1,5 @@
 import type { CachedRecord } from "@flotilla/discovery/dns";
-import { type Attachment, liveAttachments, type NetworkView } from "../../../state/network.js";
+import { type Attachment, liveAttachments, type NetworkView } from "../network/index.js";
 
 /** A container of this machine. Its address identifies it as the source of a query. */
 export interface Client extends Pick<Attachment, "address" | "networks" | "links"> {

@@ -6,19 +6,28 @@ import { attachmentOf } from "@flotilla/units";
 import type { ServingUnits } from "../../agent/serving-units.js";
 import { NodeError } from "../../errors.js";
 import { fileOn } from "../../state/file-on.js";
-import { networkRevision } from "../../state/network.js";
-import type { Feature, FeatureContext } from "../feature.js";
-import { networkOf } from "./index.js";
-import type { MachineNetwork } from "./machine-network.js";
-import { NameService } from "./names/name-service.js";
-import type { Update } from "./names/protocol.js";
-import { nameTable } from "./names/table.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import type { MachineNetwork } from "../network/index.js";
+import { type Network, networkFeature, networkRevision } from "../network/index.js";
+import { NameService } from "./name-service.js";
+import type { Update } from "./protocol.js";
+import { nameTable } from "./table.js";
 
 const HINT = `check --dns-forward, and that no other program uses UDP port ${DNS_PORT}`;
 
-/** Adds DNS for containers to the daemon, and puts healthy containers behind their service addresses. */
-export async function openContainerNames(context: FeatureContext): Promise<Feature> {
-  const network = networkOf(context);
+interface Needs {
+  readonly network: Network;
+}
+
+/** DNS for containers. It also puts healthy containers behind their service addresses. */
+export const namesFeature: FeatureDefinition<Feature, Needs> = {
+  name: "names",
+  needs: { network: networkFeature },
+  open: openContainerNames,
+};
+
+async function openContainerNames(context: FeatureContext, needs: Needs): Promise<Feature> {
+  const network = needs.network.machine;
   if (network === undefined) return {};
   const { config, directory, view, store } = context;
   const log = context.log.child({ part: "names" });

@@ -1,8 +1,8 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { RunProgress } from "@flotilla/client";
-import { NodeError } from "../../errors.js";
-import { JobError, toJobError } from "./errors.js";
+import { NodeError } from "../errors.js";
+import { JobError, toJobError } from "../job-error.js";
 
 /** The longest first line of an upload, in bytes. */
 const HEAD_LIMIT = 16 * 1024 * 1024;

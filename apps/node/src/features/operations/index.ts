@@ -1,21 +1,24 @@
 import type { Finding } from "@flotilla/client";
+import type { Engine } from "../../engine/engine.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { compactionDuty } from "./controller.js";
 import {
   alarmFindings,
   compactionFindings,
   ifStoreAnswers,
   refusalFindings,
   sharedDomainFindings,
-} from "../api/doctor/store-findings.js";
-import { compactionDuty } from "../engine/compaction-duty.js";
-import type { Engine } from "../engine/engine.js";
-import type { Feature, FeatureContext } from "../features/feature.js";
-import type { DaemonStore } from "../store/daemon-store.js";
+} from "./findings.js";
 
-/** Adds doctor's checks of the store and the engine, and the compaction of an external etcd. */
-export function openOperations(
-  { config, member, store, keys, view }: Omit<FeatureContext, "directory" | "peers">,
-  { refused, isForeign }: DaemonStore,
-): Feature {
+/** Doctor's checks of the store and the engine, and the compaction of an external etcd. */
+export const operationsFeature: FeatureDefinition = {
+  name: "operations",
+  open: openOperations,
+};
+
+async function openOperations(context: FeatureContext): Promise<Feature> {
+  const { config, member, store, keys, view } = context;
+  const { refused, isForeign } = context.adapted;
   const client = isForeign ? member.client : undefined;
   let engine: Engine | undefined;
 

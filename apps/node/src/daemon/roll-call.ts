@@ -1,4 +1,4 @@
-import type { FeatureContext, RunningParts } from "../feature.js";
+import type { FeatureContext, RunningParts } from "../features/feature.js";
 
 const ROUTE = "GET /flotilla/v1/local/registered";
 const CONCURRENCY = 16;
@@ -6,14 +6,17 @@ const CONCURRENCY = 16;
 /**
  * Asks each machine once whether its daemon is up, so that the restart grace can tell a restart of this
  * daemon from one of the whole cluster. The route exists only once a daemon has registered.
+ * Returns a function that stops asking.
  */
 export function startRollCall(
   { view, store, keys, peers, planner, machineId }: FeatureContext,
   { router, engine }: RunningParts,
-  signal: AbortSignal,
-): void {
+): () => Promise<void> {
+  const stopping = new AbortController();
+  const { signal } = stopping;
+  const stop = async (): Promise<void> => stopping.abort();
   router.on(ROUTE, ({ response }) => void response.writeHead(204).end());
-  if (engine === undefined || view.schedule.size === 0) return;
+  if (engine === undefined || view.schedule.size === 0) return stop;
   const waiting = [...view.machines.keys()].filter((id) => id !== machineId);
   const ask = async (machine: string): Promise<void> => {
     (await peers.open(machine, { route: ROUTE, signal })).resume();
@@ -28,4 +31,5 @@ export function startRollCall(
     }
   };
   for (let i = 0; i < CONCURRENCY; i++) void work();
+  return stop;
 }

@@ -1,7 +1,7 @@
 import { KvError } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";
-import type { ClusterView } from "../state/cluster-view.js";
-import type { LeaderDuty } from "./engine.js";
+import type { LeaderDuty } from "../../engine/engine.js";
+import type { ClusterView } from "../../state/cluster-view.js";
 
 /** Compacts an external etcd to its newest `keep` revisions, whenever half as many have been added. */
 export function compactionDuty(

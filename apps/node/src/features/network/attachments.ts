@@ -1,5 +1,5 @@
-import type { ClusterView } from "./cluster-view.js";
-import type { Records } from "./records.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { Records } from "../../state/records.js";
 
 /** The part of the view that the network's readers need. */
 export type NetworkView = Pick<ClusterView, "records" | "machines">;

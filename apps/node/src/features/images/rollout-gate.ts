@@ -1,8 +1,8 @@
-import { pendingPulls } from "../../features/images/pre-pull.js";
-import { displayName } from "../../features/images/references.js";
+import type { RolloutStep } from "../../engine/rollouts/next-step.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import type { RolloutStep } from "./next-step.js";
+import { pendingPulls } from "./pre-pull.js";
+import { displayName } from "./references.js";
 
 /** The cluster's state and a monotonic clock. */
 export interface ImageGateOptions {

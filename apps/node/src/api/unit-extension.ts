@@ -1,0 +1,11 @@
+import type { DesiredState, Explanation, UnitInfo } from "@flotilla/client";
+
+/** A feature's part in the routes of units. */
+export interface UnitExtension {
+  /** Runs before a request changes only the desired state of a unit. */
+  beforeDesired?(name: string, desired: DesiredState): Promise<void>;
+  /** Runs after a unit was written, before the response. */
+  afterWrite?(name: string): Promise<void>;
+  /** Returns further fields for `flotilla explain`. */
+  explain?(unit: UnitInfo): Partial<Explanation>;
+}

@@ -1,0 +1,41 @@
+import type { FeatureDefinition } from "../features/feature.js";
+import { imagesFeature } from "../features/images/index.js";
+import { ingressFeature } from "../features/ingress/index.js";
+import { membershipFeature } from "../features/membership/index.js";
+import { namesFeature } from "../features/names/index.js";
+import { networkFeature } from "../features/network/index.js";
+import { operationsFeature } from "../features/operations/index.js";
+import { podsFeature } from "../features/pods/index.js";
+import { poolsFeature } from "../features/pools/index.js";
+import { scalingFeature } from "../features/scaling/index.js";
+import { secretsFeature } from "../features/secrets/index.js";
+import { updatesFeature } from "../features/updates/index.js";
+import { volumesFeature } from "../features/volumes/index.js";
+import type { RecordKind } from "../state/kinds/kind.js";
+import type { PlacementConstraint } from "../state/placement-constraint.js";
+
+/** All features. Their hooks and resolvers run in this order, and each sees the earlier results. */
+export const FEATURES: readonly FeatureDefinition[] = [
+  operationsFeature,
+  membershipFeature,
+  imagesFeature,
+  secretsFeature,
+  volumesFeature,
+  networkFeature,
+  namesFeature,
+  ingressFeature,
+  podsFeature,
+  updatesFeature,
+  poolsFeature,
+  scalingFeature,
+];
+
+/** The kinds of records that the features add. */
+export const FEATURE_KINDS: Readonly<Record<string, RecordKind>> = Object.fromEntries(
+  FEATURES.flatMap(({ kinds = {} }) => Object.entries(kinds)),
+);
+
+/** The features' rules about where units may run. */
+export const CONSTRAINTS: readonly PlacementConstraint[] = FEATURES.flatMap(
+  ({ constraint }) => constraint ?? [],
+);

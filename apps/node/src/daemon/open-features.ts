@@ -1,0 +1,31 @@
+import type { Closer } from "../closers.js";
+import type { Feature, FeatureContext, FeatureDefinition } from "../features/feature.js";
+
+/**
+ * Opens each feature once, after those that it needs, and adds it to `closers`. The result has the
+ * order of `definitions`.
+ */
+export async function openFeatures(
+  definitions: readonly FeatureDefinition[],
+  context: FeatureContext,
+  closers: Closer[],
+): Promise<Feature[]> {
+  const opened = new Map<FeatureDefinition, Feature>();
+
+  async function open(definition: FeatureDefinition): Promise<Feature> {
+    const known = opened.get(definition);
+    if (known !== undefined) return known;
+    const needs: Record<string, Feature> = {};
+    for (const [name, needed] of Object.entries<FeatureDefinition>(definition.needs ?? {})) {
+      needs[name] = await open(needed);
+    }
+    const feature = await definition.open(context, needs);
+    opened.set(definition, feature);
+    closers.push({ what: definition.name, close: async () => feature.close?.() });
+    return feature;
+  }
+
+  const features: Feature[] = [];
+  for (const definition of definitions) features.push(await open(definition));
+  return features;
+}

@@ -1,0 +1,18 @@
+import type { FeatureDefinition } from "../feature.js";
+import { PodController } from "./controller/pod-controller.js";
+import { bringPodUp, untilContainersFollow } from "./unit-writes.js";
+
+/** Pods: the leader derives the units of their containers from the pod's file. */
+export const podsFeature: FeatureDefinition = {
+  name: "pods",
+  open: async (context) => ({
+    unitRoutes: {
+      beforeDesired: (name, desired) => bringPodUp(name, desired, context),
+      afterWrite: (name) => untilContainersFollow(name, context),
+    },
+    start({ engine }) {
+      const log = context.log.child({ part: "pods" });
+      engine?.addDuty("pods", new PodController({ ...context, log }));
+    },
+  }),
+};

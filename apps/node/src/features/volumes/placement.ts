@@ -1,0 +1,91 @@
+import type { Tie } from "@flotilla/scheduler";
+import type { UnitModel } from "@flotilla/units";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { PlacementConstraint } from "../../state/placement-constraint.js";
+import type { Records } from "../../state/records.js";
+import { hasHome, isSticky, volumesOf } from "../../state/ties.js";
+
+/** A move or restore of volumes, or a move of sticky units. */
+export type VolumeMove = Records["volumeMove"];
+
+/** Units and named volumes that have to be on one machine. */
+export interface DataGroup {
+  readonly units: readonly string[];
+  readonly volumes: readonly string[];
+}
+
+/** Keeps a unit with its data, and stops it while the data moves. */
+export const dataConstraint: PlacementConstraint = {
+  tie: dataTie,
+  tiedUnits: (view) => [...view.records.volumeMove.values()].flatMap(({ value }) => value.units),
+};
+
+/** Returns the move in progress that involves one of these units or volumes. */
+export function activeMove(
+  view: ClusterView,
+  { units, volumes }: DataGroup,
+): VolumeMove | undefined {
+  for (const { value: move } of view.records.volumeMove.values()) {
+    if (move.failure !== undefined) continue;
+    if (move.units.some((unit) => units.includes(unit))) return move;
+    if (move.volumes.some(({ name }) => volumes.includes(name))) return move;
+  }
+  return undefined;
+}
+
+function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
+  const { records, machines, schedule, unreadable } = view;
+  if (records.volumeMove.size === 0 && !hasHome(model)) return undefined;
+  const unit = model.name.name;
+  const volumes = volumesOf(model);
+  const move = activeMove(view, { units: [unit], volumes });
+  if (move !== undefined) {
+    const target = machines.get(move.to)?.value.name ?? move.to;
+    return { reason: `its data is being moved to ${target}` };
+  }
+  const keys = [...volumes.map((name) => `volumes/${name}`), `sticky/${unit}`];
+  const damaged = keys.find((key) => unreadable.has(key));
+  if (damaged !== undefined) {
+    const machine = schedule.get(unit)?.value.machine;
+    return { ...(machine && { machine }), reason: `the record ${damaged} cannot be read` };
+  }
+  const homes = volumes.flatMap((name): Required<Tie>[] => {
+    const home = records.volume.get(name)?.value;
+    return home
+      ? [{ machine: home.machine, reason: `volume ${name} is on ${home.machineName}` }]
+      : [];
+  });
+  const own = isSticky(model) ? records.sticky.get(unit)?.value : undefined;
+  if (own)
+    homes.push({ machine: own.machine, reason: `Sticky=yes keeps it on ${own.machineName}` });
+  const [first] = homes;
+  const other = homes.find(({ machine }) => machine !== first?.machine);
+  return other === undefined ? first : { reason: `${first?.reason}, but ${other.reason}` };
+}
+
+/** Returns the units that name each volume. */
+export function usersByVolume(units: Iterable<UnitModel>): Map<string, UnitModel[]> {
+  const users = new Map<string, UnitModel[]>();
+  for (const model of units) {
+    for (const name of volumesOf(model)) {
+      if (!users.get(name)?.push(model)) users.set(name, [model]);
+    }
+  }
+  return users;
+}
+
+/** Extends a group by all units that share a volume with it, directly or through other units. */
+export function connectedGroup(
+  start: DataGroup,
+  users: ReadonlyMap<string, readonly UnitModel[]>,
+): DataGroup {
+  const units = new Set(start.units);
+  const volumes = new Set(start.volumes);
+  for (const volume of volumes) {
+    for (const model of users.get(volume) ?? []) {
+      units.add(model.name.name);
+      for (const name of volumesOf(model)) volumes.add(name);
+    }
+  }
+  return { units: [...units], volumes: [...volumes] };
+}
