@@ -18,6 +18,8 @@ my $PORTS_PROGRAM = 'flotilla_ports';
 
 # The user namespace whose mapping the `m` flag of `bind` applies, and the host ID of its root.
 my ($user_namespace, $root_id);
+# That namespace owns the container's network namespace.
+my $owns_network;
 
 # The first process of a container that is created and not started yet.
 my $created_pid;
@@ -28,6 +30,8 @@ my %step = (
   stage       => [1, \&stage],
   users       => [2, \&create_user_namespace],
   probe       => [1, \&probe],
+  'probe-owner'  => [0, sub { syswrite STDOUT, $owns_network ? "yes\n" : "no\n" }],
+  'export-users' => [1, \&export_user_namespace],
   bind        => [3, \&bind_mount],
   link        => [2, sub { symlink $_[0], $_[1] or die "cannot link $_[1]: $!\n" }],
   overlay     => [2, \&mount_overlay],
@@ -42,6 +46,8 @@ my %step = (
   'read-only' => [1, \&make_read_only],
   ports       => [2, \&allow_low_ports],
   pipes       => [0, \&share_pipes],
+  console     => [3, \&start_console],
+  'open-input' => [0, \&open_input],
   create      => [2, sub { create_container($_[0], splice @steps, 0, $_[1]) }],
   affinity    => [0, \&pass_affinity],
   proc        => [1, \&mount_proc],
@@ -82,14 +88,34 @@ sub stage {
     or die "cannot mount a tmpfs at $path: $!\n";
 }
 
-# Leaves $user_namespace undefined on failure; `probe` reports that.
+# Prefers the user namespace that owns the network namespace at $network, in which the container's
+# capabilities apply to that network. Leaves $user_namespace undefined on failure; `probe` reports that.
 sub create_user_namespace {
-  my ($first, $count) = @_;
+  my ($map, $network) = @_;
+  my $owner = owner_of($network);
+  $user_namespace = $owner && map_users($map, sub { call('setns', fileno $owner, 0) });
+  $owns_network = !!$user_namespace;
+  $user_namespace ||= map_users($map, sub { call('unshare', 0x10000000) });
+  $root_id = (split ' ', $map)[1] + 0;
+}
+
+# NS_GET_USERNS of ioctl_ns(2).
+sub owner_of {
+  my ($path) = @_;
+  open(my $namespace, '<', $path) or return undef;
+  my $fd = ioctl($namespace, 0xb701, 0) or return undef;
+  open(my $owner, '<&=', $fd + 0) or return undef;
+  return $owner;
+}
+
+# Returns the user namespace into which $enter takes a child, if it has this mapping or can be given it.
+sub map_users {
+  my ($map, $enter) = @_;
   pipe(my $created, my $report) && pipe(my $wait, my $release) or die "pipe: $!\n";
   my $pid = fork // die "fork: $!\n";
   if ($pid == 0) {
     close $release;
-    call('unshare', 0x10000000);
+    $enter->();
     close $report;
     sysread $wait, my $ignored, 1;
     call('exit_group', 0);
@@ -97,14 +123,24 @@ sub create_user_namespace {
   close $report;
   sysread $created, my $ignored, 1;
   my $mapped = grep {
-    my $map;
-    open($map, '>', "/proc/$pid/$_") && syswrite $map, "0 $first $count\n";
+    my ($file, $found);
+    # A mapping can be written only once.
+    open($file, '>', "/proc/$pid/$_") && syswrite $file, $map;
+    open($file, '<', "/proc/$pid/$_") && sysread $file, $found, 4096;
+    join(' ', split ' ', $found) eq join(' ', split ' ', $map);
   } qw(uid_map gid_map);
-  if ($mapped == 2 && open(my $handle, '<', "/proc/$pid/ns/user")) {
-    ($user_namespace, $root_id) = ($handle, $first + 0);
-  }
+  my $handle;
+  undef $handle unless $mapped == 2 && open($handle, '<', "/proc/$pid/ns/user");
   close $release;
   waitpid $pid, 0;
+  return $handle;
+}
+
+# Mounts the user namespace at a path, by which the container runtime joins it.
+sub export_user_namespace {
+  my ($target) = @_;
+  die "cannot join the user namespace of the container's network\n" unless $owns_network;
+  bind_mount('/proc/self/fd/' . fileno $user_namespace, $target, '');
 }
 
 # Prints whether a path can be mounted with the ID mapping.
@@ -273,6 +309,23 @@ sub share_pipes {
   return unless readlink('/proc/self/fd/0') eq '/dev/null';
   create_device('null', 020666, 0x103, 0, 0);
   open(STDIN, '<', 'null') or die "cannot open a copy of /dev/null: $!\n";
+}
+
+# Starts console.pl with a socket to which the container runtime sends the container's terminal.
+sub start_console {
+  my ($script, $path, $pid_file) = @_;
+  my ($unix, $stream, $runtime, $socket) = (1, 1, $$);
+  socket($socket, $unix, $stream, 0) && bind($socket, pack 'S Z108', $unix, $path) && listen($socket, 1)
+    or die "cannot listen at $path: $!\n";
+  return if fork // die "fork: $!\n";
+  open(STDIN, '<&', $socket) && exec { $^X } $^X, $script, $path, $pid_file, $runtime;
+  call('exit_group', 1);
+}
+
+# A pipe that is open for writing too never reaches its end.
+sub open_input {
+  pipe(my $reader, my $writer) or die "pipe: $!\n";
+  open(STDIN, '+<', '/proc/self/fd/' . fileno $reader) or die "cannot open standard input: $!\n";
 }
 
 # Runs `crun create` or `runc create`. If that fails, the reason is in its log.

@@ -236,7 +236,7 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
       [{ process: { path: "missing" } }, 203, /missing not found in the image \(PATH is /],
       [{ process: { path: "/missing" }, init: true }, 203, /\/missing not found in the image$/],
       [{ process: { user: "missing" } }, 217, /user missing is not known/],
-      [{ process: { user: "3000000" } }, 217, /3000000 is above 262143/],
+      [{ process: { user: "3000000000" } }, 217, /3000000000 is above 2147745790/],
       [{ process: { workingDirectory: "/etc/passwd" } }, 200, /is not a directory/],
       [bind("/no/such/volume", "/v"), 226, /cannot mount \/no\/such\/volume/],
       [bind(file, "/data"), 226, /\/data is a directory in the image/],

@@ -1,3 +1,6 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readlinkSync } from "node:fs";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { commandRunner, HostNetwork } from "../src/index.js";
@@ -122,6 +125,37 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     await site.serve(n1, "dns", 553);
     expect(await ask(hidden, "10.210.0.1:53", UDP)).toBe("dns 10.210.0.4");
     expect(await ask(hidden, "10.210.0.1:53")).toBe("dns 10.210.0.4");
+  });
+
+  it("reach the same server at Docker's address, whichever address they send from", async () => {
+    for (const protocol of ["udp", "tcp"] as const) {
+      for (const from of ["", "127.0.0.1", "10.210.0.4"]) {
+        expect(await ask(hidden, "127.0.0.11:53", { protocol, from })).toBe("dns 10.210.0.4");
+      }
+    }
+    expect(await ask(hidden, "127.0.0.11:80")).toBe("hidden 127.0.0.1");
+  });
+
+  it("cannot forge a source address with a raw socket", async () => {
+    const listener = `$| = 1; $s = IO::Socket::INET->new(Proto => "udp", LocalPort => 99); print "\\n";
+      $s->recv($data, 9); print $s->peerhost`;
+    const [file, ...args] = [...web.enter, "perl", "-MIO::Socket::INET", "-e", listener];
+    const { stdout } = spawn(file, args);
+    await once(stdout, "data");
+    // Both sources may talk to web. The first belongs to another container.
+    const sender = `socket($s, AF_INET, SOCK_RAW, 255) or die $!; $to = inet_aton("10.210.0.2");
+      send($s, pack("C x7 C2 x2 a4 a4 n3 x2 a", 0x45, 64, 17, inet_aton($_), $to, 99, 99, 9, "?"),
+        0, pack_sockaddr_in(0, $to)) or die $! for "10.210.1.2", "10.210.0.4"`;
+    const received = once(stdout, "data");
+    await commandRunner(hidden.enter)(["perl", "-MSocket", "-e", sender]);
+    expect(String((await received)[0])).toBe("10.210.0.4");
+  });
+
+  it("have a network namespace that the host's user namespace does not own", async () => {
+    const owner = `open($n, "<", "/proc/self/ns/net"); print readlink "/proc/self/fd/" . (0 + ioctl $n, 0xb701, 0)`;
+    const found = await commandRunner(web.enter)(["perl", "-e", owner]);
+    expect(found).toMatch(/^user:/);
+    expect(found).not.toBe(readlinkSync("/proc/self/ns/user"));
   });
 
   it("cannot flood the DNS server", async () => {

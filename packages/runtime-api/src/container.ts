@@ -39,6 +39,11 @@ export interface ContainerSpec {
   readonly userNamespace?: "auto" | "private" | "host";
   /** Changes to the default set, which is podman's. Names such as `CAP_NET_RAW`, or `ALL`. */
   readonly capabilities?: { readonly add?: readonly string[]; readonly drop?: readonly string[] };
+  /**
+   * Adds CAP_NET_RAW to the default set, as in Docker, except where it would apply to the host's
+   * network. In a prepared network namespace, the caller must filter forged source addresses.
+   */
+  readonly rawSockets?: boolean;
   /** Default true. */
   readonly noNewPrivileges?: boolean;
   /** `unconfined` turns the system call filter off. */
@@ -54,6 +59,13 @@ export interface ContainerSpec {
   readonly shmSizeBytes?: number;
   /** Runs the command under an init (catatonit or tini) that forwards signals and reaps orphans. */
   readonly init?: boolean;
+  /**
+   * Gives PID 1 a terminal on which nothing is typed. Its output arrives as standard output. Like
+   * `openStdin`, it has no effect if the process has a `stdin`.
+   */
+  readonly terminal?: boolean;
+  /** Standard input stays open and empty, so that a read waits. */
+  readonly openStdin?: boolean;
   /** Namespaced kernel parameters, such as `net.core.somaxconn`. `net.*` needs a private network. */
   readonly sysctls?: Readonly<Record<string, string>>;
   /** Additional entries of /etc/hosts. */
@@ -76,8 +88,9 @@ export type PodSpec = Pick<
 >;
 
 /**
- * A network namespace that the caller has configured. It belongs to the host's user namespace, so
- * a container with its own cannot change it, even with CAP_NET_ADMIN.
+ * A network namespace that the caller has configured. If it belongs to a user namespace without ID
+ * mappings (`unshare --user --net`), that becomes the container's, and capabilities such as
+ * CAP_NET_RAW apply to the network. Otherwise they apply only with `userNamespace: "host"`.
  */
 export interface ContainerNetworkNamespace {
   /** An absolute path, such as a bind mount of /proc/PID/ns/net. */
@@ -97,9 +110,11 @@ export interface ContainerRoot {
    * Receives the container's changes and nothing else: no mount points, no generated files. Owners
    * are unshifted. Deletions are 0:0 character devices and `trusted.overlay.opaque`; there are no
    * redirects or metadata-only copies. It is created if missing, and never deleted by the runtime.
-   * Writes are not synced, so discard it after a machine crash.
+   * Unless it is `durable`, writes are not synced, so discard it after a machine crash.
    */
   readonly upper: string;
+  /** `fsync` works on the root file system. The container's exit then syncs the one of `upper`. */
+  readonly durable?: boolean;
   /** Scratch space on the file system of `upper`. Created if missing and emptied at each start. */
   readonly work: string;
   /**

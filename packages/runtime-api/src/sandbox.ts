@@ -101,6 +101,8 @@ export interface Sandbox {
   exec(spec: ProcessSpec): Promise<RunningProcess>;
   /** Sends a signal to one process of the sandbox. */
   signal(pid: number, signal: string): Promise<void>;
+  /** Kills a process that `exec` started, its descendants and the rest of its session. */
+  killTree?(pid: number): Promise<void>;
   /** Sends a signal to every process of the sandbox, including detached ones. */
   signalAll(signal: string): Promise<void>;
   pids(): Promise<readonly number[]>;

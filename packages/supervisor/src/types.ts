@@ -252,6 +252,8 @@ export interface Supervisor extends AsyncDisposable {
 export interface ExecOptions {
   /** Kills the command when aborted. */
   readonly signal: AbortSignal;
+  /** An abort also kills the processes that the command has started. */
+  readonly killsChildren?: boolean;
   /** The path of a file or FIFO for standard input. Default: no input. */
   readonly stdin?: string;
   /** Paths of files or FIFOs for output. By default, output is discarded. */

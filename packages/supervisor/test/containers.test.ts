@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import {
   copyFile,
   mkdir,
@@ -37,6 +37,7 @@ if (!canRun) console.warn("skipped: needs root and Debian's packages crun and bu
 const A = "web@1.service";
 const PATIENT = { timeout: 30_000, interval: 10 };
 const signal = new AbortController().signal;
+const shell = (script: string) => healthCommand({ argv: ["sh", "-c", script], isFromImage: true });
 let layers: string;
 
 beforeAll(async () => {
@@ -195,6 +196,57 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
     expect((await supervisor.status(A))?.sub).toBe("start");
     await writeFile(join(directory, "data/ready"), "");
     expect(await started).toBe("done");
+  });
+
+  it("keeps a level prefix in its output as text, unless SyslogLevelPrefix= is set", async () => {
+    const config = { Cmd: ["echo", "<3> you"] };
+    expect(await (await open(config)).run("")).toEqual(["<3> you"]);
+    expect(await (await open(config)).run("[Service]\nSyslogLevelPrefix=yes")).toEqual([" you"]);
+  });
+
+  it("has a terminal or open input if its Compose service asks for them", async () => {
+    const script = "test -t 0 && echo terminal; timeout 0.2 cat && echo end; true";
+    const run = async (line: string) =>
+      (await (await open({ Cmd: ["sh", "-c", script] })).run(`[X-Compose]\n${line}`)).filter(
+        (text) => text !== "Terminated",
+      );
+    expect(await run("Tty=true")).toEqual(["terminal"]);
+    expect(await run("StdinOpen=true")).toEqual([]);
+  });
+
+  it("reports each child that runs out of memory, and fails only with its main process", async () => {
+    const hog = "dd if=/dev/zero of=/dev/null bs=200M count=1";
+    const limit = "Memory=32m\n[Service]\nMemorySwapMax=0";
+    const { supervisor, start } = await open({ Cmd: ["sleep", "600"] });
+    const reports = async () =>
+      (await collect(supervisor.journal(A))).filter(({ message }) => /OOM killer/.test(message));
+    expect(await start(limit)).toBe("done");
+    for (const count of [1, 2]) {
+      await supervisor.exec(A, shell(hog), { signal });
+      await expect.poll(reports, PATIENT).toHaveLength(count);
+    }
+    expect(await supervisor.status(A)).toMatchObject({ sub: "running", result: "success" });
+
+    const job = await open({ Cmd: ["sh", "-c", `${hog}; echo carried on`] });
+    expect(await job.run(limit)).toContain("carried on");
+    const main = await open({ Cmd: ["sh", "-c", `exec ${hog}`] });
+    expect(await main.start(`${limit}\nType=oneshot`)).toBe("failed");
+    expect(await main.supervisor.status(A)).toMatchObject({ result: "oom-kill" });
+  });
+
+  it("loses every process of a check that times out, and no other", async () => {
+    const { supervisor, start } = await open({ Cmd: ["sleep", "600"] });
+    await start("");
+    const { mainPid } = (await supervisor.status(A))!;
+    // The container's own /proc also lists zombies.
+    const pids = () => readdirSync(`/proc/${mainPid}/root/proc`).filter((name) => /^\d/.test(name));
+    const timeout = new AbortController();
+    const check = shell("setsid sleep 500 & sleep 500 | cat; wait");
+    const exit = supervisor.exec(A, check, { signal: timeout.signal, killsChildren: true });
+    await expect.poll(pids, PATIENT).toHaveLength(5);
+    timeout.abort();
+    expect(await exit).toMatchObject({ signal: "SIGKILL" });
+    await expect.poll(pids, PATIENT).toEqual(["1"]);
   });
 
   it("keeps its stop signal and health check after adoption, without its hook", async () => {

@@ -10,6 +10,7 @@ import { usageOf } from "./usage.js";
 /** The kernel finishes a cgroup's last process a moment after it was reaped. */
 const REMOVE_TRIES = 200;
 const REMOVE_PAUSE_MS = 5;
+const OOM_POLL_MS = 2_000;
 
 /** A limit as the helper writes it, and the cgroup that a process has to be in for it to hold. */
 export interface LimitWrite {
@@ -45,6 +46,7 @@ export class SandboxCgroup {
   #oomBaseline = 0;
   readonly #oomKillsByCgroup = new Map<string, number>();
   #oomWatch: FSWatcher | undefined;
+  #oomPoll: NodeJS.Timeout | undefined;
   #wasKilled = false;
 
   constructor(fields: CgroupFields) {
@@ -87,15 +89,24 @@ export class SandboxCgroup {
     return (await this.#oomKills()) > this.#oomBaseline;
   }
 
-  /** Has `told` called for what the OOM killer does from now on, and did already. v1 tells only who asks. */
-  followOom(told: () => void): void {
-    if (this.#oomWatch !== undefined || this.accounting !== this.track) return;
-    let last = this.#oomBaseline;
+  /**
+   * Calls `report` for earlier and later OOM kills. Cgroup v1 has no file to watch, so its counter
+   * is polled while `polls` returns true.
+   */
+  followOom(report: () => void, polls: () => boolean = () => false): void {
+    if (this.#oomWatch !== undefined || this.#oomPoll !== undefined) return;
+    let seen = this.#oomBaseline;
     const look = async (): Promise<void> => {
       const kills = await this.#oomKills();
-      if (kills > last) told();
-      last = kills;
+      if (kills <= seen) return;
+      seen = kills;
+      report();
     };
+    if (this.accounting !== this.track) {
+      if (this.limitsMemory)
+        this.#oomPoll = setInterval(() => polls() && look(), OOM_POLL_MS).unref();
+      return;
+    }
     try {
       // It changes for other reasons, too, at most every 10 ms.
       this.#oomWatch = watch(join(this.track, "memory.events"), { persistent: false }, look);
@@ -110,6 +121,7 @@ export class SandboxCgroup {
   /** Ends what {@link followOom} began. */
   unfollowOom(): void {
     this.#oomWatch?.close();
+    clearInterval(this.#oomPoll);
   }
 
   async stats(pids: readonly number[]): Promise<ResourceUsage> {

@@ -89,7 +89,7 @@ export function createRequest(input: {
     Entrypoint: [spec.path],
     Cmd: spec.argv.slice(1),
     Hostname: state.hostname,
-    OpenStdin: hasInput,
+    OpenStdin: hasInput || container.openStdin === true || container.terminal === true,
     StdinOnce: hasInput,
     // The supervisor runs the health check.
     Healthcheck: { Test: ["NONE"] },

@@ -32,6 +32,7 @@ export async function createContainer(
 ): Promise<string> {
   checkSupported(spec, container, sandbox.spec);
   const ignored = ignoredSettings(spec, sandbox.spec);
+  if (container.terminal) ignored.push("the terminal");
   if (ignored.length > 0) sandbox.warn(`the Docker Engine does not apply ${ignored.join(", ")}`);
   // Users and the content of new volumes come from our own layers, so they are the same on any engine.
   const view = await openView(host.images, bundle, container.root, { firstId: 0, probed: [] });

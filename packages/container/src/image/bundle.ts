@@ -16,6 +16,10 @@ export interface ContainerState {
   readonly hostname: string;
   /** It is in a network namespace that the container runtime does not know of. */
   readonly hasJoinedNetwork?: boolean;
+  /** It is in the user namespace that owns its prepared network namespace. */
+  readonly ownsNetwork?: boolean;
+  /** `helper/console.pl` holds its terminal. */
+  readonly hasConsole?: boolean;
   /** It is in the IPC and UTS namespaces of a pod, which also owns the range of `firstId`. */
   readonly isInPod?: boolean;
   readonly workingDirectory: string;
@@ -42,6 +46,8 @@ export class Bundle {
   readonly stage: string;
   readonly errorFile: string;
   readonly pidFile: string;
+  /** Receives the container's terminal. It exists for as long as that may have output. */
+  readonly consoleSocket: string;
   #removal: Promise<void> | undefined;
 
   constructor(path: string) {
@@ -50,6 +56,7 @@ export class Bundle {
     this.stage = join(dirname(path), "stage");
     this.errorFile = join(path, "error");
     this.pidFile = join(path, "pid");
+    this.consoleSocket = join(path, "tty");
   }
 
   static create(directory: string, prefix: string): Bundle {

@@ -14,13 +14,20 @@ export interface Capabilities {
   readonly added: readonly string[];
 }
 
-/** Applies a specification's changes to the defaults. Throws "invalid-argument" for unknown names. */
-export function capabilitiesOf({ capabilities = {} }: ContainerSpec): Capabilities {
+/**
+ * Applies a specification's changes to the defaults. Throws "invalid-argument" for unknown names.
+ * `isConfined` says that the container's capabilities cannot reach an unfiltered network.
+ */
+export function capabilitiesOf(
+  { capabilities = {}, rawSockets }: ContainerSpec,
+  isConfined = false,
+): Capabilities {
+  const defaults = rawSockets && isConfined ? [...DEFAULT, "NET_RAW"] : DEFAULT;
   const { add = [], drop = [] } = capabilities;
   const isAll = (name: string): boolean => /^(?:CAP_)?ALL$/i.test(name);
   const named = add.filter((name) => !isAll(name));
   const droppedCapabilities = drop.filter((name) => !isAll(name));
-  const base = add.some(isAll) ? ownCapabilities() : drop.some(isAll) ? [] : DEFAULT;
+  const base = add.some(isAll) ? ownCapabilities() : drop.some(isAll) ? [] : defaults;
   return {
     bounding: boundingSet({ droppedCapabilities }, [...base, ...named]),
     added: boundingSet({ droppedCapabilities }, named),

@@ -13,7 +13,7 @@ import { environmentEntries } from "../process/settings.js";
 import type { ContainerSpec, ProcessSpec } from "../runtime.js";
 import type { ContainerState } from "./bundle.js";
 import { capabilitySets } from "./capabilities.js";
-import { ID_COUNT } from "./id-ranges.js";
+import { idMappings } from "./id-ranges.js";
 import { runtimeSysctls } from "./network.js";
 import { seccompConfig } from "./seccomp.js";
 
@@ -22,13 +22,14 @@ export function processConfig(
   spec: ProcessSpec,
   state: ContainerState,
   args: readonly string[],
+  terminal = false,
 ): object {
   const { uid, gid, additionalGids, home } = state.identity;
   const defaults = { PATH: SEARCH_PATH, HOME: home ?? "/", HOSTNAME: state.hostname };
-  const environment = { ...defaults, ...state.environment };
+  const environment = { ...defaults, ...(terminal && { TERM: "xterm" }), ...state.environment };
   const files = state.limits["NOFILE"];
   return {
-    terminal: false,
+    terminal,
     user: { uid, gid, additionalGids, umask: spec.umask ?? 0o022 },
     args,
     env: [...environmentEntries({ ...spec, environment }), ...listenerVariables(spec)],
@@ -57,8 +58,8 @@ export function containerConfig(input: ConfigInput): object {
   const isPrivate = container.network === "none";
   const namespaces = ["pid", "mount", ...(state.isInPod ? [] : ["ipc", "uts"]), "cgroup"];
   if (isPrivate) namespaces.push("network");
-  if (state.firstId > 0) namespaces.push("user");
-  const mappings = [{ containerID: 0, hostID: state.firstId, size: ID_COUNT }];
+  const user = { type: "user", ...(state.ownsNetwork && { path: join(input.stage, "users") }) };
+  const mappings = idMappings(state.firstId);
   const filter =
     container.seccomp === "unconfined"
       ? undefined
@@ -75,7 +76,7 @@ export function containerConfig(input: ConfigInput): object {
       ...rootFlags(input),
     ],
     linux: {
-      namespaces: namespaces.map((type) => ({ type })),
+      namespaces: [...namespaces.map((type) => ({ type })), ...(state.firstId > 0 ? [user] : [])],
       ...(state.firstId > 0 && { uidMappings: mappings, gidMappings: mappings }),
       sysctl: state.isInPod ? {} : runtimeSysctls(container),
       seccomp: filter?.seccomp,

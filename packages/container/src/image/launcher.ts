@@ -9,6 +9,7 @@ import type { ContainerSpec, ProcessSpec } from "../runtime.js";
 import { Bundle, bundlePrefix, type ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
 import { checkContainerSpec } from "./check-spec.js";
+import { untilDrained } from "./console.js";
 import { enterContainer } from "./enter.js";
 import type { ImageHost } from "./host.js";
 import { inPod } from "./pod.js";
@@ -57,6 +58,13 @@ export class ImageLauncher {
     } finally {
       this.#preparing.delete(preparing);
     }
+  }
+
+  /** If the process was PID 1 of a container with a terminal, resolves once its output is copied. */
+  exiting(pid: number): Promise<void> | undefined {
+    const { bundle, state } = this.#container?.prepared ?? {};
+    if (bundle === undefined || !state?.hasConsole) return undefined;
+    return bundle.pid().then((own) => (own === pid ? untilDrained(bundle) : undefined));
   }
 
   /** Finds the container that an earlier daemon started, and removes bundles without a process. */

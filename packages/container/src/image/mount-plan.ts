@@ -7,6 +7,7 @@ import type { Step } from "../oci/steps.js";
 import type { Identity } from "../oci/users.js";
 import type { ContainerDevice, ContainerMount } from "../runtime.js";
 import type { Bundle } from "./bundle.js";
+import { hostId } from "./id-ranges.js";
 import { createInRoot, replace } from "./mount-points.js";
 import { failing } from "./start-failure.js";
 import type { ImageView } from "./view.js";
@@ -85,7 +86,7 @@ export class MountPlan {
     // Root in a user namespace cannot override the mode of a node that the host's root owns.
     const [mode, uid, gid] = readOnly
       ? [(node.mode & ~0o777) | 0o444, 0, 0]
-      : [node.mode, this.#firstId + node.uid, this.#firstId + node.gid];
+      : [node.mode, hostId(this.#firstId, node.uid), hostId(this.#firstId, node.gid)];
     this.steps.push(["device", name, ...[mode, node.rdev, uid, gid].map(String)]);
     this.#addStaged(name, await this.#mountPoint(path, "file"));
   }
@@ -145,7 +146,7 @@ export class MountPlan {
   async #addSecret(secret: MountOf<"secret">, identity: Identity): Promise<void> {
     const { uid = identity.uid, gid = identity.gid, mode = 0o400 } = secret;
     const path = join(this.#bundle.path, `secret-${this.#name()}`);
-    const owner = { uid: this.#firstId + uid, gid: this.#firstId + gid, mode };
+    const owner = { uid: hostId(this.#firstId, uid), gid: hostId(this.#firstId, gid), mode };
     const kind = await copySecret(secret.source, path, owner);
     this.addHostPath(path, await this.#mountPoint(secret.path, kind), "rdx");
   }

@@ -26,6 +26,11 @@ export function runtimeSysctls({ network, sysctls = {} }: ContainerSpec): Record
   return Object.fromEntries(Object.entries(sysctls).filter((pair) => !isOfNetwork(pair)));
 }
 
+/** The path of the container's prepared network namespace, or "" if it has none. */
+export function preparedNetwork({ network }: ContainerSpec): string {
+  return typeof network === "object" ? network.namespacePath : "";
+}
+
 /** Capabilities in a user namespace do not apply to a network namespace that the host owns. */
 export function warnOfIdleCapabilities(
   { network }: ContainerSpec,

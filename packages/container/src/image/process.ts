@@ -11,7 +11,7 @@ import { processSettings } from "../process/settings.js";
 import type { ProcessSpec, SpawnFailure } from "../runtime.js";
 import type { Bundle, ContainerState } from "./bundle.js";
 import type { ImageHost } from "./host.js";
-import { ID_COUNT } from "./id-ranges.js";
+import { hostId, ID_MAX } from "./id-ranges.js";
 import { StartFailure } from "./start-failure.js";
 
 const CGROUP_ROOT = "/sys/fs/cgroup";
@@ -29,7 +29,7 @@ export async function identityIn(
   if ("step" in identity) {
     throw new StartFailure(identity.step === "USER" ? "USER" : "GROUP", identity.message);
   }
-  const limit = firstId > 0 ? ID_COUNT : 0xffff_ffff;
+  const limit = firstId > 0 ? ID_MAX + 1 : 0xffff_ffff;
   const outside = [identity.uid, ...identity.additionalGids].find((id) => !(id < limit));
   if (outside !== undefined) {
     const hint = firstId > 0 ? "; use a smaller one, or the host's user namespace" : "";
@@ -96,10 +96,12 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
   ];
   const [name, pidFile] = [container.name, bundle.pidFile];
   const entering = ["exec", "--detach", "--pid-file", pidFile, "--process"];
+  const terminal = state.hasConsole ? ["--console-socket", bundle.consoleSocket] : [];
+  const options = ["--bundle", bundle.path, ...terminal];
   const start = call.processFile
     ? [["exec", ...runtime, ...entering, call.processFile, name]]
     : runSteps(
-        { runtime, options: ["--bundle", bundle.path], name, pidFile, createOnly: spec.createOnly },
+        { runtime, options, name, pidFile, createOnly: spec.createOnly },
         affinitySteps(spec),
       );
   const steps = [["unshare"], ["stage", bundle.stage], ...call.steps, ...cgroups.steps, ["pipes"]];
@@ -111,7 +113,7 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
   });
   settings.push("pid-file", bundle.pidFile);
   // The helper gives the terminal to this user.
-  if (terminalOf(spec)) settings.push("owner", String(state.firstId + state.identity.uid));
+  if (terminalOf(spec)) settings.push("owner", String(hostId(state.firstId, state.identity.uid)));
   const explain = async (failure: SpawnFailure): Promise<SpawnFailure> =>
     failure.step === "RUNTIME" ? runtimeFailure(bundle.path, failure) : failure;
   return { settings, explain };

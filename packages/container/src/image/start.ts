@@ -13,14 +13,15 @@ import type { ContainerSpec, ProcessSpec, SandboxSpec } from "../runtime.js";
 import type { Bundle, ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
 import { containerConfig, processConfig } from "./config.js";
+import { consoleSteps, hasConsole } from "./console.js";
 import { etcFiles } from "./etc-files.js";
 import type { ImageHost } from "./host.js";
-import { ID_COUNT } from "./id-ranges.js";
+import { hostId, idMap } from "./id-ranges.js";
 import { checkProgram } from "./interpreter.js";
 import { lowPortsProgram } from "./low-ports.js";
 import { MountPlan } from "./mount-plan.js";
 import { createInRoot, createKernelDirectories } from "./mount-points.js";
-import { joinSteps, warnOfIdleCapabilities } from "./network.js";
+import { joinSteps, preparedNetwork, warnOfIdleCapabilities } from "./network.js";
 import { overlaySteps } from "./overlay.js";
 import { podSteps } from "./pod.js";
 import { populateVolume } from "./populate.js";
@@ -67,6 +68,7 @@ export async function prepareContainer(
   const view = await openView(host, bundle, container.root, {
     firstId: start.firstId,
     probed: pathsToProbe(container),
+    network: preparedNetwork(container),
   });
   try {
     const state = await stateOf(start, view);
@@ -85,24 +87,27 @@ export async function prepareContainer(
       program: host.runtime.program,
       container,
       state,
-      process: processConfig(spec, { ...state, workingDirectory }, args),
+      process: processConfig(spec, { ...state, workingDirectory }, args, state.hasConsole),
       stage: bundle.stage,
       mounts: plan.mounts,
     });
     bundle.write("config.json", config);
     bundle.saveState(state);
     const isMapped = state.firstId > 0;
-    if (isMapped) warnOfIdleCapabilities(container, state.capabilities, start.sandbox);
+    if (isMapped && !state.ownsNetwork)
+      warnOfIdleCapabilities(container, state.capabilities, start.sandbox);
     const steps = [
       // First, because sysfs shows the interfaces of the namespace in which it is mounted.
       ...joinSteps(container),
       ...(start.podPid === undefined ? [] : podSteps(start.podPid, container)),
-      ...(isMapped ? [["users", String(state.firstId), String(ID_COUNT)]] : []),
+      ...(isMapped ? [["users", idMap(state.firstId), preparedNetwork(container)]] : []),
+      ...(state.ownsNetwork ? [["export-users", "users"]] : []),
       ...overlaySteps(containerOverlay(container.root, isMapped)),
       // Not left to the container runtime, which would clear `nodev` when it remounts the root.
       ...(container.readOnly ? [["read-only", "root"]] : []),
       ...plan.steps,
       ...lowPortSteps(start, state),
+      ...consoleSteps(host, bundle, spec, container),
     ];
     const call = { spec, state, container: bundle, bundle, steps };
     return { launch: runtimeLaunch(host, call), state };
@@ -155,9 +160,11 @@ async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {
     environment: spec.environment,
     hostname: container.hostname ?? defaultHostname(sandbox.id),
     hasJoinedNetwork: typeof container.network === "object",
+    ownsNetwork: firstId > 0 && view.ownsNetwork,
+    hasConsole: hasConsole(spec, container),
     ...(start.podPid !== undefined && { isInPod: true }),
     workingDirectory: resolve("/", spec.workingDirectory ?? "/"),
-    capabilities: capabilitiesOf(container),
+    capabilities: capabilitiesOf(container, firstId > 0 || container.network !== "host"),
     noNewPrivileges: container.noNewPrivileges ?? true,
     limits: limitsOf(spec),
   };
@@ -281,7 +288,7 @@ function lowPortSteps({ host, sandbox, container }: Start, state: ContainerState
   if (firstId === 0 || container.network !== "host") return [];
   const uids = new Set([
     ...(capabilities.bounding.includes("CAP_NET_BIND_SERVICE") ? [firstId] : []),
-    ...(capabilities.added.includes("CAP_NET_BIND_SERVICE") ? [firstId + identity.uid] : []),
+    ...(capabilities.added.includes("CAP_NET_BIND_SERVICE") ? [hostId(firstId, identity.uid)] : []),
   ]);
   if (sandbox.cgroup !== undefined && host.layout.unified !== undefined) {
     return [["ports", sandbox.cgroup.track, uids.size > 0 ? lowPortsProgram([...uids]) : ""]];

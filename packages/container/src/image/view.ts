@@ -5,7 +5,7 @@ import { type Step, stepsCommand } from "../oci/steps.js";
 import type { ContainerRoot } from "../runtime.js";
 import type { Bundle } from "./bundle.js";
 import type { ImageHost } from "./host.js";
-import { ID_COUNT } from "./id-ranges.js";
+import { idMap } from "./id-ranges.js";
 import { type Overlay, overlaySteps } from "./overlay.js";
 import { failing, StartFailure } from "./start-failure.js";
 
@@ -18,6 +18,8 @@ export interface ImageView {
   readonly root: string;
   /** The probed paths that can be mounted with an ID mapping. */
   readonly mappable: ReadonlySet<string>;
+  /** The user namespace that owns the given network namespace has the container's ID mapping. */
+  readonly ownsNetwork: boolean;
   close(): Promise<void>;
 }
 
@@ -28,6 +30,7 @@ export function containerOverlay(root: ContainerRoot, isMapped: boolean): Overla
     upper: resolve(root.upper),
     work: join(root.work, "overlay"),
     isMapped,
+    isDurable: root.durable === true,
   };
 }
 
@@ -36,10 +39,14 @@ export async function openView(
   host: ImageHost,
   bundle: Bundle,
   root: ContainerRoot,
-  mapping: { readonly firstId: number; readonly probed: readonly string[] },
+  mapping: {
+    readonly firstId: number;
+    readonly probed: readonly string[];
+    readonly network?: string;
+  },
 ): Promise<ImageView> {
   await prepareDirectories(root);
-  const { firstId, probed } = mapping;
+  const { firstId, probed, network = "" } = mapping;
   const probes: Step[] = probed.map((path) => ["probe", path]);
   const steps: Step[] = [
     ["unshare"],
@@ -49,8 +56,9 @@ export async function openView(
       upper: join(root.work, "mount-points"),
       work: join(root.work, "view"),
       isMapped: false,
+      isDurable: false,
     }),
-    ...(probes.length > 0 ? [["users", String(firstId), String(ID_COUNT)], ...probes] : []),
+    ...(probes.length > 0 ? [["users", idMap(firstId), network], ...probes, ["probe-owner"]] : []),
     ["hold"],
   ];
   const ready = deferred<boolean>();
@@ -70,6 +78,7 @@ export async function openView(
   return {
     root: `/proc/${command.pid}/root${bundle.stage}/root`,
     mappable: new Set(probed.filter((_, index) => answers[index] === "yes")),
+    ownsNetwork: answers[probed.length] === "yes",
     close: () => command.kill(),
   };
 }

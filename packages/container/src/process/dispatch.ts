@@ -50,6 +50,10 @@ export class DispatchingLauncher implements Launcher {
     return this.#imageLauncher().launch(this.#withContainerSocket(spec), spec.container);
   }
 
+  exiting(pid: number): Promise<void> | undefined {
+    return (this.external ?? this.#images)?.exiting(pid);
+  }
+
   async adopt(processes: readonly KeptProcess[]): Promise<void> {
     await this.#default.adopt(processes);
     if (this.external) return this.external.adopt(processes);

@@ -15,6 +15,7 @@ import type {
   SentDescriptor,
   SpawnFailure,
 } from "../runtime.js";
+import { killTree } from "./kill-tree.js";
 import { NotifyGate } from "./notify-gate.js";
 import { OUTPUT_WINDOW_BYTES, OutputGate } from "./output-gate.js";
 import { pacer } from "./pacer.js";
@@ -51,6 +52,8 @@ export interface Launcher {
   /** NOTIFY_SOCKET as the unit's processes see it. */
   notifyPath(hostPath: string): string;
   launch(spec: ProcessSpec): Promise<Launch>;
+  /** Returns a promise if a process's exit must wait for something that ends after it. */
+  exiting?(pid: number): Promise<void> | undefined;
   /** Learns what the launches of an earlier daemon left. */
   adopt(processes: readonly KeptProcess[]): Promise<void>;
   /** Removes what the launches left. */
@@ -233,6 +236,10 @@ export class HelperSandbox implements Sandbox {
     } else await helper.request("signal", this.id, [String(pid), String(number)]);
   }
 
+  killTree(pid: number): Promise<void> {
+    return killTree(this, pid);
+  }
+
   async signalAll(signal: string): Promise<void> {
     const number = signalNumber(signal);
     const helper = await this.#attached();
@@ -326,12 +333,16 @@ export class HelperSandbox implements Sandbox {
   #tellExit(writesOutput: boolean, tell: () => void, pid = 0): void {
     const messages = this.#notifications.delivered();
     const output = writesOutput ? this.#pipesRead() : undefined;
-    const external = this.#parts.launcher.external?.exiting(pid);
-    if (messages === undefined && output === undefined && external === undefined) {
+    const rest = this.#parts.launcher.exiting?.(pid);
+    if (messages === undefined && output === undefined && rest === undefined) {
       tell();
       return;
     }
-    const held: Promise<void> = Promise.all([messages, output, external]).then(() => {
+    const held: Promise<void> = Promise.all([
+      messages,
+      output,
+      rest?.then(() => this.#outputAfter()),
+    ]).then(() => {
       this.#heldExits.delete(held);
       tell();
     });
@@ -341,6 +352,11 @@ export class HelperSandbox implements Sandbox {
   #pipesRead(): Promise<void> | undefined {
     const delivered = this.#output.delivered();
     if (this.#helper?.has("drain-at-exit") || !this.#output.mayHaveFilled) return delivered;
+    return this.#outputAfter(delivered);
+  }
+
+  /** Resolves once the reader has what is in the pipes after `delivered`. */
+  #outputAfter(delivered: Promise<void> | undefined = this.#output.delivered()): Promise<void> {
     // Reading returns the credit. The helper then reads each pipe in the turn after its first answer.
     const roundTrip = (): unknown => this.#helper?.request("pids", this.id, []).catch(() => {});
     return Promise.resolve(delivered)
@@ -425,7 +441,11 @@ export class HelperSandbox implements Sandbox {
 
   #isMade(ignored: readonly string[]): void {
     this.#parts.cgroup?.refuse(ignored);
-    this.#parts.cgroup?.followOom(() => this.onOomKilled?.());
+    const { cgroup, launcher } = this.#parts;
+    cgroup?.followOom(
+      () => this.onOomKilled?.(),
+      () => launcher.runsImage === true,
+    );
   }
 
   #sent(id: string): SentDescriptor {

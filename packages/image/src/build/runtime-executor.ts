@@ -38,7 +38,14 @@ async function execute(
     ...(user ? { user } : {}),
     ...(group ? { group } : {}),
     // Dockerfiles call sudo and su after USER, which need set-user-ID programs to work.
-    container: { root, network, mounts, hostname: "build", noNewPrivileges: false },
+    container: {
+      root,
+      network,
+      mounts,
+      hostname: "build",
+      noNewPrivileges: false,
+      rawSockets: true,
+    },
   });
   signal?.addEventListener("abort", kill, { once: true });
   try {

@@ -4,6 +4,7 @@ import { NAMESPACES, PREFIX, TUNNEL_LINKS, VETH_PREFIX, vethName } from "../name
 import { planFirewall } from "../plan/firewall.js";
 import { planStaleFlows } from "../plan/flows.js";
 import { findClash, overlayMtu, planLinks, planWireguard, reachablePeers } from "../plan/links.js";
+import { planResolver } from "../plan/resolver.js";
 import { type Container, type HostState, localContainers } from "../state.js";
 import { commandRunner, type Run, runScript, withInput } from "./commands.js";
 import { observeHost } from "./observe.js";
@@ -87,8 +88,8 @@ export class HostNetwork {
   }
 
   /**
-   * Creates a container's network namespace, with `eth0` and a default route, and returns its path.
-   * The firewall drops its packets until an applied state lists it. The first later state that
+   * Creates a container's network namespace, with `eth0`, a default route and DNS at 127.0.0.11,
+   * and returns its path. The firewall drops its packets until an applied state lists it. The first later state that
    * does not list it removes it, also after a failure here.
    */
   async connect({ address, ports = [] }: Container): Promise<string> {
@@ -102,8 +103,8 @@ export class HostNetwork {
     const namespace = this.#namespaceName(address);
     const path = this.namespacePath(address);
     await runScript(this.#run, [
+      ...createNamespace(namespace),
       ...withInput("ip -batch -", [
-        `netns add ${namespace}`,
         `link add name ${link} mtu ${mtu} type veth peer name eth0 mtu ${mtu} netns ${namespace}`,
         `address add ${gateway} peer ${address}/32 dev ${link}`,
         `link set ${link} up`,
@@ -115,6 +116,10 @@ export class HostNetwork {
         "link set eth0 up",
         `route add ${gateway} dev eth0 scope link`,
         `route add default via ${gateway}`,
+      ]),
+      ...withInput(`nsenter --net=${path} sh -e`, [
+        "echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet",
+        `nft '${planResolver(address, gateway)}'`,
       ]),
     ]);
     return path;
@@ -175,6 +180,22 @@ export class HostNetwork {
     const configure = withInput(`wg syncconf ${link} /dev/stdin`, [planWireguard(state, key)]);
     return hasLink ? configure : [create, ...configure];
   }
+}
+
+/**
+ * Returns the shell lines that create a network namespace inside a user namespace without ID
+ * mappings. The container runtime maps and joins that, so that the container can open raw sockets.
+ * If the kernel refuses user namespaces, the host's owns it.
+ */
+function createNamespace(name: string): string[] {
+  const holder = "unshare --user --net sh -c 'echo $$; exec sleep 30' 2>/dev/null";
+  return [
+    `pid=$({ ${holder} & } | { read -r pid && echo "$pid"; }) || pid=`,
+    `if [ -z "$pid" ]; then ip netns add ${name}; else`,
+    `  ip netns attach ${name} "$pid" || { kill "$pid"; exit 1; }`,
+    '  kill "$pid"',
+    "fi",
+  ];
 }
 
 function topologyOf({ range, subnet, endpoint, backend, peers }: HostState): string {

@@ -54,13 +54,20 @@ export async function containerProcess(
       ...(service.watchdogMs > 0 && { WATCHDOG_USEC: `${Math.round(service.watchdogMs * 1000)}` }),
       ...context.preparedEnvironment,
     },
-    container: containerSpec(
-      settings.name,
-      container,
-      image,
-      [...volumes.map(volumeMount), ...mounts],
-      network,
-    ),
+    container: {
+      ...containerSpec(
+        settings.name,
+        container,
+        image,
+        [...volumes.map(volumeMount), ...mounts],
+        network,
+      ),
+      // An attached client brings its own streams.
+      ...(output === undefined && {
+        terminal: settings.written("X-Compose", "Tty").includes("true"),
+        openStdin: settings.written("X-Compose", "StdinOpen").includes("true"),
+      }),
+    },
     workingDirectory: container.workingDirectory ?? (config.WorkingDir || "/"),
     ...userOf(container, image),
     limits: service.limits,

@@ -92,6 +92,7 @@ export function withContainer(
   // PID 1 cannot die of the stop signal. An init or a shell exits with 128 plus its number instead.
   const stopped = service.type === "oneshot" ? [] : [128 + (signalNumber(killSignal) ?? 15)];
   return {
+    oomPolicy: "main",
     ...service,
     execStart: [CONTAINER_COMMAND],
     killSignal,

@@ -11,7 +11,7 @@ export function imageLimits(isolation: ImageIsolation | undefined): ResourceLimi
 export function privilegesOf(
   container: ContainerSection,
   isolation: ImageIsolation | undefined,
-): Pick<ContainerSpec, "capabilities" | "systemCalls"> {
+): Pick<ContainerSpec, "capabilities" | "rawSockets" | "systemCalls"> {
   const { droppedCapabilities = [], systemCalls } = isolation ?? {};
   const add = container.addedCapabilities.map((one) => one.toUpperCase());
   const drop = container.droppedCapabilities.map((one) => one.toUpperCase());
@@ -19,6 +19,8 @@ export function privilegesOf(
     add.some((one) => [name, "CAP_ALL"].includes(`CAP_${one.replace(/^CAP_/, "")}`));
   return {
     capabilities: { add, drop: [...drop, ...droppedCapabilities.filter((one) => !isAdded(one))] },
+    // An image that restricts its capabilities has listed them against the set without this one.
+    rawSockets: droppedCapabilities.length === 0,
     ...(systemCalls && container.seccomp && { systemCalls }),
   };
 }

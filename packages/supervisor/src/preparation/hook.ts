@@ -45,8 +45,10 @@ export interface PreparedImage {
   readonly digest: string;
   /** The unpacked layers, topmost first, as in overlayfs's `lowerdir`. */
   readonly lowerDirectories: readonly string[];
-  /** An empty directory for this run. The runtime makes `upper` and `work` in it. */
+  /** The runtime makes `upper` and `work` in it. It is empty unless `isKept` is set. */
   readonly writableDirectory: string;
+  /** The changes outlast this run, and may be those of an earlier one. */
+  readonly isKept?: boolean | undefined;
   readonly config: ImageRunConfig;
   /** The image's own restrictions. A setting of the unit takes precedence. */
   readonly isolation?: ImageIsolation | undefined;

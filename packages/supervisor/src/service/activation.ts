@@ -214,7 +214,7 @@ export class Activation {
       this.#notified = this.#notify(sandbox, { type: "notify", message, pid, descriptors });
       return this.#notified;
     };
-    sandbox.onOomKilled = () => this.#options.post({ type: "oom-killed" });
+    sandbox.onOomKilled = () => this.#options.post({ type: "oom-killed", isNew: true });
     sandbox.onEmpty = () => {
       this.#emptied += 1;
       this.#options.post({ type: "empty" });

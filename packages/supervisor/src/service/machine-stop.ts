@@ -93,12 +93,13 @@ export abstract class StoppingMachine extends MachineState {
   }
 
   /** OOMPolicy=: what becomes of the rest of a service of which the kernel killed a part. */
-  protected outOfMemory(): void {
-    if (this.oomKilled || this.idle) return;
+  protected outOfMemory(isNew: boolean): void {
+    const policy = this.service.oomPolicy ?? "stop";
+    const continues = policy === "continue" || policy === "main";
+    if (this.idle || (this.oomKilled && !(continues && isNew))) return;
     this.oomKilled = true;
     this.log("A process of this unit has been killed by the OOM killer.");
-    const policy = this.service.oomPolicy ?? "stop";
-    if (policy === "continue") return;
+    if (continues) return;
     switch (this.sub) {
       case "condition":
       case "start-pre":

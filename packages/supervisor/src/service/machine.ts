@@ -73,7 +73,7 @@ export class ServiceMachine extends StartingMachine {
         this.emptied();
         break;
       case "oom-killed":
-        this.outOfMemory();
+        this.outOfMemory(event.isNew === true);
         break;
       case "main-found":
         this.mainFound(event.pid);
@@ -117,6 +117,12 @@ export class ServiceMachine extends StartingMachine {
     this.changed(false);
   }
 
+  /** An init or a shell reports the SIGKILL of its child as status 137. */
+  protected diedOfOom(exit: ProcessExit): boolean {
+    const wasKilled = exit.type === "signaled" ? exit.signal === "SIGKILL" : exit.code === 137;
+    return wasKilled && this.oomKilled && this.service.oomPolicy === "main";
+  }
+
   protected mainExited(exit: ProcessExit): void {
     const mode = this.service.type === "oneshot" ? "command" : "daemon";
     // The prefix of what has started a daemon counts for that, too.
@@ -125,6 +131,7 @@ export class ServiceMachine extends StartingMachine {
     this.log(`Main process exited, ${describeExit(exit)}`);
     this.mainPid = 0;
     this.exit = exit;
+    if (result !== "success" && this.diedOfOom(exit)) result = "oom-kill";
     if (command?.ignoreFailure) result = "success";
     this.fail(result);
     if (this.service.type === "oneshot" && result === "success" && this.nextMain()) return;

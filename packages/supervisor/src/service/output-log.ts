@@ -25,6 +25,8 @@ interface OutputLogOptions {
   readonly name: string;
   readonly service: ServiceSection;
   readonly settings: UnitSettings;
+  /** Present for a container unit. Docker keeps its lines as they are, so `<3>` is only text. */
+  readonly container?: object | undefined;
   readonly log: UnitSurroundings["log"];
   readonly clock: Clock;
 }
@@ -54,7 +56,7 @@ export class OutputLog {
     this.#limit = RateLimit.of(options.settings, tell);
     this.#defaultPriority = this.#levelOf("SyslogLevel", "info");
     this.#priorityMax = this.#levelOf("LogLevelMax", "debug");
-    this.#readsPrefix = options.settings.flag("Service", "SyslogLevelPrefix", true);
+    this.#readsPrefix = options.settings.flag("Service", "SyslogLevelPrefix", !options.container);
   }
 
   /** What processes are called, by pid. */

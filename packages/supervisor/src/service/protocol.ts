@@ -59,7 +59,8 @@ export type ServiceEvent =
   /** No process of the unit is left. */
   | { readonly type: "empty" }
   /** The kernel killed some process of the unit for want of memory; told before that process's end. */
-  | { readonly type: "oom-killed" }
+  /** `isNew`: it is a kill that has not been reported before. */
+  | { readonly type: "oom-killed"; readonly isNew?: boolean }
   /** The answer to `find-main`: 0 when there is no telling. */
   | { readonly type: "main-found"; readonly pid: number }
   | {

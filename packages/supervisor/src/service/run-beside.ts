@@ -2,6 +2,8 @@ import { shellExitCode } from "../container/shell-exit-code.js";
 import type { ProcessExit, ProcessSpec, Sandbox } from "../runtime.js";
 import type { ExecOptions } from "../types.js";
 
+const KILLED: ProcessExit = { type: "signaled", signal: "SIGKILL", coreDumped: false };
+
 /**
  * Runs a command in a service's sandbox that is none of the service's own, until it ends. The service's terminal and
  * login are left alone: to prepare them anew would end the session that is there.
@@ -21,7 +23,11 @@ export async function runBeside(
   });
   // It may have ended.
   const send = (name: string): void => void sandbox.signal(running.pid, name).catch(() => {});
-  const kill = (): void => send("SIGKILL");
+  const kill = (): void => {
+    if (options.killsChildren && sandbox.killTree)
+      sandbox.killTree(running.pid).catch(() => send("SIGKILL"));
+    else send("SIGKILL");
+  };
   if (signal.aborted) kill();
   signal.addEventListener("abort", kill, { once: true });
   try {
@@ -35,7 +41,9 @@ export async function runBeside(
       };
     }
     onStarted?.(send);
-    return await running.exited;
+    const exit = await running.exited;
+    // A script may run to its end once the child that it waits for is killed.
+    return signal.aborted && options.killsChildren ? KILLED : exit;
   } finally {
     signal.removeEventListener("abort", kill);
   }

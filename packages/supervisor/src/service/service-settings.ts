@@ -11,8 +11,11 @@ export interface ServiceSettings extends ServiceSection {
   readonly prepares?: boolean;
   /** `cgroup`: it runs as long as any of its processes does. */
   readonly exitType?: "main" | "cgroup";
-  /** What becomes of the rest where the kernel killed a process for want of memory; `stop` when absent. */
-  readonly oomPolicy?: "continue" | "stop" | "kill";
+  /**
+   * What becomes of the rest where the kernel killed a process for want of memory; `stop` when absent.
+   * `main`, the default for containers, is `continue` with the result `oom-kill` if the main process dies.
+   */
+  readonly oomPolicy?: "continue" | "stop" | "kill" | "main";
   readonly timeoutStartFailureMode?: TimeoutMode;
   readonly timeoutStopFailureMode?: TimeoutMode;
   /** How long a process may take to end after WatchdogSignal=; `timeoutStopMs` when absent. */

@@ -268,7 +268,8 @@ export class ServiceUnit implements ManagedUnit {
       clock: this.#options.clock,
       isStarting: () =>
         !this.#disposed && this.#activation === activation && this.#snapshot.sub === "start",
-      exec: (command, signal) => activation.exec(command, this.#snapshot, { signal }),
+      exec: (command, signal) =>
+        activation.exec(command, this.#snapshot, { signal, killsChildren: true }),
     }).then((isHealthy) => isHealthy && this.#post({ type: "healthy" }, activation));
   }
 
