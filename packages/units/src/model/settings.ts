@@ -50,6 +50,7 @@ export class Settings {
    * all of them costs less than to sort them by key.
    */
   readonly #assignments: AssignmentNode[] = [];
+  #lastAsked = 0;
   readonly #rows: KeyRow[] = [];
   /** The bits of the slots that those rows fill. */
   #filled = 0;
@@ -216,7 +217,10 @@ export class Settings {
 
   /** Returns the value of one line, or undefined if it is invalid. */
   valueAt(line: AssignmentNode): unknown {
-    const at = this.#assignments.indexOf(line);
+    // Callers go through the lines in order, so the search continues from the last one.
+    let at = this.#assignments.indexOf(line, this.#lastAsked);
+    if (at === -1) at = this.#assignments.indexOf(line);
+    this.#lastAsked = Math.max(0, at);
     return at === -1 ? undefined : this.#valueOf(this.#rows[at]!.type, at);
   }
 

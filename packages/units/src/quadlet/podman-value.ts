@@ -100,5 +100,7 @@ export const pairs: ValueType<Readonly<Record<string, string | undefined>>> = {
     });
     return entries === undefined ? undefined : Object.fromEntries(entries);
   },
-  join: (before, next) => ({ ...before, ...next }),
+  // `before` is the result of the last call. Copying it for each line would take quadratic time.
+  join: (before = {}, next) =>
+    Object.defineProperties(before, Object.getOwnPropertyDescriptors(next)),
 };
