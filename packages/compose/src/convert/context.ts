@@ -3,6 +3,7 @@ import type { Service } from "../model/service.js";
 import type { Extension } from "./extension.js";
 import type { PodWriter } from "./pods.js";
 import type { Report } from "./report.js";
+import type { ServiceMounts } from "./service-mounts.js";
 import type { BindPlan, ConvertedService, External, StoredFile } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
 import type { Uploads } from "./uploads.js";
@@ -17,10 +18,13 @@ export interface ServiceContext {
   readonly replicas: number;
   /** The pod that the service shares with others. */
   readonly pod: PodWriter | undefined;
+  readonly mounts: ServiceMounts;
   /** By absolute local path. */
   readonly binds: ReadonlyMap<string, BindPlan>;
   readonly uploads: Uploads;
   readonly report: Report;
+  /** Write the unit as the first converter did, to recognise a deployed service that is unchanged. */
+  readonly legacy: boolean;
   readonly unit: UnitWriter;
   readonly needs: {
     readonly files: StoredFile[];

@@ -7,6 +7,8 @@ import { replicasOf, type ServiceContext } from "./context.js";
 import { readExtension, writeIngress } from "./extension.js";
 import { writeImage } from "./image.js";
 import { checkProjectKeys, checkServiceKeys } from "./key-support.js";
+import { writeLabels } from "./labels.js";
+import { keepLegacyUnits, writeFormat } from "./legacy.js";
 import { updatePolicy, writeDependencies, writeHealth, writeRestart } from "./lifecycle.js";
 import { writeMounts } from "./mounts.js";
 import { unitStem } from "./names.js";
@@ -16,6 +18,7 @@ import { PodWriter } from "./pods.js";
 import { writeProcess, writeSecurity } from "./process.js";
 import { Report } from "./report.js";
 import { writeSecrets } from "./secrets.js";
+import { serviceMounts } from "./service-mounts.js";
 import type { Conversion, ConvertedService, ConvertOptions } from "./types.js";
 import { UnitWriter } from "./unit-writer.js";
 import { Uploads } from "./uploads.js";
@@ -40,29 +43,50 @@ export async function convertProject(
 ): Promise<Conversion> {
   const report = new Report(project);
   checkProjectKeys(project, report);
+  const mounts = serviceMounts(project, report);
   const binds = await planBinds(project, options, report);
-  const uploads = new Uploads(project, options, report);
+  const shared = { project, mounts, binds, report, uploads: new Uploads(project, options, report) };
+  const services = await convertServices({ ...shared, legacy: false }, options);
+  report.check();
+  const kept = await keepLegacyUnits(services, options, report, () => {
+    const silent = new Report(project);
+    const uploads = new Uploads(project, options, silent);
+    return convertServices({ ...shared, report: silent, uploads, legacy: true }, options);
+  });
+  const { notices } = report;
+  return { project: project.name, services: kept, binds: [...binds.values()], notices };
+}
+
+async function convertServices(
+  shared: Pick<ServiceContext, "project" | "mounts" | "binds" | "uploads" | "report" | "legacy">,
+  { deployed }: ConvertOptions,
+): Promise<ConvertedService[]> {
+  const { project, report, legacy } = shared;
   const pods = PodWriter.plan(project, report);
+  const awaited = awaitedJobs(project);
   const services: ConvertedService[] = [];
   for (const name of dependencyOrder(project)) {
     const service = project.services[name]!;
     const pod = pods.get(name);
     const unit = new UnitWriter(report, name, pod && ((...line) => pod.take(name, ...line)));
+    if (deployed !== undefined && !legacy) writeFormat(unit);
     const extension = readExtension(service, unit);
-    const mode = modeOf(project, name, service, extension.job);
+    const mode = modeOf(service, awaited.has(name) || extension.job === true);
     const needs = { files: [], externals: [], volumes: new Set<string>() };
     const replicas = pod?.replicas ?? replicasOf(service);
     const own = { name, service, extension, mode, replicas, pod, unit, needs };
-    services.push(await convertService({ project, binds, uploads, report, ...own }));
+    services.push(await convertService({ ...shared, ...own }));
   }
-  for (const writer of new Set(pods.values())) {
-    const pod = writer.finish(Math.min(writer.replicas, REPLICAS_MAX));
-    for (const [index, one] of services.entries()) {
-      if (pods.get(one.service) === writer) services[index] = { ...one, pod };
-    }
-  }
-  report.check();
-  return { project: project.name, services, binds: [...binds.values()], notices: report.notices };
+  const finished = new Map(
+    [...new Set(pods.values())].map((one) => [
+      one,
+      one.finish(Math.min(one.replicas, REPLICAS_MAX)),
+    ]),
+  );
+  return services.map((one) => {
+    const writer = pods.get(one.service);
+    return writer === undefined ? one : { ...one, pod: finished.get(writer)! };
+  });
 }
 
 async function convertService(context: ServiceContext): Promise<ConvertedService> {
@@ -75,6 +99,7 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   unit.plain("Unit.Description", `Compose service ${name} of project ${project.name}`, []);
   const image = await writeImage(context);
   writeProcess(context);
+  writeLabels(context);
   writeNetworks(context);
   await writeMounts(context);
   await writeSecrets(context);
@@ -109,15 +134,17 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   };
 }
 
-function modeOf(
-  { services }: Project,
-  name: string,
-  { deploy }: Service,
-  isJob: boolean | undefined,
-): ConvertedService["mode"] {
+function modeOf({ deploy }: Service, isJob: boolean): ConvertedService["mode"] {
   if (deploy?.mode === "global") return "global";
-  const isAwaited = Object.values(services).some(
-    ({ depends_on }) => depends_on?.[name]?.condition === "service_completed_successfully",
+  return isJob || deploy?.mode === "replicated-job" ? "job" : "replicated";
+}
+
+/** Returns the services whose completion another service waits for. */
+function awaitedJobs({ services }: Project): ReadonlySet<string> {
+  return new Set(
+    Object.values(services)
+      .flatMap(({ depends_on = {} }) => Object.entries(depends_on))
+      .filter(([, { condition }]) => condition === "service_completed_successfully")
+      .map(([name]) => name),
   );
-  return isAwaited || isJob || deploy?.mode === "replicated-job" ? "job" : "replicated";
 }

@@ -13,12 +13,13 @@ export interface Extension {
   readonly metadata: Mapping<readonly string[]>;
   readonly spread: readonly string[];
   readonly job?: boolean | undefined;
+  readonly sticky?: boolean | undefined;
 }
 
 /** Reports a problem at a key. */
 type Refuse = (path: KeyPath, message: string, hint?: string) => void;
 
-const KEYS = ["ingress", "machine", "metadata", "spread", "job", "autoscale"];
+const KEYS = ["ingress", "machine", "metadata", "spread", "job", "sticky", "autoscale"];
 const INGRESS_OPTIONS = ["tls", "cert", "key", "strip", "shared"];
 
 /** Returns `value` if it is a mapping. Reports other values, and keys that are not in `known`. */
@@ -56,10 +57,12 @@ export function readExtension(service: Service, unit: UnitWriter): Extension {
   if (more.length > 0) {
     refuse(["x-flotilla", "machine"], "expected one name", "select several with metadata");
   }
-  const job = given["job"] === undefined ? undefined : `${given["job"]}`;
-  if (job !== undefined && !/^(true|false)$/.test(job)) {
-    refuse(["x-flotilla", "job"], "expected true or false");
-  }
+  const flag = (key: string): boolean | undefined => {
+    if (given[key] === undefined) return undefined;
+    if (!/^(true|false)$/.test(`${given[key]}`))
+      refuse(["x-flotilla", key], "expected true or false");
+    return `${given[key]}` === "true";
+  };
   const metadata = readMapping(given["metadata"], undefined, ["x-flotilla", "metadata"], refuse);
   return {
     ingress: given["ingress"],
@@ -69,7 +72,8 @@ export function readExtension(service: Service, unit: UnitWriter): Extension {
       Object.entries(metadata).map(([key, value]) => [key, texts(value, "metadata", key)]),
     ),
     spread: texts(given["spread"], "spread"),
-    job: job === "true",
+    job: flag("job"),
+    sticky: flag("sticky"),
   };
 }
 

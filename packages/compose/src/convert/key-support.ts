@@ -22,6 +22,7 @@ function all<Key extends string>(rule: Rule, ...keys: readonly Key[]): Record<Ke
 const REMOVE: Rule = { refused: "remove it" };
 const METADATA = { ignored: "nothing reads this metadata" };
 const WINDOWS = { ignored: "it applies only to Windows" };
+const MISSPELT = /^x-fl[ao]+t+i+l+a+s?(\..*)?$/i;
 const BY_NAME = { refused: "remove it, and address the service by its name" };
 
 const SERVICE: Rules<Service> = {
@@ -121,10 +122,16 @@ export function checkServiceKeys({ name, service, pod, report }: ServiceContext)
   for (const [network, settings] of Object.entries(service.networks ?? {})) {
     apply(ATTACHMENT, settings, [...path, "networks", network], report);
   }
-  const { labels = {}, logging } = service;
-  if (Object.keys(labels).some((label) => /^(traefik|caddy)\b/.test(label))) {
-    report.warn([...path, "labels"], "ignored: declare routes in x-flotilla.ingress instead");
-  } else if (Object.keys(labels).length > 0) report.ignore([...path, "labels"], METADATA.ignored);
+  checkExtensions(service, path, report, true);
+  for (const key of ["build", "deploy", "healthcheck"] as const) {
+    checkExtensions(service[key], [...path, key], report);
+  }
+  for (const key of ["volumes", "ports"] as const) {
+    for (const [index, entry] of (service[key] ?? []).entries()) {
+      checkExtensions(entry, [...path, key, index], report);
+    }
+  }
+  const { logging } = service;
   if (logging === undefined) return;
   if (/^(json-file|local|journald|none)$/.test(logging.driver ?? "local")) {
     report.ignore([...path, "logging"], "output goes to the unit's journal");
@@ -135,7 +142,9 @@ export function checkServiceKeys({ name, service, pod, report }: ServiceContext)
 }
 
 /** Reports the keys of top-level networks and volumes that are not converted. */
-export function checkProjectKeys({ networks, volumes }: Project, report: Report): void {
+export function checkProjectKeys(project: Project, report: Report): void {
+  const { networks, volumes, secrets, configs } = project;
+  checkExtensions(project, [], report, true);
   for (const [key, network] of Object.entries(networks)) {
     apply(NETWORK, network, ["networks", key], report);
     if (network.enable_ipv4 === false) {
@@ -144,6 +153,29 @@ export function checkProjectKeys({ networks, volumes }: Project, report: Report)
   }
   for (const [key, volume] of Object.entries(volumes)) {
     apply(VOLUME, volume, ["volumes", key], report);
+  }
+  for (const [section, entries] of Object.entries({ networks, volumes, secrets, configs })) {
+    for (const [key, entry] of Object.entries(entries))
+      checkExtensions(entry, [section, key], report);
+  }
+}
+
+/** Reports a misspelt `x-flotilla`, and one in a place that has no such settings. */
+function checkExtensions(
+  section: object | null | undefined,
+  parent: KeyPath,
+  report: Report,
+  hasSettings = false,
+): void {
+  for (const [key, value] of Object.entries(section ?? {})) {
+    if (key === "x-flotilla" && !hasSettings) {
+      const [first] = typeof value === "object" ? Object.keys(value ?? {}) : [];
+      const hint = "x-flotilla has settings only in a service and at the top level";
+      if (value === null || (typeof value === "object" && first === undefined)) continue;
+      report.refuse([...parent, key, ...(first === undefined ? [] : [first])], "unknown key", hint);
+    } else if (MISSPELT.test(key) && key !== "x-flotilla") {
+      report.warn([...parent, key], "ignored: did you mean x-flotilla?");
+    }
   }
 }
 

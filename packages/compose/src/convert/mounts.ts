@@ -13,7 +13,7 @@ const SYSTEM_PATH =
 /** Converts `volumes`, `volumes_from`, `tmpfs`, `devices` and the root's settings. */
 export async function writeMounts(context: ServiceContext): Promise<void> {
   const { service, binds, unit } = context;
-  const mounts = mountsOf(context, context.name);
+  const mounts = context.mounts.get(context.name) ?? [];
   const targets = mounts.map(([{ target }]) => target);
   let isSticky = false;
   for (const [mount, path] of mounts) {
@@ -28,7 +28,10 @@ export async function writeMounts(context: ServiceContext): Promise<void> {
       context.needs.volumes.add(plan.volume);
     } else isSticky = writeHostPath(context, mount, path) || isSticky;
   }
-  if (isSticky && context.mode !== "global") unit.raw("X-Flotilla.Sticky", "yes");
+  const { sticky = isSticky || undefined } = context.extension;
+  if (sticky !== undefined && context.mode !== "global") {
+    unit.raw("X-Flotilla.Sticky", sticky ? "yes" : "no");
+  }
   for (const [index, entry] of (service.tmpfs ?? []).entries()) {
     unit.plain("Container.Tmpfs", entry, ["tmpfs", index]);
   }
@@ -38,28 +41,6 @@ export async function writeMounts(context: ServiceContext): Promise<void> {
   }
   if (service.read_only) unit.raw("Container.ReadOnly", "true");
   unit.plain("Container.ShmSize", service.shm_size, ["shm_size"]);
-}
-
-/** Returns a service's own mounts, and those of `volumes_from` that they do not cover. */
-function mountsOf(context: ServiceContext, name: string): [Mount, KeyPath][] {
-  const { volumes = [], volumes_from: lenders = [] } = context.project.services[name] ?? {};
-  const mounts = new Map<string, [Mount, KeyPath]>();
-  for (const [index, entry] of lenders.entries()) {
-    const [other = "", access] = entry.split(":");
-    const path = ["volumes_from", index];
-    const lent = mountsOf(context, other).filter(([{ type }]) => type !== "tmpfs");
-    if (other === "container" || lent.length === 0 || lent.some(([{ source }]) => !source)) {
-      const message = "only a service's named volumes and bind mounts can be shared";
-      context.unit.refuse(path, message, "mount a named volume in both services");
-    }
-    for (const [mount] of lent) {
-      mounts.set(mount.target, [access === "ro" ? { ...mount, read_only: true } : mount, path]);
-    }
-  }
-  for (const [index, mount] of volumes.entries()) {
-    mounts.set(mount.target, [mount, ["volumes", index]]);
-  }
-  return [...mounts.values()];
 }
 
 function writeNamed({ project, unit, needs }: ServiceContext, mount: Mount, path: KeyPath): void {

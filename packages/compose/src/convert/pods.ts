@@ -16,14 +16,22 @@ const OF_OWNER = [
   "links",
 ] as const;
 
-/** Returns the service whose network a service uses: itself, unless it has `network_mode: service:…`. */
-function networkOwner({ services }: Project, name: string): string {
+/**
+ * Returns the service whose network a service uses: itself, unless it has `network_mode: service:…`.
+ * `known` holds the earlier results, so that a chain is followed once.
+ */
+function networkOwner({ services }: Project, name: string, known: Map<string, string>): string {
   const seen = new Set([name]);
-  for (let owner = name; ; seen.add(owner)) {
+  let owner = name;
+  while (!known.has(owner)) {
     const next = /^service:(.+)/.exec(services[owner]?.network_mode ?? "")?.[1];
-    if (next === undefined || seen.has(next) || !Object.hasOwn(services, next)) return owner;
+    if (next === undefined || seen.has(next) || !Object.hasOwn(services, next)) break;
     owner = next;
+    seen.add(owner);
   }
+  owner = known.get(owner) ?? owner;
+  for (const one of seen) known.set(one, owner);
+  return owner;
 }
 
 /** Builds the pod of the services that share one service's network. */
@@ -46,8 +54,9 @@ export class PodWriter {
   /** Returns the pod of each service that has one. */
   static plan(project: Project, report: Report): ReadonlyMap<string, PodWriter> {
     const pods = new Map<string, PodWriter>();
+    const owners = new Map<string, string>();
     for (const name of Object.keys(project.services)) {
-      const owner = networkOwner(project, name);
+      const owner = networkOwner(project, name, owners);
       if (owner === name) continue;
       const pod = pods.get(owner) ?? new PodWriter(project, owner, report);
       pods.set(owner, pod).set(name, pod);

@@ -34,6 +34,10 @@ export interface ConvertOptions {
   readonly fingerprint?: ((value: Uint8Array) => string) | undefined;
   /** The cluster's volumes. A bind mount that already has one stays pinned. */
   readonly existingVolumes?: ReadonlySet<string> | undefined;
+  /** The files of the project's deployed templates and global units, without pins, by unit name. */
+  readonly deployed?: ReadonlyMap<string, string> | undefined;
+  /** Tells whether a service is recreated anyway, so that it need not keep an older unit's text. */
+  readonly recreates?: ((service: string) => boolean) | undefined;
 }
 
 /** A project as units, and everything that the units need in the cluster. */

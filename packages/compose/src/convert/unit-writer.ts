@@ -30,6 +30,7 @@ export class UnitWriter {
   readonly #report: Report;
   readonly #service: KeyPath;
   readonly #sections = new Map<string, Line[]>(SECTIONS.map((name) => [name, []]));
+  readonly #written = new Set<string>();
   readonly #divert: Divert | undefined;
 
   constructor(report: Report, service: string, divert?: Divert) {
@@ -43,13 +44,12 @@ export class UnitWriter {
     if (this.#divert?.(key, `${value}`, from)) return;
     const [section = "", name] = key.split(".");
     this.#sections.get(section)?.push({ text: `${name}=${value}`, from });
+    this.#written.add(`${key}=${value}`);
   }
 
   /** Like {@link raw}, but leaves out a repetition. */
   once(key: UnitKey, value: string, from: KeyPath = []): void {
-    const [section = "", name] = key.split(".");
-    const lines = this.#sections.get(section) ?? [];
-    if (!lines.some(({ text }) => text === `${name}=${value}`)) this.raw(key, value, from);
+    if (!this.#written.has(`${key}=${value}`)) this.raw(key, value, from);
   }
 
   /** Tells whether a key has been added. */

@@ -30,17 +30,22 @@ export function memoryFiles(entries: Record<string, string>): LocalFiles {
   };
 }
 
-/** Converts a Compose file of the project `shop`, as if it were in /app. */
-export async function convert(text: string, files = {}, options = {}) {
-  const project = await loadProject({
-    cwd: "/app",
+/** Loads a Compose file of the project `shop`. */
+export function load(text: string, cwd = "/app") {
+  return loadProject({
+    cwd,
     files: ["-"],
     name: "shop",
-    environment: { TOKEN: "from-the-environment" },
+    environment: { TOKEN: "from-the-environment", HOME: "/home/me" },
     stdin: (async function* () {
       yield text;
     })(),
   });
+}
+
+/** Converts a Compose file of the project `shop`, as if it were in /app. */
+export async function convert(text: string, files = {}, { cwd = "/app", ...options } = {}) {
+  const project = await load(text, cwd);
   const fingerprint = (value) => createHash("sha256").update(value).digest("hex").slice(0, 4);
   const result = await convertProject(project, {
     files: memoryFiles(files),

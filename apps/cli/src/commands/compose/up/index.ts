@@ -6,6 +6,7 @@ import { numberOption } from "../../../number-option.js";
 import { hostNames } from "../../../output/machine-names.js";
 import { spanOption } from "../../../span-option.js";
 import { autoscalersOf } from "../../autoscale/lookup.js";
+import { deployedFiles } from "../conversion.js";
 import { deployedServices, isInOthersPod } from "../deployed.js";
 import { removeServices } from "../down.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
@@ -53,12 +54,15 @@ export async function up(
     readSnapshot(api),
     autoscalersOf(api),
   ]);
+  const isNamed = (service: string): boolean => names.length === 0 || names.includes(service);
+  const restarts = (service: string): boolean => options.forceRecreate === true && isNamed(service);
   const conversion = await convertProject(project, {
     files: localFiles,
     fingerprint: stored.fingerprint,
     existingVolumes: volumes,
+    deployed: await deployedFiles(api, project.name, snapshot.units),
+    recreates: restarts,
   });
-  const isNamed = (service: string): boolean => names.length === 0 || names.includes(service);
   const selected = withPodMates(conversion.services, (service) =>
     options.deps ? loaded.selected.has(service) : isNamed(service),
   );
@@ -74,7 +78,6 @@ export async function up(
     ...now,
     units: now.units.filter(({ name }) => !regrouped.some((one) => one.name === name)),
   });
-  const restarts = (service: string): boolean => options.forceRecreate === true && isNamed(service);
   const planAll = (now: Snapshot, known: readonly ImageInfo[]): Promise<ServicePlan[]> =>
     planServices(api, project.name, deploymentsOf(services), {
       snapshot: withoutRegrouped(now),

@@ -1,0 +1,15 @@
+import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
+
+/** Returns the files of a project's templates and global units, without pins, by unit name. */
+export async function deployedFiles(
+  api: Client,
+  project: string,
+  units: readonly UnitInfo[],
+): Promise<ReadonlyMap<string, string>> {
+  const own = units.filter(
+    ({ name, compose, pod }) =>
+      compose?.project === project && pod === undefined && !/@[^.]+\.service$/.test(name),
+  );
+  const files = await Promise.all(own.map(({ name }) => api.findUnit(name)));
+  return new Map(files.flatMap((one) => (one ? [[one.name, splitPins(one.content).source]] : [])));
+}

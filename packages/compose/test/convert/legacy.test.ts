@@ -1,0 +1,50 @@
+import { withPodContainers } from "@flotilla/units";
+import { expect, it } from "vitest";
+import { convert, web } from "./support.js";
+
+/** The output of release 0a7e35ad for `web("labels: { a: b }")`. */
+const RELEASED = `[Unit]
+Description=Compose service web of project shop
+
+[Container]
+Image=localhost/web
+Pull=missing
+Network=shop_default
+NetworkAlias=web
+NoNewPrivileges=false
+
+[X-Flotilla]
+Spread=flotilla.machine
+
+[X-Compose]
+Project=shop
+Service=web
+`;
+const over = async (content: string, text: string, options = {}) =>
+  (await convert(text, {}, { deployed: new Map([["shop-web@.service", content]]), ...options })).of(
+    "web",
+  ).content;
+
+it("keeps the released unit of a service until it changes or is recreated", async () => {
+  const text = web("labels: { a: b }");
+  expect(await over(RELEASED, text)).toBe(RELEASED);
+  expect(await over(RELEASED, text, { recreates: () => true })).toContain("Label=a=b");
+  expect(await over(RELEASED, web("labels: { a: b }\nuser: '7'"))).toContain("Label=a=b");
+});
+
+it("notices a label that is added to a service of this release", async () => {
+  const plain = (await convert(web(""), {}, { deployed: new Map() })).of("web").content;
+  expect(await over(plain, web("labels: { a: b }"))).toContain("Label=a=b");
+});
+
+it("keeps or changes the services of a pod together", async () => {
+  const text = (keys: string, side: string) =>
+    web(keys, `  side: { image: localhost/side, network_mode: "service:web", ${side} }`);
+  const { services, of } = await convert(text("", ""));
+  const { unit, content } = of("web").pod;
+  const deployed = new Map([[unit, withPodContainers(content, services)]]);
+  const same = await convert(text("labels: { a: b }", ""), {}, { deployed });
+  expect(same.services).toEqual(services);
+  const changed = await convert(text("labels: { a: b }", "user: '7'"), {}, { deployed });
+  expect(changed.model("web").container.labels).toEqual({ a: "b" });
+});
