@@ -55,7 +55,10 @@ export function clusterRoutes(router: Router, options: ClusterRoutesOptions): vo
     .on("GET /flotilla/v1/cluster", ({ response, caller }) => {
       const cluster = options.cluster();
       const tlsFiles = caller.kind === "local" ? options.storeFiles : undefined;
-      sendJson(response, 200, { ...cluster, store: { ...cluster.store, tlsFiles } });
+      sendJson(response, 200, {
+        ...cluster,
+        store: { ...cluster.store, ...(tlsFiles && { tlsFiles }) },
+      });
     })
     .on("GET /flotilla/v1/machines", ({ response }) => {
       const machines: MachineInfo[] = [...view.machines.values()]

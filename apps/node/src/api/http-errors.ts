@@ -3,6 +3,7 @@ import type { ErrorBody } from "@flotilla/client";
 import { KvError, type KvErrorCode } from "@flotilla/kv";
 import { messageOf, NodeError, type NodeErrorCode } from "../errors.js";
 import { visibleJson } from "./auth/credentials.js";
+import type { JsonResponse } from "./responses.js";
 
 const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "bad-request": 400,
@@ -45,10 +46,15 @@ export function sendError(response: ServerResponse, error: unknown): void {
     return;
   }
   const [status, body] = describeError(error);
-  sendJson(response, status, body);
+  writeJson(response, status, body);
 }
 
-export function sendJson(response: ServerResponse, status: number, body: unknown): void {
+/** Sends the body that the route declares. */
+export function sendJson<T>(response: JsonResponse<T>, status: number, body: NoInfer<T>): void {
+  writeJson(response, status, body);
+}
+
+function writeJson(response: ServerResponse, status: number, body: unknown): void {
   response.writeHead(status, { "content-type": "application/json" });
   response.end(`${visibleJson(response, body)}\n`);
 }

@@ -1,8 +1,9 @@
 import { once } from "node:events";
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage } from "node:http";
 import type { RunProgress } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 import { JobError, toJobError } from "../job-error.js";
+import type { JobResponse } from "./responses.js";
 
 /** The longest first line of an upload, in bytes. */
 const HEAD_LIMIT = 16 * 1024 * 1024;
@@ -48,9 +49,9 @@ export async function splitUpload(
 }
 
 /** Responds with the progress of `work` as lines of JSON, then with its result or its error. */
-export async function streamJob(
-  response: ServerResponse,
-  work: (report: Report) => Promise<unknown>,
+export async function streamJob<T>(
+  response: JobResponse<T>,
+  work: (report: Report) => Promise<NoInfer<T>>,
 ): Promise<void> {
   const closed = new AbortController();
   const { signal } = closed;

@@ -21,7 +21,7 @@ import { sendJson } from "./http-errors.js";
 import { type MachinesOfUnit, machinesOf } from "./machines-of.js";
 import type { Peers } from "./peers.js";
 import { numberOption } from "./query.js";
-import type { Call, Router } from "./router.js";
+import type { Call, CallOf, PeerRoute, Router } from "./router.js";
 import { awaitedBy } from "./situation.js";
 import { unitName } from "./unit-routes.js";
 
@@ -81,12 +81,12 @@ async function restartAll(
   machines: readonly string[],
   call: Call,
   options: MachineRoutesOptions,
-): Promise<RestartResult | undefined> {
+): Promise<RestartResult> {
   const results: RestartResult[] = [];
   for (const machine of machines) {
     results.push(await askMachine<RestartResult>(call, options, machine, "restart"));
   }
-  return results.find(({ result }) => result !== "done") ?? results[0];
+  return results.find(({ result }) => result !== "done") ?? results[0]!;
 }
 
 /** Resolves when it has begun; of several machines this node takes care then, whether the caller is there or not. */
@@ -105,7 +105,7 @@ async function triggerAll(
   return { machine, result: "triggered" };
 }
 
-async function localStatus(call: Call, options: MachineRoutesOptions): Promise<void> {
+async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOptions): Promise<void> {
   const { supervisor, machineId, publicIp, view, models } = options;
   const { name } = unitName(call.parameters);
   const status = await supervisor.status(name);
@@ -130,7 +130,7 @@ async function localStatus(call: Call, options: MachineRoutesOptions): Promise<v
   sendJson(call.response, 200, report);
 }
 
-async function localRestart(call: Call, options: MachineRoutesOptions): Promise<void> {
+async function localRestart(call: CallOf<PeerRoute>, options: MachineRoutesOptions): Promise<void> {
   const { name } = unitName(call.parameters);
   if (options.view.desired.get(name)?.value.state !== "launched") {
     throw notLaunched(name);

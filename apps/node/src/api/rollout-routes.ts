@@ -14,7 +14,7 @@ import { surgeOf } from "../state/surge.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
-import { type Call, type Router, readJson } from "./router.js";
+import { type Call, type CallOf, type Router, readJson } from "./router.js";
 import { checkUnit, unitName } from "./unit-routes.js";
 
 const count = (min: number) => v.pipe(v.number(), v.integer(), v.minValue(min));
@@ -36,7 +36,7 @@ export interface RolloutRoutesOptions {
 
 /** Rolling updates: begin one, look at it, let it go on, turn it round. The engine carries them out. */
 export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): void {
-  const answer = ({ response, parameters }: Call): void => {
+  const answer = ({ response, parameters }: CallOf<"GET /flotilla/v1/rollouts/:name">): void => {
     const { name } = unitName(parameters);
     sendJson(response, 200, rolloutInfo(name, find(name, options), options));
   };

@@ -6,10 +6,12 @@ import { USER_ROLES } from "../state/identity.js";
 import type { Access } from "./auth/authenticator.js";
 import type { Caller } from "./auth/caller.js";
 import { checkJsonDepth } from "./json-depth.js";
+import type { ResponseOf } from "./responses.js";
 
-export interface Call {
+/** An authorized request. To send a body, a function takes a {@link CallOf} its route. */
+export interface Call<Response = ServerResponse> {
   readonly request: IncomingMessage;
-  readonly response: ServerResponse;
+  readonly response: Response;
   readonly query: URLSearchParams;
   /** The values of the pattern's `:names`, decoded. */
   readonly parameters: Readonly<Record<string, string>>;
@@ -18,13 +20,16 @@ export interface Call {
   readonly caller: Caller;
 }
 
+/** A request to one route, with the response that the API declares for it. */
+export type CallOf<R extends Route | PeerRoute> = Call<ResponseOf<R>>;
+
 /** Looks at a request before it is routed; throws NodeError to refuse it. */
 export type Guard = (path: string) => void;
 
 /** Returns the sender of a request, or throws NodeError if it lacks the access. */
 export type Allow = (needed: Access) => Caller;
 
-export type Handler = (call: Call) => Promise<void> | void;
+export type Handler<Response = ServerResponse> = (call: Call<Response>) => Promise<void> | void;
 
 /** What only other nodes ask. */
 export type PeerRoute = `${"GET" | "POST" | "PUT" | "DELETE"} ${typeof API_PREFIX}/local/${string}`;
@@ -90,7 +95,12 @@ export class Router {
     return this;
   }
 
-  on(route: Route | PeerRoute, handler: Handler, options: RouteOptions = {}): this {
+  on<R extends Route | PeerRoute>(
+    route: R,
+    typed: Handler<ResponseOf<NoInfer<R>>>,
+    options: RouteOptions = {},
+  ): this {
+    const handler = typed as Handler;
     const [method = "", pattern = ""] = route.split(" ");
     const access = accessOf(method, pattern, options);
     const needsManager = options.manager === true;

@@ -24,7 +24,7 @@ import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
-import { type Call, type Router, readJson } from "./router.js";
+import { type CallOf, type Router, readJson } from "./router.js";
 import { awaitedBy, situationOf } from "./situation.js";
 import type { UnitExtension } from "./unit-extension.js";
 import type { UnitReader } from "./unit-info.js";
@@ -53,7 +53,7 @@ export function unitRoutes(router: Router, options: UnitRoutesOptions): void {
       sendJson(
         response,
         200,
-        reader.names().map((name) => reader.info(name)),
+        reader.names().flatMap((name) => reader.info(name) ?? []),
       );
     })
     .on("GET /flotilla/v1/states", ({ response }) => {
@@ -78,7 +78,7 @@ export function unitName(parameters: Readonly<Record<string, string>>): UnitName
 }
 
 function getUnit(
-  { response, parameters }: Call,
+  { response, parameters }: CallOf<"GET /flotilla/v1/units/:name">,
   { reader, view, models }: UnitRoutesOptions,
 ): void {
   const { name } = unitName(parameters);
@@ -96,7 +96,10 @@ function getUnit(
   sendJson(response, 200, detail);
 }
 
-async function putUnit(call: Call, options: UnitRoutesOptions): Promise<void> {
+async function putUnit(
+  call: CallOf<"PUT /flotilla/v1/units/:name">,
+  options: UnitRoutesOptions,
+): Promise<void> {
   const { registry, reader, view, extensions = [] } = options;
   const name = unitName(call.parameters);
   const body = checked(PutUnitSchema, await readJson(call.request));
@@ -207,7 +210,10 @@ export function refuseRunningTemplate(name: UnitName, desired: string): void {
   });
 }
 
-function explainUnit({ response, parameters }: Call, options: UnitRoutesOptions): void {
+function explainUnit(
+  { response, parameters }: CallOf<"GET /flotilla/v1/units/:name/explain">,
+  options: UnitRoutesOptions,
+): void {
   const { name } = unitName(parameters);
   const info = options.reader.info(name);
   if (info === undefined) throw unknownUnit(name);

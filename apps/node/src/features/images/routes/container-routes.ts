@@ -2,7 +2,7 @@ import { readText } from "@flotilla/client";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import type { Peers } from "../../../api/peers.js";
-import { type Router, readJson } from "../../../api/router.js";
+import { type CallOf, type Router, readJson } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
@@ -28,8 +28,9 @@ const DIFF_MS = 120_000;
 /** Adds the routes that read a container's writable layer, on whichever machine has it. */
 export function containerRoutes(router: Router, options: ContainerRoutesOptions): void {
   const { machineId, peers, cluster, containers } = options;
-  const localDiff = withStatus(async ({ parameters, response, signal }) =>
-    sendJson(response, 200, await containers.changes(unitName(parameters).name, { signal })),
+  const localDiff = withStatus(
+    async ({ parameters, response, signal }: CallOf<"GET /flotilla/v1/units/:name/diff">) =>
+      sendJson(response, 200, await containers.changes(unitName(parameters).name, { signal })),
   );
   router
     .on("GET /flotilla/v1/local/units/:name/diff", localDiff, { workers: true })

@@ -4,6 +4,7 @@ import { normalizeRegistry } from "@flotilla/image/reference";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { bodyOf, splitUpload, streamJob } from "../../../api/job-stream.js";
+import type { JobResponse } from "../../../api/responses.js";
 import { type Call, type Handler, inTime, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { toNodeError } from "../../../job-error.js";
@@ -28,14 +29,14 @@ export interface ImageRoutesOptions {
 }
 
 /** Wraps a handler so that a failed job gives a fitting HTTP status. */
-export function withStatus(handler: (call: Call) => Promise<void>): Handler {
+export function withStatus<R>(handler: (call: Call<R>) => Promise<void>): Handler<R> {
   return (call) => handler(call).catch((error: unknown) => Promise.reject(toNodeError(error)));
 }
 
 /** Responds with a job's progress and result. The job is aborted if the client disconnects. */
-export function respondWithJob(
-  { response, signal }: Call,
-  work: (options: JobOptions) => Promise<unknown>,
+export function respondWithJob<T>(
+  { response, signal }: { readonly response: JobResponse<T>; readonly signal: AbortSignal },
+  work: (options: JobOptions) => Promise<NoInfer<T>>,
 ): Promise<void> {
   return streamJob(response, (onProgress) => work({ signal, onProgress }));
 }

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
-import { type Call, type Handler, type Router, readJson } from "../../../api/router.js";
+import { type Call, type Router, readJson } from "../../../api/router.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { policyOf } from "../trust/policy.js";
 import type { PolicyWriter } from "../trust/policy-writer.js";
@@ -39,36 +39,42 @@ const Signatures = v.strictObject({
 
 /** Adds the routes for trusted keys and signatures. */
 export function trustRoutes(router: Router, { view, policy, signing }: TrustRoutesOptions): void {
-  const answer = (work: (call: Call) => unknown): Handler =>
-    withStatus(async (call) => sendJson(call.response, 200, await work(call)));
-  const taking = <T>(
-    schema: v.GenericSchema<unknown, T>,
-    work: (body: T, signal: AbortSignal) => unknown,
-  ): Handler =>
-    answer(async ({ request, signal }) => work(checked(schema, await readJson(request)), signal));
-  router
-    .on(
-      "GET /flotilla/v1/trust",
-      answer(() => policyOf(view)),
-    )
-    .on(
-      "POST /flotilla/v1/trust/keys",
-      taking(Key, (body, signal) => policy.addKey(body, signal)),
-    )
-    .on(
-      "DELETE /flotilla/v1/trust/keys",
-      answer(({ query, signal }) => policy.removeKeys(Object.fromEntries(query), signal)),
-    )
-    .on(
-      "PUT /flotilla/v1/trust/settings",
-      taking(Settings, (body, signal) => policy.configure(body, signal)),
-    )
-    .on(
-      "POST /flotilla/v1/signatures/target",
-      taking(BODIES.push, (body, signal) => signing.target(body, signal)),
-    )
-    .on(
-      "POST /flotilla/v1/signatures",
-      taking(Signatures, (body, signal) => signing.add(body, signal)),
-    );
+  const read = async <T>(schema: v.GenericSchema<unknown, T>, { request }: Call): Promise<T> =>
+    checked(schema, await readJson(request));
+  router.on("GET /flotilla/v1/trust", ({ response }) => sendJson(response, 200, policyOf(view)));
+  router.on(
+    "POST /flotilla/v1/trust/keys",
+    withStatus(async (call) => {
+      const body = await read(Key, call);
+      sendJson(call.response, 200, await policy.addKey(body, call.signal));
+    }),
+  );
+  router.on(
+    "DELETE /flotilla/v1/trust/keys",
+    withStatus(async (call) => {
+      const query = Object.fromEntries(call.query);
+      sendJson(call.response, 200, await policy.removeKeys(query, call.signal));
+    }),
+  );
+  router.on(
+    "PUT /flotilla/v1/trust/settings",
+    withStatus(async (call) => {
+      const body = await read(Settings, call);
+      sendJson(call.response, 200, await policy.configure(body, call.signal));
+    }),
+  );
+  router.on(
+    "POST /flotilla/v1/signatures/target",
+    withStatus(async (call) => {
+      const body = await read(BODIES.push, call);
+      sendJson(call.response, 200, await signing.target(body, call.signal));
+    }),
+  );
+  router.on(
+    "POST /flotilla/v1/signatures",
+    withStatus(async (call) => {
+      const body = await read(Signatures, call);
+      sendJson(call.response, 200, await signing.add(body, call.signal));
+    }),
+  );
 }

@@ -6,6 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
 import { splitUpload, streamJob } from "../../../api/job-stream.js";
+import type { JobResponse } from "../../../api/responses.js";
 import { messageOf } from "../../../errors.js";
 import type { AciExport, ExportEntry, Jobs, ServiceSettings } from "../jobs.js";
 import { aciHandlers, sendAci } from "./acis.js";
@@ -56,7 +57,7 @@ async function serve(settings: ServiceSettings): Promise<void> {
       return pipeline(store.save(head as ExportEntry[], { signal }), response);
     }
     const handler = handlers[request.url?.slice(1) as keyof Jobs] as Handler<keyof Jobs>;
-    await streamJob(response, async (report) => {
+    await streamJob(response as JobResponse<unknown>, async (report) => {
       await using lease = store.lease();
       return await handler(head as never, { signal, report, upload, lease });
     });

@@ -38,7 +38,11 @@ export function scaleRoutes(router: Router, context: ScalingContext): void {
     });
 }
 
-function manualChange(template: string, count: number, context: ScalingContext): ScaleChange {
+function manualChange(
+  template: string,
+  count: number,
+  context: ScalingContext,
+): ScaleChange & { readonly plan: ScalePlan } {
   const instances = numberedInstances(template, context.view);
   const plan = planRange(template, instances, count);
   const policy = context.policies.of(template)?.policy;

@@ -7,7 +7,7 @@ import { sendJson } from "../../../api/http-errors.js";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
-import { type Call, type Router, readJson } from "../../../api/router.js";
+import { type Call, type CallOf, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -27,7 +27,10 @@ const Resume = v.strictObject({ skipFailed: v.optional(v.boolean(), false) });
 export function updateRoutes(router: Router, context: UpdateContext, releases: ReleaseStore): void {
   const { store, keys, view } = context;
 
-  async function change({ response }: Call, command: (view: ClusterView) => Update): Promise<void> {
+  async function change(
+    { response }: CallOf<"POST /flotilla/v1/updates/start">,
+    command: (view: ClusterView) => Update,
+  ): Promise<void> {
     await changeUpdate(context, command);
     sendJson(response, 200, updateStatus(view));
   }
@@ -60,7 +63,9 @@ export function updateRoutes(router: Router, context: UpdateContext, releases: R
           .publish({ [Symbol.asyncIterator]: () => body }, signal)
           .catch(refuse)
           .finally(() => body.return?.());
-        return updateStatus(view).releases.find((release) => release.id === id);
+        const published = updateStatus(view).releases.find((release) => release.id === id);
+        if (published !== undefined) return published;
+        throw new NodeError("not-found", `release ${id} was removed while it was being published`);
       }),
     )
     .on("POST /flotilla/v1/updates/start", async (call) => {
