@@ -1,5 +1,9 @@
 import { parseArgs } from "node:util";
 import { defaultExclude, defineConfig, type ViteUserConfig } from "vitest/config";
+import { BaseSequencer, type TestSpecification } from "vitest/node";
+
+// Tests contact no outside server, and loading extra certificates triples the start time of each Node process.
+Reflect.deleteProperty(process.env, "NODE_EXTRA_CA_CERTS");
 
 /**
  * Returns patterns for the files that this run leaves out. A file's name gives its tier:
@@ -24,7 +28,8 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
     test: {
       include: ["src/**/*.test.ts", "test/**/*.test.ts", "test/**/*.manual.ts"],
       exclude: [...defaultExclude, ...otherTiers()],
-      reporters: ["default", ["json", { outputFile: "reports/vitest.json" }]],
+      reporters: ["default", "json"],
+      outputFile: { json: "reports/vitest.json" },
       // They end what hangs: on a busy machine it must not be what is slow. So no test has a shorter one.
       testTimeout: 120_000,
       hookTimeout: 120_000,
@@ -40,4 +45,23 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
       ...overrides,
     },
   });
+}
+
+/**
+ * Returns `sequence` options that order files by parts of their paths. Start long files first, so that
+ * no worker is left alone with one at the end. Vitest orders the other files by size.
+ */
+export function inOrder(first: string[], last: string[] = []): { sequencer: typeof BaseSequencer } {
+  const rank = ({ moduleId }: TestSpecification): number => {
+    if (last.some((part) => moduleId.includes(part))) return first.length + 1;
+    const index = first.findIndex((part) => moduleId.includes(part));
+    return index === -1 ? first.length : index;
+  };
+  return {
+    sequencer: class extends BaseSequencer {
+      override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+        return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
+      }
+    },
+  };
 }

@@ -1,6 +1,7 @@
 #!/bin/sh
 # Installs the Debian programs that tests compare with, where that can be done: as root, with apt-get.
 # Elsewhere the tests that need them say so and are skipped. --list only prints the missing packages.
+# --full adds the programs of `npm run test:full`: Docker, OpenStack and kube-apiserver.
 set -u
 missing=""
 need() { command -v "$1" >/dev/null 2>&1 || missing="$missing $2"; }
@@ -50,31 +51,32 @@ if [ "${1:-}" = --list ]; then
   exit 0
 fi
 
-# Debian 12 has only Compose v1, so the version that packages/compose is compared with comes from conda-forge.
-compose="$(cd "$(dirname "$0")/.." && pwd)/.cache/docker-compose-5.5.1"
-if [ ! -x "$compose/bin/docker-compose" ] && command -v micromamba >/dev/null 2>&1; then
-  echo "installing docker-compose from conda-forge"
-  timeout 120 micromamba create --yes --quiet --prefix "$compose" --override-channels --channel conda-forge \
-    docker-compose=5.5.1 >/dev/null ||
-    echo "could not install docker-compose: the tests that need it are skipped"
-fi
+repository=$(cd "$(dirname "$0")/.." && pwd)
+skipped() { echo "could not install $1: the tests that need it are skipped"; }
 
-cosign="$(cd "$(dirname "$0")/.." && pwd)/.cache/cosign-3.0.4"
-if [ ! -x "$cosign/bin/cosign" ] && command -v micromamba >/dev/null 2>&1; then
-  echo "installing cosign from conda-forge"
-  timeout 120 micromamba create --yes --quiet --prefix "$cosign" --override-channels --channel conda-forge \
-    cosign=3.0.4 >/dev/null ||
-    echo "could not install cosign: the tests that need it are skipped"
-fi
+# conda PACKAGE VERSION PROGRAM installs a program that Debian 12 lacks from conda-forge into .cache.
+conda() {
+  prefix=$repository/.cache/$1-$2
+  [ ! -x "$prefix/bin/$3" ] || return 0
+  echo "installing $1 from conda-forge"
+  timeout 180 micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge \
+    "$1=$2" >/dev/null || skipped "$1"
+}
+conda docker-compose 5.5.1 docker-compose
+conda cosign 3.0.4 cosign
+[ "${1:-}" != --full ] || conda kubernetes-server 1.34.3 kube-apiserver
 
-sh "$(dirname "$0")/unpack-cloud-init.sh" ||
-  echo "could not unpack cloud-init: the test that needs it is skipped"
+sh "$repository/scripts/unpack-cloud-init.sh" || skipped cloud-init
 
-[ -n "$missing" ] || exit 0
 if [ "$(id -u)" != 0 ] || ! command -v apt-get >/dev/null 2>&1; then
-  echo "not installed, so some tests are skipped:$missing"
+  [ -z "$missing" ] || echo "not installed, so some tests are skipped:$missing"
   exit 0
 fi
-echo "installing what tests compare with:$missing"
-sh "$(dirname "$0")/apt-install.sh" $missing ||
-  echo "could not install them: the tests that need them are skipped"
+if [ -n "$missing" ]; then
+  echo "installing what tests compare with:$missing"
+  sh "$repository/scripts/apt-install.sh" $missing ||
+    echo "could not install them: the tests that need them are skipped"
+fi
+[ "${1:-}" = --full ] || exit 0
+sh "$repository/scripts/unpack-docker.sh" || skipped Docker
+sh "$repository/apps/harness/test/openstack/install.sh" || skipped OpenStack

@@ -1,9 +1,15 @@
 // Runs one of the workspace's own tools and ends this process when it fails.
 import { spawn } from "node:child_process";
+import { readdirSync } from "node:fs";
 import { join, resolve as resolvePath } from "node:path";
 import { fileURLToPath } from "node:url";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
+export const root = fileURLToPath(new URL("..", import.meta.url));
+
+/** The folder of each workspace, relative to the root. */
+export const workspaces = ["packages", "apps"].flatMap((folder) =>
+  readdirSync(join(root, folder)).map((name) => `${folder}/${name}`),
+);
 
 export async function run(what, [tool, ...args], { optional = false } = {}) {
   console.log(`… ${what}`);

@@ -1,117 +1,91 @@
-// `npm test`: checks and tests all packages, then prints a summary. `--full` adds the `*.full.test.ts` files.
-import { readdirSync, readFileSync, rmSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-import { run, runScript } from "./run.mjs";
-import { describeOtherTiers, describeSkipped } from "./skipped-tests.mjs";
+// `npm test`: builds, checks and tests all packages, then prints a summary. `--full` adds the `*.full.test.ts`
+// files. Other arguments, such as --filter, go to turbo.
+import { join } from "node:path";
+import { root, run, runScript } from "./run.mjs";
+import { clearReports, printSummary } from "./test-summary.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
-const workspaces = ["packages", "apps"].flatMap((folder) =>
-  readdirSync(`${root}/${folder}`).map((name) => `${folder}/${name}`),
-);
-const reportOf = (workspace) => `${root}/${workspace}/reports/vitest.json`;
+/** Its tests start real clusters, which wait a lot, so everything else runs concurrently with them. */
+const HARNESS = "@flotilla/harness";
+/** These tests saturate the CPUs and measure latency, so nothing runs concurrently with them. */
+const EXCLUSIVE = "test/units/floods.full.test.ts";
+const REPORTERS = ["default", "json", join(root, "scripts/failure-reporter.mjs")];
 
-for (const workspace of workspaces) rmSync(reportOf(workspace), { force: true });
-
-/** Its tests start real clusters, which mostly wait: those of all other packages run beside them. */
-const CLUSTERS = "@flotilla/harness";
 const isFull = process.argv.includes("--full");
 const filter = process.argv.slice(2).filter((argument) => argument !== "--full");
-const isWhole = filter.length === 0;
+const tier = isFull ? ["--mode=full"] : [];
+const failedSteps = [];
+
+async function step(what, command) {
+  const startedAt = performance.now();
+  const isOk = await (typeof command === "string"
+    ? runScript(what, command)
+    : run(what, command, { optional: true }));
+  const seconds = Math.round((performance.now() - startedAt) / 1_000);
+  console.log(`… ${what}: ${isOk ? "done" : "FAILED"} after ${seconds} s`);
+  if (!isOk) failedSteps.push(what);
+}
 
 // --only, because restoring a cached build would rewrite files that running tests are loading.
-const turbo = (...args) => ["turbo", "run", ...args, "--only"];
+const turbo = (...args) => ["turbo", "run", "--only", "--output-logs=errors-only", ...args];
 
-// One package after the other: real processes, disks and elections share few cores.
-const test = (what, ...flags) =>
-  run(
-    what,
-    turbo("test", "--concurrency=1", "--continue", "--output-logs=new-only", ...flags).concat(
-      isFull ? ["--", "--mode=full"] : [],
-    ),
-    {
-      optional: true,
-    },
-  );
+// One package at a time: real processes, disks and elections share few cores.
+const test = (what, packages, vitestArguments = []) =>
+  step(what, [
+    ...["turbo", "run", "test", "--only", "--concurrency=1", "--continue", "--log-order=stream"],
+    ...[...packages, "--", ...REPORTERS.map((name) => `--reporter=${name}`), ...vitestArguments],
+  ]);
 
-const [built] = await Promise.all([
-  run("build", ["turbo", "run", "build", "--output-logs=errors-only"], { optional: true }),
-  run("test programs", ["/bin/sh", "scripts/install-test-tools.sh"], { optional: true }),
-]);
-// These two read the whole tree, so they finish before tests write temporary files into it.
-const [tidy, declared] = await Promise.all([
-  run("unused files, exports and dependencies", ["knip"], { optional: true }),
-  runScript("API reports", "api-reports.mjs"),
-]);
-// Beside the tests, but one at a time, so that real clusters do not starve.
-const check = (what, tasks) =>
-  run(what, [...tasks, ...filter, "--concurrency=1", "--output-logs=errors-only"], {
-    optional: true,
-  });
-// One program for all packages: checked one by one, each checks the sources of its siblings again.
-const checkWhole = (project) =>
-  run(`types of ${project}`, ["tsc", "-p", project], { optional: true });
-const checkAll = async () =>
-  [
-    await check("lint", turbo("lint")),
-    ...(isWhole
-      ? [
-          await checkWhole("tsconfig.check.json"),
-          await checkWhole("apps/dashboard/tsconfig.check.json"),
-        ]
-      : [await check("types", ["turbo", "run", "typecheck"])]),
-  ].every(Boolean);
-const [checked, clusters, others] = await Promise.all([
-  checkAll(),
-  isWhole ? test("tests of clusters", `--filter=${CLUSTERS}`) : true,
-  test("tests", ...(isWhole ? [`--filter=!${CLUSTERS}`] : filter)),
-]);
-const tested = clusters && others;
+const buildDeclarations = () => step("declarations", turbo("build:types", "--concurrency=2"));
 
-/** Each failed test, or file that could not be run, as "file > test" and the first lines of why. */
-function failuresOf(workspace, report) {
-  return report.testResults.flatMap(({ name, message, assertionResults }) => {
-    const file = `${workspace}${name.split(workspace).at(-1)}`;
-    const failedTests = assertionResults.filter(({ status }) => status === "failed");
-    if (failedTests.length === 0 && message) return [`${file}\n${firstLines(message)}`];
-    return failedTests.map(
-      ({ fullName, duration, failureMessages }) =>
-        `${file} > ${fullName} (${Math.round(duration ?? 0)} ms)\n${firstLines(failureMessages.join("\n"))}`,
-    );
-  });
+/** These checks read the whole tree, so they finish before the packages' tests write temporary files into it. */
+async function checkTree() {
+  await Promise.all([
+    step("unused files, exports and dependencies", ["knip"]),
+    step("API reports", "api-reports.mjs"),
+  ]);
+  await step("lint", ["biome", "check", "."]);
 }
 
-const firstLines = (text) => text.split("\n").slice(0, 12).join("\n");
+/** Each check covers all packages in one process, which takes a fraction of the CPU time of one process each. */
+async function checkPackages() {
+  await step("package lint", "lint-packages.mjs");
+  await step("types", ["tsc", "-p", "tsconfig.check.json"]);
+  await step("types of the dashboard", ["tsc", "-p", "apps/dashboard/tsconfig.check.json"]);
+}
 
-let passed = 0;
-let failed = 0;
-let skipped = 0;
-const failures = [];
-const reports = [];
-for (const workspace of workspaces) {
-  let report;
-  try {
-    report = JSON.parse(readFileSync(reportOf(workspace), "utf8"));
-  } catch {
-    continue;
-  }
-  reports.push(report);
-  passed += report.numPassedTests;
-  failed += report.numFailedTests;
-  skipped += report.numPendingTests + report.numTodoTests;
-  console.log(`${workspace}: ${report.numPassedTests} of ${report.numTotalTests} passed`);
-  failures.push(...failuresOf(workspace, report));
+async function testAll() {
+  const harness = [`--filter=${HARNESS}`];
+  const testPackages = async () => {
+    await buildDeclarations();
+    await checkTree();
+    await Promise.all([checkPackages(), test("package tests", [`--filter=!${HARNESS}`], tier)]);
+  };
+  await Promise.all([test("cluster tests", harness), testPackages()]);
+  if (!isFull) return;
+  // Three files share the CPUs, so leases and time limits are longer.
+  process.env.PATIENCE ??= "2";
+  await test("long cluster tests", harness, [
+    ...[".full.test.ts", `--exclude=${EXCLUSIVE}`, "--maxWorkers=3"],
+    "--outputFile=reports/vitest-full.json",
+  ]);
+  await test("floods", harness, [EXCLUSIVE, "--outputFile=reports/vitest-floods.json"]);
 }
-for (const line of describeSkipped(root, reports)) console.log(line);
-for (const line of describeOtherTiers(root, workspaces, isFull)) console.log(line);
-for (const { assertionResults } of reports.flatMap(({ testResults }) => testResults)) {
-  for (const { fullName, meta } of assertionResults) {
-    if (meta?.retries) console.log(`Retries: ${meta.retries.length}, ${fullName}`);
-  }
+
+async function testFiltered() {
+  await buildDeclarations();
+  await checkTree();
+  await step("package lint and types", turbo("lint", "typecheck", "--concurrency=2", ...filter));
+  await test("tests", filter, tier);
 }
-// Last, so that they are found at the end of a long log.
-for (const failure of failures) console.log(`\nFAILED ${failure}`);
-if (!built || !checked || !tidy || !declared)
-  console.log("build, typecheck or lint failed: see above");
-if (!tested && failed === 0) console.log("a test run broke off: see above");
+
+clearReports();
+await Promise.all([
+  step("build", turbo("build:js")),
+  step("test programs", ["/bin/sh", "scripts/install-test-tools.sh", ...(isFull ? ["--full"] : [])]),
+]);
+await (filter.length === 0 ? testAll() : testFiltered());
+
+const { passed, failed, skipped } = printSummary(isFull);
+if (failedSteps.length > 0) console.log(`Failed steps, see above: ${failedSteps.join("; ")}`);
 console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
-process.exit(built && checked && tidy && declared && tested && failed === 0 && passed > 0 ? 0 : 1);
+process.exit(failedSteps.length === 0 && failed === 0 && passed > 0 ? 0 : 1);

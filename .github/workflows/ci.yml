@@ -4,27 +4,46 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * *"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   test:
+    name: Node ${{ matrix.node }}
+    strategy:
+      fail-fast: false
+      matrix:
+        node: [20, 24]
     runs-on: ubuntu-24.04
-    timeout-minutes: 45
+    timeout-minutes: 120
     # The tests compare with Debian's programs, and need root for namespaces, mounts and cgroups.
     container:
-      image: node:20-bookworm
+      image: node:${{ matrix.node }}-bookworm
       options: --privileged --init --cgroupns=host --volume /tmp
+    env:
+      # Scheduled and manual runs add the full tier.
+      SCRIPT: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'test:full' || 'test' }}
     steps:
       - uses: actions/checkout@v4
         with:
-          # The compatibility tests build the first release from the history.
+          # The compatibility tests build earlier releases from the history.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global npm@11
-      - run: .ci/run
+      # scripts/install-test-tools.sh, which both scripts call, uses it for the programs that Debian lacks.
+      - name: Install micromamba
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
+      - run: npm install
+      - run: npm run "$SCRIPT"

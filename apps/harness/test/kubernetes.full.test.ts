@@ -8,12 +8,12 @@ import { createInterface } from "node:readline";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { EtcdCluster } from "../src/cluster/etcd-cluster.js";
-import { ETCD } from "../src/cluster/executables.js";
+import { ETCD, REPOSITORY } from "../src/cluster/executables.js";
 import { RealProcess } from "../src/process/real-process.js";
 import { has, temporaryDirectory, untilFinished } from "./support.js";
 
-/** Kubernetes' own, which Debian does not have: conda-forge's kubernetes-server, or a release's. */
-const APISERVER = process.env["KUBE_APISERVER"] ?? "/usr/local/bin/kube-apiserver";
+/** `scripts/install-test-tools.sh --full` installs the default. */
+const APISERVER = process.env["KUBE_APISERVER"] ?? join(REPOSITORY, ".cache/kubernetes-server-1.34.3/bin/kube-apiserver");
 const TOKEN = "harness";
 const CONFIG_MAPS = "/api/v1/namespaces/default/configmaps";
 const NAMES = Array.from({ length: 120 }, (_, n) => `c${n}`);

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import ts from "typescript";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { REPOSITORY } from "../src/cluster/executables.js";
 
 const run = promisify(execFile);
@@ -17,38 +17,50 @@ function firstBlock(readme: string): string {
   return /^```ts\n([\s\S]*?)^```$/m.exec(readme)?.[1] ?? "";
 }
 
-/** What the compiler of a strict project says of a program, a line each. */
-function complaints(file: string): string[] {
-  const program = ts.createProgram([file], {
-    strict: true,
-    skipLibCheck: true,
-    noEmit: true,
-    target: ts.ScriptTarget.ES2022,
-    lib: ["lib.es2023.d.ts", "lib.esnext.disposable.d.ts"],
-    module: ts.ModuleKind.NodeNext,
-    types: ["node"],
-  });
-  return ts
-    .getPreEmitDiagnostics(program)
-    .map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, "\n"));
-}
+/** Inside the package, so that its own name resolves as it does for a user who installed it. */
+const pathOf = (workspace: string, extension: string): string =>
+  join(REPOSITORY, workspace, `.readme-${process.pid}.${extension}`);
 
 describe("the first block of each README is right for a strict compiler, and runs as written", () => {
+  let program: ts.Program;
+
+  // One program for all blocks, so that the standard library and each package are parsed once.
+  beforeAll(() => {
+    for (const workspace of workspaces) {
+      const readme = readFileSync(join(REPOSITORY, workspace, "README.md"), "utf8");
+      writeFileSync(pathOf(workspace, "mts"), firstBlock(readme));
+    }
+    program = ts.createProgram(
+      workspaces.map((workspace) => pathOf(workspace, "mts")),
+      {
+        strict: true,
+        skipLibCheck: true,
+        noEmit: true,
+        target: ts.ScriptTarget.ES2022,
+        lib: ["lib.es2023.d.ts", "lib.esnext.disposable.d.ts"],
+        module: ts.ModuleKind.NodeNext,
+        types: ["node"],
+      },
+    );
+  });
+  afterAll(() => {
+    for (const workspace of workspaces) {
+      for (const extension of ["mts", "mjs"]) rmSync(pathOf(workspace, extension), { force: true });
+    }
+  });
+
   it.each(workspaces)("%s", async (workspace) => {
-    const folder = join(REPOSITORY, workspace);
-    const source = firstBlock(readFileSync(join(folder, "README.md"), "utf8"));
-    expect(source).not.toBe("");
-    // Inside the package, so that its own name resolves as it does for who installed it.
-    const program = join(folder, `.readme-${process.pid}`);
-    onTestFinished(() => {
-      for (const ending of ["mts", "mjs"]) rmSync(`${program}.${ending}`, { force: true });
-    });
-    writeFileSync(`${program}.mts`, source);
-    expect(complaints(`${program}.mts`)).toEqual([]);
-    const { outputText } = ts.transpileModule(source, {
+    const source = program.getSourceFile(pathOf(workspace, "mts"))!;
+    expect(source.text).not.toBe("");
+    const errors = ts
+      .getPreEmitDiagnostics(program, source)
+      .map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, "\n"));
+    expect(errors).toEqual([]);
+    const { outputText } = ts.transpileModule(source.text, {
       compilerOptions: { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ESNext },
     });
-    writeFileSync(`${program}.mjs`, outputText);
-    await run(process.execPath, [`${program}.mjs`], { cwd: folder, timeout: 60_000 });
+    const script = pathOf(workspace, "mjs");
+    writeFileSync(script, outputText);
+    await run(process.execPath, [script], { cwd: join(REPOSITORY, workspace), timeout: 60_000 });
   });
 });
