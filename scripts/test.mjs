@@ -81,7 +81,11 @@ async function testFiltered() {
 clearReports();
 await Promise.all([
   step("build", turbo("build:js")),
-  step("test programs", ["/bin/sh", "scripts/install-test-tools.sh", ...(isFull ? ["--full"] : [])]),
+  step("test programs", [
+    "/bin/sh",
+    "scripts/install-test-tools.sh",
+    ...(isFull ? ["--full"] : []),
+  ]),
 ]);
 await (filter.length === 0 ? testAll() : testFiltered());
 

@@ -13,7 +13,9 @@ import { RealProcess } from "../src/process/real-process.js";
 import { has, temporaryDirectory, untilFinished } from "./support.js";
 
 /** `scripts/install-test-tools.sh --full` installs the default. */
-const APISERVER = process.env["KUBE_APISERVER"] ?? join(REPOSITORY, ".cache/kubernetes-server-1.34.3/bin/kube-apiserver");
+const APISERVER =
+  process.env["KUBE_APISERVER"] ??
+  join(REPOSITORY, ".cache/kubernetes-server-1.34.3/bin/kube-apiserver");
 const TOKEN = "harness";
 const CONFIG_MAPS = "/api/v1/namespaces/default/configmaps";
 const NAMES = Array.from({ length: 120 }, (_, n) => `c${n}`);

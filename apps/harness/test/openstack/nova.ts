@@ -5,7 +5,7 @@ import { freePorts, RealProcess, waitFor } from "../../src/index.js";
 import { createDatabase, ISOLATED, mustRun, PYTHON } from "./commands.js";
 import type { Keystone } from "./keystone.js";
 
-const UNPACKED = join(REPOSITORY, ".cache/nova");
+export const UNPACKED = join(REPOSITORY, ".cache/nova");
 
 /**
  * Starts Debian's Nova API with SQLite, a quota of three servers and pages of two. It finds Glance

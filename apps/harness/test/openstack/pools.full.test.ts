@@ -7,7 +7,7 @@ import { type Machine, Site } from "../membership/machines.js";
 import { ISOLATED, mustRun, openstack } from "./commands.js";
 import { DaemonHypervisor } from "./hypervisor.js";
 import type { Account } from "./keystone.js";
-import { LONG_MS, useCloud } from "./support.js";
+import { hasOpenStack, LONG_MS, useCloud } from "./support.js";
 
 vi.setConfig({ testTimeout: LONG_MS });
 
@@ -67,7 +67,7 @@ afterAll(async () => {
 });
 
 // Each test continues from the one before.
-describe("two tenants with a pool of the same name", () => {
+describe.runIf(hasOpenStack)("two tenants with a pool of the same name", () => {
   it("are refused a pool with a wrong password or image", async () => {
     const { manager, account } = blue;
     Object.assign(manager.env, account.variables, { OS_PASSWORD: "not-this-one" });

@@ -8,7 +8,7 @@ import { waitFor } from "../../src/index.js";
 import { mustRun, openstack } from "./commands.js";
 import { Keystone } from "./keystone.js";
 import { startNova } from "./nova.js";
-import { LONG_MS, servicesOf, useCloud } from "./support.js";
+import { hasOpenStack, LONG_MS, servicesOf, useCloud } from "./support.js";
 
 vi.setConfig({ testTimeout: LONG_MS });
 
@@ -36,7 +36,7 @@ function request(name: string) {
   return { name, tags: { ...OWNER, request: randomUUID() }, userData: "#cloud-config\n" };
 }
 
-describe("Debian's Keystone", () => {
+describe.runIf(hasOpenStack)("Debian's Keystone", () => {
   it("accepts a password, with names in a domain or with IDs", async () => {
     const { variables, projectId } = await cloud.keystone.addAccount("names", "Sales");
     expect(await (await connect(variables)).check()).toEqual(SIZE);
@@ -136,7 +136,7 @@ ${common}
   });
 });
 
-describe("Debian's openstack client", () => {
+describe.runIf(hasOpenStack)("Debian's openstack client", () => {
   it("creates, lists, shows and deletes servers of the stand-in, in its own project", async () => {
     const { variables } = await cloud.keystone.addAccount("client");
     const { variables: neighbour } = await cloud.keystone.addAccount("neighbour");
@@ -182,7 +182,7 @@ describe("Debian's openstack client", () => {
   });
 });
 
-describe("Debian's Nova API, without a compute host", () => {
+describe.runIf(hasOpenStack)("Debian's Nova API, without a compute host", () => {
   it("creates, paginates, fails and deletes servers as the provider expects", async () => {
     const { keystone, standIn, directory } = cloud;
     const { compute: _, ...lookups } = servicesOf(standIn);

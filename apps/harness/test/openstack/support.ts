@@ -1,9 +1,13 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { OpenStackStandIn } from "@flotilla/test-support/openstack";
 import { afterAll, beforeAll } from "vitest";
 import { Keystone } from "./keystone.js";
+import { UNPACKED } from "./nova.js";
+
+/** Whether install.sh has run. Its last step unpacks Nova. */
+export const hasOpenStack: boolean = existsSync(UNPACKED) && existsSync("/usr/bin/keystone-manage");
 
 /** Starting Keystone or Nova takes minutes on a busy machine. */
 export const LONG_MS = 1_200_000;
