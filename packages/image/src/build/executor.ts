@@ -12,6 +12,17 @@ export type RunMount =
       readonly mode: number;
     };
 
+/** A network namespace that the caller has set up for a build. */
+export interface PrivateNetwork {
+  readonly namespacePath: string;
+  /** The namespace's own IPv4 address. */
+  readonly address: string;
+  readonly dnsServers: readonly string[];
+}
+
+/** The network of RUN steps. */
+export type BuildNetwork = "host" | "none" | PrivateNetwork;
+
 /** One RUN step. Its changes go to `root.upper`, in overlayfs format. */
 export interface RunRequest {
   readonly root: ContainerRoot;
@@ -20,7 +31,7 @@ export interface RunRequest {
   readonly workingDirectory: string;
   /** `USER[:GROUP]`, by name or number. Empty means root. */
   readonly user: string;
-  readonly network: "host" | "none";
+  readonly network: BuildNetwork;
   readonly mounts: readonly RunMount[];
   readonly onOutput: (stream: "stdout" | "stderr", data: Uint8Array) => void;
   readonly signal: AbortSignal | undefined;

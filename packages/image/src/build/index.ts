@@ -1,6 +1,12 @@
 export { buildImage } from "./build-image.js";
 export * from "./context/index.js";
-export type { RunExecutor, RunMount, RunRequest } from "./executor.js";
+export type {
+  BuildNetwork,
+  PrivateNetwork,
+  RunExecutor,
+  RunMount,
+  RunRequest,
+} from "./executor.js";
 export { createRuntimeExecutor, type RuntimeExecutorOptions } from "./runtime-executor.js";
 export { pruneBuildCache } from "./scratch.js";
 export type { BuildEvent, BuildOptions, BuildResult, ImageResolver } from "./types.js";

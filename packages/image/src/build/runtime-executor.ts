@@ -3,13 +3,14 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type {
   ContainerMount,
+  ContainerSpec,
   ProcessExit,
   ResourceLimits,
   Runtime,
   Sandbox,
 } from "@flotilla/runtime-api";
 import { ImageError } from "../errors.js";
-import type { RunExecutor, RunRequest } from "./executor.js";
+import type { BuildNetwork, RunExecutor, RunRequest } from "./executor.js";
 
 /** Options of {@link createRuntimeExecutor}. */
 export interface RuntimeExecutorOptions {
@@ -17,6 +18,12 @@ export interface RuntimeExecutorOptions {
   readonly limits?: ResourceLimits | undefined;
   /** An existing directory on tmpfs, for secrets while their step runs. Default: `/dev/shm`. */
   readonly secretsDirectory?: string | undefined;
+}
+
+function networkOf(network: BuildNetwork): Pick<ContainerSpec, "network" | "dns"> {
+  if (typeof network === "string") return { network };
+  const { namespacePath, address, dnsServers: servers } = network;
+  return { network: { namespacePath, address }, dns: { servers } };
 }
 
 async function execute(
@@ -40,7 +47,7 @@ async function execute(
     // Dockerfiles call sudo and su after USER, which need set-user-ID programs to work.
     container: {
       root,
-      network,
+      ...networkOf(network),
       mounts,
       hostname: "build",
       noNewPrivileges: false,

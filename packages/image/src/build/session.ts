@@ -1,10 +1,10 @@
-import type { Layer, Lease } from "../api/image.js";
+import type { Image, Layer, Lease } from "../api/image.js";
 import type { HttpTransport } from "../registry/transport.js";
 import type { Variables } from "./dockerfile/expand.js";
 import { layeredTree } from "./files/layered-tree.js";
 import type { Pacer } from "./files/pacer.js";
 import type { Spool } from "./files/spool.js";
-import { EMPTY_TREE, type Tree } from "./files/tree.js";
+import { EMPTY_TREE, type Entry, type Tree } from "./files/tree.js";
 import { cacheKey, type StageState } from "./stage-state.js";
 import type { BuildOptions } from "./types.js";
 
@@ -12,13 +12,21 @@ import type { BuildOptions } from "./types.js";
  * Part of every cache key. Increase it when a step's result changes for the same input. Layers of
  * version 1 may have corrupted files.
  */
-const CACHE_VERSION = 2;
+export const CACHE_VERSION = 3;
+
+/** The annotation in which a cached layer keeps its time, so that a rebuild gives the same image. */
+const CREATED = "org.opencontainers.image.created";
 
 /** The resources of one build. */
 export interface Session {
   readonly options: BuildOptions;
   readonly lease: Lease;
   readonly context: Tree;
+  /** The named contexts that are directories. */
+  readonly named: ReadonlyMap<string, Tree>;
+  /** Base images by reference and downloads by URL, so that each is fetched once. */
+  readonly images: Map<string, Promise<Image>>;
+  readonly downloads: Map<string, Promise<Entry>>;
   /** A private directory that is removed when the build ends. */
   readonly scratch: string;
   readonly spool: Spool;
@@ -45,7 +53,23 @@ export interface StepLayer {
   readonly cached: boolean;
 }
 
-/** Returns the time for new files and history entries, in seconds. */
+/** Formats seconds since 1970 as an RFC 3339 time. */
+export function formatTime(seconds: number): string {
+  return new Date(seconds * 1000).toISOString().replace(".000", "");
+}
+
+/** Returns the time at which the layer of a step was first made. */
+export function createdOf(layer: Layer): string | undefined {
+  return layer.annotations?.[CREATED];
+}
+
+/** Returns the stored result for a key, or else calls `load` and stores its result. */
+export function loadOnce<T>(results: Map<string, T>, key: string, load: () => T): T {
+  if (!results.has(key)) results.set(key, load());
+  return results.get(key)!;
+}
+
+/** Returns the time for new files and layers, in seconds. */
 export function nowOf({ epoch }: Session): number {
   return epoch ?? Math.floor(Date.now() / 1000);
 }
@@ -62,21 +86,26 @@ export async function lowerDirectoriesOf(
 
 /** Returns a stage's file system. */
 export async function treeOf(session: Session, state: StageState): Promise<Tree> {
+  if (state.files !== undefined) return state.files;
   const directories = await lowerDirectoriesOf(session, state);
   return directories.length === 0 ? EMPTY_TREE : layeredTree(directories);
 }
 
 /** Returns the cached layer for the inputs, or makes it and adds it to the cache. */
 export async function cachedLayer(
-  { options: { store, noCache }, lease, epoch }: Session,
+  session: Session,
   inputs: readonly unknown[],
   make: () => Promise<Layer | StepLayer>,
 ): Promise<StepLayer> {
+  const { lease, epoch } = session;
+  const { store, noCache } = session.options;
   const key = cacheKey(CACHE_VERSION, epoch, ...inputs);
   const found = noCache ? undefined : await store.cachedLayer(key, { lease });
   if (found !== undefined) return { layer: found, key, cached: true };
   const made = await make();
-  const result = "layer" in made ? { ...made, key } : { layer: made, key, cached: false };
+  const annotations = { [CREATED]: formatTime(nowOf(session)) };
+  const result =
+    "layer" in made ? { ...made, key } : { layer: { ...made, annotations }, key, cached: false };
   await store.cacheLayer(key, result.layer);
   return result;
 }

@@ -3,6 +3,7 @@ import { digestOf } from "../oci/digest.js";
 import type { ContainerConfig, Digest, HistoryEntry } from "../oci/types.js";
 import { expandWord, type Variables } from "./dockerfile/expand.js";
 import type { Command, Instruction } from "./dockerfile/instructions.js";
+import type { Tree } from "./files/tree.js";
 
 const DEFAULT_PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -10,12 +11,14 @@ const DEFAULT_PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sb
 export interface StageState {
   /** The image that the stage, or the stage that it continues, started from. */
   readonly parent: Image | undefined;
-  /** Layers and history entries on top of the parent's. */
+  /** The files of a named context that is a directory. Such a state has no layers. */
+  readonly files?: Tree;
+  /** Layers and history entries on top of the parent's. Only steps with a layer have a time. */
   readonly layers: readonly Layer[];
   readonly history: readonly HistoryEntry[];
   readonly config: ContainerConfig;
   readonly author: string | undefined;
-  /** The values of the ARG instructions so far. */
+  /** The values of the ARG instructions so far, except those that a later ENV replaced. */
   readonly args: Variables;
   /** True after a CMD in this stage. ENTRYPOINT clears only an inherited command. */
   readonly hasCommand: boolean;
@@ -38,7 +41,7 @@ export function initialState(parent: Image | undefined): StageState {
     history: [],
     config: Env.some((pair) => pair.startsWith("PATH="))
       ? config
-      : { ...config, Env: [DEFAULT_PATH, ...Env] },
+      : { ...config, Env: [...Env, DEFAULT_PATH] },
     author: parent?.config.author,
     args: new Map(),
     hasCommand: false,
@@ -56,9 +59,16 @@ export function environmentOf({ config }: StageState): Map<string, string> {
   );
 }
 
-/** Returns the variables that instructions see. ENV takes precedence over ARG. */
+/** Returns the variables that instructions see. For each name, the later of ARG and ENV applies. */
 export function variablesOf(state: StageState): Variables {
-  return new Map([...state.args, ...environmentOf(state)]);
+  return new Map([...environmentOf(state), ...state.args]);
+}
+
+/** Returns the build arguments without those that these environment variables replace. */
+export function argsWithout({ args }: StageState, names: Iterable<string>): Variables {
+  const kept = new Map(args);
+  for (const name of names) kept.delete(name);
+  return kept;
 }
 
 /** Returns a function that expands the words of an instruction. */

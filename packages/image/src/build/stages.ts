@@ -1,3 +1,4 @@
+import type { Image, Layer } from "../api/image.js";
 import { ImageError } from "../errors.js";
 import { digestOf } from "../oci/digest.js";
 import { formatPlatform, platformMatches } from "../oci/platform.js";
@@ -7,40 +8,61 @@ import {
   formatInstruction,
   type Instruction,
   parseInstruction,
+  requireSupported,
 } from "./dockerfile/instructions.js";
 import { type BuildPlan, type Origin, resolveOrigin, type Stage } from "./dockerfile/plan.js";
 import { readStatements } from "./dockerfile/statements.js";
-import { nowOf, type Session, type StepContext, type StepLayer } from "./session.js";
-import { cacheKey, initialState, type StageState } from "./stage-state.js";
+import { createdOf, loadOnce, type Session, type StepContext, type StepLayer } from "./session.js";
+import {
+  argsWithout,
+  cacheKey,
+  environmentOf,
+  initialState,
+  type StageState,
+} from "./stage-state.js";
 import { configure } from "./steps/configure.js";
 import { copyStep, createWorkingDirectory } from "./steps/copy.js";
 import { runStep } from "./steps/run.js";
 
-/** Formats seconds since 1970 as an RFC 3339 time. */
-export function formatTime(seconds: number): string {
-  return new Date(seconds * 1000).toISOString().replace(".000", "");
+/** The effect of a step on the file system. `key` becomes part of the later steps' cache keys. */
+export interface StepResult {
+  readonly layer?: Layer;
+  readonly key: unknown;
+  readonly cached: boolean;
 }
 
-function makeLayer(step: StepContext, instruction: Instruction): Promise<StepLayer | undefined> {
+/** Performs the part of an instruction that concerns files, if it has one. */
+export type StepRunner = (
+  step: StepContext,
+  instruction: Instruction,
+) => Promise<StepResult | undefined>;
+
+/** Later steps depend only on the content of a copy, whatever stage it came from. */
+function byContent(made: StepLayer | undefined): StepResult | undefined {
+  return made && { ...made, key: "files" };
+}
+
+/** Makes the layer of an instruction. */
+export const makeLayer: StepRunner = async (step, instruction) => {
   switch (instruction.keyword) {
     case "RUN":
       return runStep(step, instruction);
     case "COPY":
     case "ADD":
-      return copyStep(step, instruction);
+      return byContent(await copyStep(step, instruction));
     case "WORKDIR":
-      return createWorkingDirectory(step);
+      return byContent(await createWorkingDirectory(step));
     default:
-      return Promise.resolve(undefined);
+      return undefined;
   }
-}
+};
 
 /** Adds a step to the history. An empty layer is left out, but later cache keys still cover it. */
-function record(step: StepContext, instruction: Instruction, made?: StepLayer): StageState {
-  const { state } = step;
-  const added = made && made.layer.diffId !== digestOf(encodeEnd()) ? [made.layer] : [];
+function record(state: StageState, instruction: Instruction, made?: StepResult): StageState {
+  const layer = made?.layer;
+  const added = layer && layer.diffId !== digestOf(encodeEnd()) ? [layer] : [];
   const entry = {
-    created: formatTime(nowOf(step)),
+    created: layer && createdOf(layer),
     created_by: formatInstruction(instruction),
     ...(added.length === 0 ? { empty_layer: true } : {}),
   };
@@ -48,8 +70,15 @@ function record(step: StepContext, instruction: Instruction, made?: StepLayer): 
     ...state,
     layers: [...state.layers, ...added],
     history: [...state.history, entry],
-    key: made ? cacheKey(state.key, made.key, made.layer.diffId) : state.key,
+    key: made ? cacheKey(state.key, made.key, layer?.diffId) : state.key,
   };
+}
+
+/** A stage that starts from a named directory is an empty stage with a copy of that directory. */
+function copyOfBase({ from }: Stage): Instruction {
+  const flags = new Map([["from", [from.image]]]);
+  const rest = `--from=${from.image} / /`;
+  return { ...from, keyword: "COPY", rest, flags, sources: ["/"], destination: "/" };
 }
 
 /** Parses the ONBUILD triggers of a base. Their errors point to the FROM instruction. */
@@ -64,10 +93,12 @@ export class StageBuilder {
   cachedSteps = 0;
   readonly #session: Session;
   readonly #plan: BuildPlan;
-  readonly #states = new Map<Stage | string, StageState>();
+  readonly #runner: StepRunner;
+  readonly #states = new Map<Stage, StageState>();
   #total: number;
 
-  constructor(session: Session, plan: BuildPlan) {
+  constructor(session: Session, plan: BuildPlan, runner: StepRunner) {
+    this.#runner = runner;
     this.#session = session;
     this.#plan = plan;
     this.#total = plan.needed.reduce((sum, stage) => sum + 1 + stage.instructions.length, 0);
@@ -81,15 +112,20 @@ export class StageBuilder {
 
   async #stateOf(origin: Origin): Promise<StageState> {
     if (origin.kind === "scratch") return initialState(undefined);
-    const key = origin.kind === "stage" ? origin.stage : origin.reference;
-    const state =
-      this.#states.get(key) ??
-      (await (typeof key === "string" ? this.#fetch(key) : this.#build(key)));
-    this.#states.set(key, state);
+    const { named, images } = this.#session;
+    if (origin.kind === "directory") {
+      return { ...initialState(undefined), files: named.get(origin.name)! };
+    }
+    if (origin.kind === "image") {
+      const { reference } = origin;
+      return initialState(await loadOnce(images, reference, () => this.#fetch(reference)));
+    }
+    const state = this.#states.get(origin.stage) ?? (await this.#build(origin.stage));
+    this.#states.set(origin.stage, state);
     return state;
   }
 
-  async #fetch(reference: string): Promise<StageState> {
+  async #fetch(reference: string): Promise<Image> {
     const { store, resolveImage, signal } = this.#session.options;
     const { lease } = this.#session;
     const name = (await resolveImage?.(reference, { lease, signal })) ?? reference;
@@ -99,7 +135,7 @@ export class StageBuilder {
         hint: "pull or load it first",
       });
     }
-    if (platformMatches(store.platform, image.config)) return initialState(image);
+    if (platformMatches(store.platform, image.config)) return image;
     const [actual, wanted] = [image.config, store.platform].map(formatPlatform);
     throw new ImageError(
       "wrong-platform",
@@ -114,10 +150,12 @@ export class StageBuilder {
       state: await this.#stateOf(resolveOrigin(this.#plan, stage, stage.from, stage.from.image)),
       cached: false,
     }));
-    const triggers = triggersOf(base, stage);
+    const triggers = base.files ? [copyOfBase(stage)] : triggersOf(base, stage);
     this.#total += triggers.length;
     let state: StageState = {
-      ...base,
+      ...(base.files ? initialState(undefined) : base),
+      // A new stage applies its base's environment again.
+      args: argsWithout(base, environmentOf(base).keys()),
       hasCommand: false,
       config: { ...base.config, OnBuild: undefined },
     };
@@ -131,6 +169,7 @@ export class StageBuilder {
 
   async #apply(stage: Stage, state: StageState, instruction: Instruction, step: number) {
     if (instruction.keyword === "FROM") throw syntaxError("FROM is not allowed after ONBUILD");
+    requireSupported(instruction);
     const context: StepContext = {
       ...this.#session,
       state: configure(this.#session, state, instruction),
@@ -138,8 +177,8 @@ export class StageBuilder {
       onOutput: (stream, text) =>
         this.#session.options.onProgress?.({ type: "output", step, stream, text }),
     };
-    const made = await makeLayer(context, instruction);
-    return { state: record(context, instruction, made), cached: made?.cached ?? false };
+    const made = await this.#runner(context, instruction);
+    return { state: record(context.state, instruction, made), cached: made?.cached ?? false };
   }
 
   async #step(

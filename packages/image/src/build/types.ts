@@ -1,7 +1,7 @@
 import type { Image, Lease } from "../api/image.js";
 import type { ImageStore } from "../api/image-store.js";
 import type { HttpTransport } from "../registry/transport.js";
-import type { RunExecutor } from "./executor.js";
+import type { BuildNetwork, RunExecutor } from "./executor.js";
 
 /** Progress of a build. Steps count from 1. */
 export type BuildEvent =
@@ -45,6 +45,17 @@ export interface BuildOptions {
    * that `packContext` chose, or else `Dockerfile` or `Containerfile` in the context.
    */
   readonly dockerfile?: string | { readonly name: string; readonly content: string } | undefined;
+  /**
+   * Further contexts for `FROM` and `--from`, by name: `docker-image://REFERENCE` or a directory. If
+   * `context` is a stream, the directories are those that `packContext` put into it.
+   */
+  readonly contexts?: Readonly<Record<string, string>> | undefined;
+  /**
+   * Looks for the image of an earlier build with this `BuildResult.key`, possibly of another store.
+   * It makes that image available and returns its digest, and the build then runs no step.
+   * `noCache` skips the call. The context must not change during the build.
+   */
+  readonly findBuilt?: ((key: string) => Promise<string | undefined>) | undefined;
   /** Runs RUN steps. Without one, a RUN step that is not cached fails. */
   readonly executor?: RunExecutor | undefined;
   /** Supplies base images. Default: only the store's own tags. */
@@ -61,8 +72,8 @@ export interface BuildOptions {
   readonly secrets?: Readonly<Record<string, Uint8Array>> | undefined;
   /** Runs every step even if the layer cache has its result. */
   readonly noCache?: boolean | undefined;
-  /** The network of RUN steps. Default: `host`. With `none`, no RUN step can select another. */
-  readonly network?: "host" | "none" | undefined;
+  /** The network of RUN steps. Default: `host`. A RUN step can select `none`, but never more. */
+  readonly network?: BuildNetwork | undefined;
   /** `OS/ARCHITECTURE[/VARIANT]`. Any platform but the store's is refused. */
   readonly platform?: string | undefined;
   /** Downloads for `ADD URL`. Default: direct connections. See `createTransport` for proxies. */
@@ -76,6 +87,8 @@ export interface BuildOptions {
 /** The result of `buildImage`. */
 export interface BuildResult {
   readonly image: Image;
+  /** A hash of all inputs of the build. It is computed only if `findBuilt` is given. */
+  readonly key?: string | undefined;
   /** Steps that ran or came from the cache. */
   readonly steps: number;
   readonly cachedSteps: number;

@@ -110,6 +110,41 @@ COPY --parents d/./**/*.md /kept`,
     expect(await read(image, "/etc/group")).toBe("staff:x:30:$KEPT\n");
   });
 
+  test("--parents keeps the modes of the source's directories", async () => {
+    const context = directoryOf({ "a/b/file": "", "a/c/file": "" }, "chmod 700 a; chmod 2750 a/*");
+    const { image } = await build(
+      `FROM scratch
+WORKDIR /existing/a
+COPY --parents a/b/file /existing/
+COPY --parents --chown=1:2 a/b/file a/./c /new/`,
+      { context },
+    );
+    expect(await filesOf(image)).toMatchObject({
+      "/existing/a": "755 0:0",
+      "/existing/a/b": "2750 0:0",
+      "/new": "755 1:2",
+      "/new/a": "700 1:2",
+      "/new/a/b": "2750 1:2",
+      "/new/c": "2750 1:2",
+    });
+  });
+
+  test("the later of ARG and ENV applies, and an unused stage may use any feature", async () => {
+    const { image } = await build(
+      `FROM scratch AS base
+ENV MODE=production VERSION=0
+FROM base AS unused
+RUN --mount=type=ssh --security=insecure true
+FROM base AS last
+ARG MODE=development VERSION TARGETSTAGE
+LABEL before="$MODE $VERSION $TARGETSTAGE"
+ENV MODE=final
+LABEL after=$MODE`,
+      { buildArgs: { VERSION: "7" } },
+    );
+    expect(image.config.config?.Labels).toEqual({ before: "development 7 last", after: "final" });
+  });
+
   test("links lead out of neither the context nor the image", async () => {
     const outside = directoryOf({ secret: "host" });
     const context = directoryOf(

@@ -5,6 +5,7 @@ import { buffer } from "node:stream/consumers";
 import { ImageError } from "../../errors.js";
 import { toBytes } from "../../system/bytes.js";
 import { errorCode, messageOf } from "../../system/failures.js";
+import { isDirectoryContext } from "../dockerfile/plan.js";
 import { DOCKERFILE_BYTES_MAX, decodeText } from "../dockerfile/statements.js";
 import { readSmall } from "../files/content.js";
 import { parseIgnoreFile, withoutIgnored } from "../files/ignore.js";
@@ -13,6 +14,8 @@ import { ROOT, resolvePath, type Tree } from "../files/tree.js";
 
 /** The directory in which a packed context carries its Dockerfile. Builds do not see it. */
 export const PACKED_DOCKERFILE = "/.flotilla-dockerfile";
+/** Holds a directory for each named context of a packed context. Builds do not see it. */
+const PACKED_CONTEXTS = "/.flotilla-contexts";
 const DEFAULT_NAMES = ["Dockerfile", "dockerfile", "Containerfile"];
 
 /** The text of a Dockerfile, with its name for error messages. */
@@ -36,6 +39,27 @@ export interface LocalContextOptions {
    * the context. Default: `Dockerfile` or `Containerfile` in the context.
    */
   readonly dockerfile?: string | { readonly content: string } | undefined;
+  /** Further contexts for `FROM` and `--from`, by name: a directory or `docker-image://REFERENCE`. */
+  readonly contexts?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Returns the directory of a named context inside a packed context. */
+export function packedPathOf(name: string): string {
+  return `${PACKED_CONTEXTS}/context-${encodeURIComponent(name)}`;
+}
+
+/** Opens the named contexts that are directories. Each has its own `.dockerignore`. */
+export async function openNamedContexts(
+  contexts: LocalContextOptions["contexts"] = {},
+): Promise<Map<string, Tree>> {
+  const trees = new Map<string, Tree>();
+  for (const [name, value] of Object.entries(contexts)) {
+    if (!isDirectoryContext(name, value)) continue;
+    const files = await openDirectory(value);
+    const rules = parseIgnoreFile(readText(files, ".dockerignore") ?? "", `${value}/.dockerignore`);
+    trees.set(name, withoutOwners(withoutIgnored(files, rules)));
+  }
+  return trees;
 }
 
 /** Reads a text file of a tree, or returns undefined if there is none. */
@@ -47,7 +71,8 @@ export function readText(tree: Tree, path: string): string | undefined {
 
 /** Removes from a tree what belongs to the machine that it came from. */
 export function withoutOwners(tree: Tree): Tree {
-  const isHidden = (path: string) => `${path}/`.startsWith(`${PACKED_DOCKERFILE}/`);
+  const isHidden = (path: string) =>
+    [PACKED_DOCKERFILE, PACKED_CONTEXTS].some((top) => `${path}/`.startsWith(`${top}/`));
   return {
     get(path) {
       const entry = isHidden(path) ? undefined : tree.get(path);

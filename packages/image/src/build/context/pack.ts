@@ -2,20 +2,34 @@ import { hostPlatform } from "../../oci/platform.js";
 import { toBytes } from "../../system/bytes.js";
 import { encodeHeader, encodePadding } from "../../tar/writer.js";
 import { type PlanOptions, planBuild } from "../dockerfile/plan.js";
-import { encodeTar } from "../files/content.js";
+import { encodeTar, type Listing } from "../files/content.js";
 import { Pacer } from "../files/pacer.js";
-import { ROOT, walk } from "../files/tree.js";
+import { newDirectory, ROOT, type Tree, walk } from "../files/tree.js";
 import {
   type BuildContext,
   type LocalContextOptions,
   openLocalContext,
+  openNamedContexts,
   PACKED_DOCKERFILE,
+  packedPathOf,
   unreadable,
 } from "./context.js";
 
 const BATCH_BYTES = 256 * 1024;
 
-async function* pack({ tree, dockerfile }: BuildContext): AsyncGenerator<Uint8Array> {
+function* entriesOf(tree: Tree, named: ReadonlyMap<string, Tree>): Generator<Listing[number]> {
+  yield* walk(tree, "/");
+  for (const [name, files] of named) {
+    const top = packedPathOf(name);
+    yield [top, newDirectory(ROOT, 0)];
+    for (const [path, entry] of walk(files, "/")) yield [top + path, entry];
+  }
+}
+
+async function* pack(
+  { tree, dockerfile }: BuildContext,
+  named: ReadonlyMap<string, Tree>,
+): AsyncGenerator<Uint8Array> {
   const text = Buffer.from(dockerfile.content);
   const path = toBytes(`${PACKED_DOCKERFILE.slice(1)}/${dockerfile.name}`);
   const size = text.length;
@@ -24,7 +38,7 @@ async function* pack({ tree, dockerfile }: BuildContext): AsyncGenerator<Uint8Ar
   let batch = [header, text, encodePadding(size)];
   let batchBytes = 0;
   try {
-    for await (const chunk of encodeTar(walk(tree, "/"), new Pacer(undefined))) {
+    for await (const chunk of encodeTar(entriesOf(tree, named), new Pacer(undefined))) {
       batch.push(chunk);
       batchBytes += chunk.length;
       if (batchBytes < BATCH_BYTES) continue;
@@ -39,14 +53,15 @@ async function* pack({ tree, dockerfile }: BuildContext): AsyncGenerator<Uint8Ar
 
 /**
  * Packs a context directory as a tar stream for `buildImage`, without the files that its ignore
- * file excludes. The stream includes the Dockerfile. Symbolic links are packed as links.
+ * file excludes. The stream includes the Dockerfile and the named contexts. Symbolic links are
+ * packed as links.
  *
  * @throws ImageError `invalid-context` if the directory or the Dockerfile is missing.
  */
 export async function packContext(
   options: LocalContextOptions,
 ): Promise<AsyncIterable<Uint8Array>> {
-  return pack(await openLocalContext(options));
+  return pack(await openLocalContext(options), await openNamedContexts(options.contexts));
 }
 
 /**

@@ -2,6 +2,8 @@ import { abortable } from "../../concurrency/signals.js";
 import { ImageError } from "../../errors.js";
 import { detectCompression } from "../../layer/compression.js";
 import { toText } from "../../system/bytes.js";
+import { quote } from "../dockerfile/errors.js";
+import { isDirectoryContext } from "../dockerfile/plan.js";
 import { readArchive, readDecompressed } from "../files/archive.js";
 import type { Pacer } from "../files/pacer.js";
 import type { Spool } from "../files/spool.js";
@@ -11,6 +13,7 @@ import {
   type BuildContext,
   contextOf,
   PACKED_DOCKERFILE,
+  packedPathOf,
   readText,
   withoutOwners,
 } from "./context.js";
@@ -59,13 +62,32 @@ async function* plainTar(stream: AsyncIterable<Uint8Array>, spool: Spool): Async
   }
 }
 
+function namedContextsIn(files: Tree, contexts: BuildOptions["contexts"] = {}): Map<string, Tree> {
+  const trees = new Map<string, Tree>();
+  for (const [name, value] of Object.entries(contexts)) {
+    if (!isDirectoryContext(name, value)) continue;
+    const inside = (path: string) => packedPathOf(name) + (path === "/" ? "" : path);
+    if (files.get(inside("/"))?.type !== "directory") {
+      throw new ImageError("invalid-context", `the upload lacks the build context ${quote(name)}`, {
+        hint: "give the main context as a directory, not as an archive",
+      });
+    }
+    const tree: Tree = {
+      get: (path) => files.get(inside(path)),
+      list: (path) => files.list(inside(path)),
+    };
+    trees.set(name, withoutOwners(tree));
+  }
+  return trees;
+}
+
 /** Reads an uploaded context. Its paths and links stay in memory, so they cannot reach the host. */
 export async function receiveContext(
   upload: AsyncIterable<Uint8Array>,
-  { dockerfile, signal }: Pick<BuildOptions, "dockerfile" | "signal">,
+  { dockerfile, contexts, signal }: Pick<BuildOptions, "dockerfile" | "contexts" | "signal">,
   spool: Spool,
   pacer: Pacer,
-): Promise<BuildContext> {
+): Promise<BuildContext & { readonly named: ReadonlyMap<string, Tree> }> {
   const stream = signal ? untilAborted(upload, signal) : upload;
   let files: Tree;
   try {
@@ -80,8 +102,10 @@ export async function receiveContext(
     });
   }
   const [name] = files.list(PACKED_DOCKERFILE).map(toText);
-  if (name === undefined || dockerfile !== undefined) return contextOf(files, dockerfile);
+  const named = namedContextsIn(files, contexts);
+  if (name === undefined || dockerfile !== undefined)
+    return { ...contextOf(files, dockerfile), named };
   // The packer has applied the ignore file, which may be one outside the context.
   const content = readText(files, `${PACKED_DOCKERFILE}/${name}`) ?? "";
-  return { tree: withoutOwners(files), dockerfile: { name, content } };
+  return { tree: withoutOwners(files), dockerfile: { name, content }, named };
 }

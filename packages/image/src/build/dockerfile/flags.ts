@@ -4,13 +4,13 @@ import { splitWords, unquote } from "./words.js";
 /** The values of an instruction's flags, unexpanded. A flag without a value has `true`. */
 export type Flags = ReadonlyMap<string, readonly string[]>;
 
-const SWITCHES = new Set(["link", "parents", "unpack"]);
-const REPEATABLE = new Set(["mount", "exclude"]);
+const SWITCHES = new Set(["link", "parents", "unpack", "keep-git-dir"]);
+const REPEATABLE = new Set(["mount", "exclude", "device"]);
 const FLAGS: ReadonlyMap<string, readonly string[]> = new Map([
   ["FROM", ["platform"]],
-  ["RUN", ["mount", "network"]],
+  ["RUN", ["mount", "network", "security", "device"]],
   ["COPY", ["from", "chown", "chmod", "link", "parents", "exclude"]],
-  ["ADD", ["chown", "chmod", "link", "checksum", "unpack", "exclude"]],
+  ["ADD", ["chown", "chmod", "link", "checksum", "unpack", "exclude", "keep-git-dir"]],
   ["HEALTHCHECK", ["interval", "timeout", "start-period", "start-interval", "retries"]],
 ]);
 

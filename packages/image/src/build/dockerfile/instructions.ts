@@ -13,7 +13,7 @@ type Arguments =
   | { keyword: "FROM"; image: string; name: string | undefined }
   | { keyword: "ARG"; pairs: readonly (readonly [string, string | undefined])[] }
   | { keyword: "ENV" | "LABEL"; pairs: readonly (readonly [string, string])[] }
-  | { keyword: "RUN"; command: Command; mounts: readonly MountFlag[] }
+  | { keyword: "RUN"; command: Command; mounts: readonly MountFlag[]; refusal?: unknown }
   | { keyword: "COPY" | "ADD"; sources: readonly (string | Heredoc)[]; destination: string }
   | { keyword: "CMD" | "ENTRYPOINT"; command: Command }
   | { keyword: "SHELL" | "EXPOSE" | "VOLUME"; words: readonly string[] }
@@ -74,6 +74,21 @@ function parseCopy(statement: Statement, keyword: "COPY" | "ADD", text: string):
   return { keyword, sources, destination };
 }
 
+function parseRunFlags(flags: Flags): MountFlag[] {
+  const security = flags.get("security")?.[0] ?? "sandbox";
+  if (security !== "sandbox") throw syntaxError(`unsupported security mode ${quote(security)}`);
+  if (flags.has("device")) throw syntaxError('RUN does not support the flag "--device"');
+  return (flags.get("mount") ?? []).map(parseMount);
+}
+
+/**
+ * Throws if an instruction uses a feature that this builder lacks. Parsing accepts such features,
+ * because their stage may never be built.
+ */
+export function requireSupported(instruction: Instruction): void {
+  if (instruction.keyword === "RUN" && instruction.refusal) throw instruction.refusal;
+}
+
 function parseTrigger(statement: Statement, text: string): Arguments {
   const [word, rest] = firstWord(text);
   const keyword = word.toUpperCase();
@@ -101,7 +116,11 @@ function parseArguments(statement: Statement, flags: Flags, text: string): Argum
     case "RUN": {
       const command = parseJsonArray(required()) ?? text;
       if (command.length === 0) throw syntaxError("RUN needs a command");
-      return { keyword, command, mounts: (flags.get("mount") ?? []).map(parseMount) };
+      try {
+        return { keyword, command, mounts: parseRunFlags(flags) };
+      } catch (refusal) {
+        return { keyword, command, mounts: [], refusal };
+      }
     }
     case "COPY":
     case "ADD":

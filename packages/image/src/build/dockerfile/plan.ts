@@ -2,16 +2,23 @@ import { ImageError } from "../../errors.js";
 import { formatPlatform, parsePlatform, platformMatches } from "../../oci/platform.js";
 import type { Platform } from "../../oci/types.js";
 import { parseReference } from "../../registry/parse-reference.js";
-import { formatReference } from "../../registry/reference.js";
+import { formatReference, tryParseReference } from "../../registry/reference.js";
 import { at, quote, syntaxError } from "./errors.js";
 import { expandWord, type Variables } from "./expand.js";
-import { type Instruction, type InstructionOf, parseInstruction } from "./instructions.js";
+import {
+  type Instruction,
+  type InstructionOf,
+  parseInstruction,
+  requireSupported,
+} from "./instructions.js";
 import { DOCKERFILE_BYTES_MAX, readStatements } from "./statements.js";
 
 /** The root file system that FROM or `--from` names. */
 export type Origin =
   | { readonly kind: "scratch" }
   | { readonly kind: "stage"; readonly stage: Stage }
+  /** A named context that is not an image. */
+  | { readonly kind: "directory"; readonly name: string }
   /** `reference` is normalised. */
   | { readonly kind: "image"; readonly reference: string };
 
@@ -28,6 +35,8 @@ export interface PlanOptions {
   readonly name?: string | undefined;
   readonly target?: string | undefined;
   readonly buildArgs?: Readonly<Record<string, string>> | undefined;
+  /** Named contexts, which replace stages and images: `docker-image://REFERENCE` or a directory. */
+  readonly contexts?: Readonly<Record<string, string>> | undefined;
   /** The platform of the machine that builds. */
   readonly platform: Platform;
   /** Accept every `FROM --platform`. */
@@ -44,6 +53,35 @@ export interface BuildPlan {
   readonly images: readonly string[];
   /** The automatic platform arguments and the arguments declared before the first FROM. */
   readonly globalArgs: Variables;
+  /** The named contexts, by normalised name. */
+  readonly contexts: ReadonlyMap<string, Origin>;
+}
+
+const IMAGE_SCHEME = "docker-image://";
+
+/** As in BuildKit, `debian` and `docker.io/library/debian:latest` name the same context. */
+function contextKey(name: string): string {
+  const reference = tryParseReference(name.toLowerCase());
+  return reference === undefined ? name : formatReference(reference);
+}
+
+/** False if the value of a named context is an image. Throws for a remote context. */
+export function isDirectoryContext(name: string, value: string): boolean {
+  if (value.startsWith(IMAGE_SCHEME)) return false;
+  if (!/^(?:[a-z-]+:\/\/|git@)/.test(value)) return true;
+  throw new ImageError("unsupported", `the build context ${quote(name)} is remote`, {
+    hint: `use a local directory or ${IMAGE_SCHEME}IMAGE`,
+  });
+}
+
+function contextOrigin(name: string, value: string): Origin {
+  if (isDirectoryContext(name, value)) return { kind: "directory", name };
+  return imageOrigin(value.slice(IMAGE_SCHEME.length));
+}
+
+function imageOrigin(name: string): Origin {
+  if (name === "scratch") return { kind: "scratch" };
+  return { kind: "image", reference: formatReference(parseReference(name)) };
 }
 
 /** Throws `wrong-platform` unless the machine runs the requested platform natively. */
@@ -51,7 +89,9 @@ export function requireNativePlatform(requested: string, machine: Platform): voi
   // Docker also accepts an architecture or an operating system alone.
   if (requested === "" || requested === machine.os) return;
   const platform = parsePlatform(requested.includes("/") ? requested : `linux/${requested}`);
-  if (platformMatches(machine, platform)) return;
+  // The levels of amd64 are optional instructions, and an image of a lower level satisfies each.
+  const variant = platform.architecture === "amd64" ? undefined : platform.variant;
+  if (platformMatches(machine, { ...platform, variant })) return;
   throw new ImageError(
     "wrong-platform",
     `cannot build for ${formatPlatform(platform)} on ${formatPlatform(machine)}`,
@@ -63,6 +103,7 @@ function platformArgs(platform: Platform): [string, string][] {
   return ["BUILD", "TARGET"].flatMap((prefix): [string, string][] => [
     [`${prefix}PLATFORM`, formatPlatform(platform)],
     [`${prefix}OS`, platform.os],
+    [`${prefix}OSVERSION`, ""],
     [`${prefix}ARCH`, platform.architecture],
     [`${prefix}VARIANT`, platform.variant ?? ""],
   ]);
@@ -73,7 +114,7 @@ function platformArgs(platform: Platform): [string, string][] {
  * Only global arguments are expanded, so that stages can be ordered before anything runs.
  */
 export function resolveOrigin(
-  { stages, globalArgs }: Pick<BuildPlan, "stages" | "globalArgs">,
+  { stages, globalArgs, contexts }: Pick<BuildPlan, "stages" | "globalArgs" | "contexts">,
   stage: Stage,
   instruction: Instruction,
   word: string,
@@ -87,16 +128,18 @@ export function resolveOrigin(
   }
   const isFrom = instruction.keyword === "FROM";
   const isIndex = !isFrom && /^\d+$/.test(name);
+  // Of stages with the same name, FROM sees the last before it, and `--from` the last of all.
+  const visible = isFrom ? stages.slice(0, stage.index) : stages;
   const found = isIndex
     ? stages[Number(name)]
-    : stages.find(({ from }) => from.name === name.toLowerCase());
+    : visible.findLast(({ from }) => from.name === name.toLowerCase());
+  const context = contexts.get(contextKey(found?.from.name ?? name));
+  if (context !== undefined) return context;
   if (found !== undefined && found.index < stage.index) return { kind: "stage", stage: found };
-  // `FROM node AS node` names the image. Any other forward reference is a mistake.
-  if (isIndex || (found !== undefined && !isFrom)) {
+  if (isIndex || found !== undefined) {
     throw syntaxError(`the stage ${quote(name)} must be defined before the stage that uses it`);
   }
-  if (name === "scratch") return { kind: "scratch" };
-  return { kind: "image", reference: formatReference(parseReference(name)) };
+  return imageOrigin(name);
 }
 
 function originWords(instruction: Instruction): readonly string[] {
@@ -110,17 +153,16 @@ function originWords(instruction: Instruction): readonly string[] {
 
 function groupStages(instructions: readonly Instruction[], options: PlanOptions) {
   const given = new Map(Object.entries(options.buildArgs ?? {}));
+  const last = instructions.findLast((instruction) => instruction.keyword === "FROM");
+  const automatic = new Map(platformArgs(options.platform));
+  automatic.set("TARGETSTAGE", options.target || last?.name || "default");
   const globalArgs = new Map(
-    platformArgs(options.platform).map(([name, value]) => [name, given.get(name) ?? value]),
+    [...automatic].map(([name, value]) => [name, given.get(name) ?? value]),
   );
   const stages: (Stage & { instructions: Instruction[] })[] = [];
   for (const instruction of instructions) {
     at(instruction, () => {
       if (instruction.keyword === "FROM") {
-        const { name } = instruction;
-        if (name !== undefined && stages.some(({ from }) => from.name === name)) {
-          throw syntaxError(`the stage name ${quote(name)} is used twice`);
-        }
         stages.push({ index: stages.length, from: instruction, instructions: [] });
       } else if (stages.length > 0) {
         stages.at(-1)!.instructions.push(instruction);
@@ -135,12 +177,16 @@ function groupStages(instructions: readonly Instruction[], options: PlanOptions)
       }
     });
   }
-  return { stages, globalArgs };
+  const named = Object.entries(options.contexts ?? {});
+  const contexts = new Map(named.map((pair) => [contextKey(pair[0]), contextOrigin(...pair)]));
+  return { stages, globalArgs, contexts };
 }
 
 function findTarget(stages: readonly Stage[], file: string, name: string | undefined): Stage {
   if (stages.length === 0) throw syntaxError(`${file} has no FROM instruction`);
-  const target = name ? stages.find(({ from }) => from.name === name.toLowerCase()) : stages.at(-1);
+  const target = name
+    ? stages.findLast(({ from }) => from.name === name.toLowerCase())
+    : stages.at(-1);
   if (target !== undefined) return target;
   const names = stages.flatMap(({ from }) => from.name ?? []);
   throw new ImageError("invalid-argument", `${file} has no stage named ${quote(name!)}`, {
@@ -166,6 +212,7 @@ export function planBuild(content: string, options: PlanOptions): BuildPlan {
   for (const stage of needed) {
     for (const instruction of [stage.from, ...stage.instructions]) {
       at(instruction, () => {
+        requireSupported(instruction);
         for (const word of instruction.flags.get("platform") ?? []) {
           const requested = expandWord(word, scope.globalArgs, instruction.escapeCharacter);
           if (!options.anyPlatform) requireNativePlatform(requested, options.platform);

@@ -53,7 +53,7 @@ export async function readArchive(
         entry = { ...target, inode: target.inode ?? randomUUID() };
         tree.put(targetPath, entry, parent);
       }
-      tree.put(placeOf(tree, header.path), entry, parent);
+      tree.replace(placeOf(tree, header.path), entry, parent);
       await pacer.pause();
     }
   } finally {

@@ -20,24 +20,27 @@ export function parseId(text: string): number {
   throw syntaxError(`invalid user or group ID ${quote(text)}`);
 }
 
-function lookUp(tree: Tree, kind: "user" | "group", name: string): string[] {
+function lookUp(tree: Tree, kind: "user" | "group", name: string, orRoot: boolean): string[] {
   if (/^\d+$/.test(name)) return [name, "", name, name];
   const file = kind === "user" ? "/etc/passwd" : "/etc/group";
   const entry = tree.get(resolvePath(tree, file));
   const text = entry?.type === "file" ? readSmall(entry, file, DATABASE_BYTES_MAX).toString() : "";
   const line = text.split("\n").find((candidate) => candidate.startsWith(`${name}:`));
   if (line !== undefined) return line.trim().split(":");
-  if (name === "root") return [name, "", "0", "0"];
+  if (name === "root" || orRoot) return [name, "", "0", "0"];
   throw new ImageError("build-failed", `the ${kind} ${quote(name)} is not in the image's ${file}`, {
     hint: `create the ${kind} in an earlier step, or use a numeric ID`,
   });
 }
 
-/** Resolves `USER[:GROUP]` in an image. The default group is the user's own, or a numeric user's ID. */
-export function resolveOwner(tree: Tree, text: string): Owner {
+/**
+ * Resolves `USER[:GROUP]` in an image. The default group is the user's own, or a numeric user's ID.
+ * An unknown name is an error, or with `orRoot` the ID 0.
+ */
+export function resolveOwner(tree: Tree, text: string, { orRoot = false } = {}): Owner {
   const [user, group] = text.split(":");
-  const [, , uid = "", primary = ""] = lookUp(tree, "user", user || "0");
-  const gid = group ? (lookUp(tree, "group", group)[2] ?? "") : primary;
+  const [, , uid = "", primary = ""] = lookUp(tree, "user", user || "0", orRoot);
+  const gid = group ? (lookUp(tree, "group", group, orRoot)[2] ?? "") : primary;
   return { uid: parseId(uid), gid: parseId(gid) };
 }
 

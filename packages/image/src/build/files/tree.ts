@@ -102,22 +102,39 @@ export class Changes implements Tree {
   readonly #base: Tree;
   readonly #entries = new Map<ByteString, Entry>();
   readonly #children = new Map<ByteString, ByteString[]>();
+  /** Paths at and below which the base is hidden. */
+  readonly #replaced = new Set<ByteString>();
 
   constructor(base: Tree = EMPTY_TREE) {
     this.#base = base;
   }
 
   get(path: ByteString): Entry | undefined {
-    return this.#entries.get(path) ?? this.#base.get(path);
+    return this.#entries.get(path) ?? this.#baseAt(path).get(path);
   }
 
   list(path: ByteString): readonly ByteString[] {
-    return [...new Set([...this.#base.list(path), ...(this.#children.get(path) ?? [])])].sort();
+    const inherited = this.#baseAt(path).list(path);
+    return [...new Set([...inherited, ...(this.#children.get(path) ?? [])])].sort();
   }
 
   /** The additions and their parent directories, parents first. */
   entries(): [ByteString, Entry][] {
     return [...this.#entries].sort(([a], [b]) => (a < b ? -1 : 1));
+  }
+
+  /** Like `put`, but a file may replace a directory and a directory a file, as in `tar -x`. */
+  replace(path: ByteString, entry: Entry, parent: Entry): void {
+    const existing = this.get(path);
+    const isDirectory = entry.type === "directory";
+    const changesType = existing !== undefined && isDirectory !== (existing.type === "directory");
+    // In a layer, a second directory would show the files of the base's directory again.
+    const restoresBase = isDirectory && this.#base.get(path)?.type === "directory";
+    if (changesType && !restoresBase && path !== "/") {
+      this.#forget(path);
+      this.#replaced.add(path);
+    }
+    this.put(path, entry, parent);
   }
 
   /** Adds an entry at a resolved path. Missing parents are copies of `parent`. */
@@ -145,5 +162,18 @@ export class Changes implements Tree {
       this.#children.get(directory)!.push(posix.basename(path));
     }
     this.#entries.set(path, entry.implicit && existing ? existing : entry);
+  }
+
+  #forget(path: ByteString): void {
+    for (const name of this.#children.get(path) ?? []) this.#forget(childOf(path, name));
+    this.#children.delete(path);
+    this.#entries.delete(path);
+  }
+
+  #baseAt(path: ByteString): Tree {
+    for (let at = path; this.#replaced.size > 0 && at !== "/"; at = posix.dirname(at)) {
+      if (this.#replaced.has(at)) return EMPTY_TREE;
+    }
+    return this.#base;
   }
 }

@@ -4,7 +4,7 @@ import type { ContainerConfig } from "../../oci/types.js";
 import { quote, syntaxError } from "../dockerfile/errors.js";
 import type { Instruction, InstructionOf } from "../dockerfile/instructions.js";
 import type { Session } from "../session.js";
-import { argvOf, environmentOf, expanderOf, type StageState } from "../stage-state.js";
+import { argsWithout, argvOf, environmentOf, expanderOf, type StageState } from "../stage-state.js";
 
 function parsePorts(text: string): string[] {
   // Docker accepts the syntax of `--publish` here and keeps only the container's port.
@@ -66,8 +66,11 @@ function configChanges(state: StageState, instruction: Instruction): ContainerCo
       const paths = instruction.words.map((word) => nonEmpty(expand(word), "the volume's path"));
       return { Volumes: withKeys(config.Volumes, paths) };
     }
-    case "WORKDIR":
-      return { WorkingDir: posix.resolve("/", config.WorkingDir ?? "", expand(instruction.value)) };
+    case "WORKDIR": {
+      const path = expand(instruction.value);
+      const resolved = posix.resolve("/", config.WorkingDir ?? "", path);
+      return { WorkingDir: posix.isAbsolute(path) ? path : resolved };
+    }
     case "USER":
       return { User: expand(instruction.value) };
     case "STOPSIGNAL":
@@ -104,8 +107,12 @@ export function configure(
 ): StageState {
   if (instruction.keyword === "ARG") return declareArgs(session, state, instruction);
   if (instruction.keyword === "MAINTAINER") return { ...state, author: instruction.value };
+  const expand = expanderOf(state, instruction);
+  const names =
+    instruction.keyword === "ENV" ? instruction.pairs.map(([name]) => expand(name)) : [];
   return {
     ...state,
+    args: argsWithout(state, names),
     config: { ...state.config, ...configChanges(state, instruction) },
     hasCommand: state.hasCommand || instruction.keyword === "CMD",
   };

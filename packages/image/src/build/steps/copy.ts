@@ -9,10 +9,10 @@ import type { InstructionOf } from "../dockerfile/instructions.js";
 import { encodeTar, fingerprint, type Listing, withHardLinks } from "../files/content.js";
 import { type CopyOptions, copyInto } from "../files/copy.js";
 import { type IgnoreRule, isIgnored, parseIgnoreRule, withoutIgnored } from "../files/ignore.js";
-import { parseChmod, resolveOwner } from "../files/permissions.js";
+import { parseChmod, parseOctalMode, resolveOwner } from "../files/permissions.js";
 import { Changes, newDirectory, ROOT, resolvePath } from "../files/tree.js";
 import { cachedLayer, nowOf, type StepContext, type StepLayer, treeOf } from "../session.js";
-import { expanderOf, variablesOf } from "../stage-state.js";
+import { expanderOf, type StageState, variablesOf } from "../stage-state.js";
 import { collectSources, type Source, type SourceRoot } from "./sources.js";
 
 type Copy = InstructionOf<"COPY" | "ADD">;
@@ -48,22 +48,51 @@ async function storeChanges(step: StepContext, changes: Changes): Promise<StepLa
   );
 }
 
-function copyOptions(step: StepContext, instruction: Copy, changes: Changes): CopyOptions {
+/** Returns a function that gives the options for each source of an instruction. */
+function copyOptions(step: StepContext, instruction: Copy, changes: Changes) {
   const expand = expanderOf(step.state, instruction);
-  const [chown, chmod] = ["chown", "chmod"].map((name) =>
+  const [chown = "", chmod = ""] = ["chown", "chmod"].map((name) =>
     expand(instruction.flags.get(name)?.[0] ?? ""),
   );
   const owner = chown ? resolveOwner(changes, chown) : undefined;
   const modeOf = chmod ? parseChmod(chmod) : undefined;
-  return {
+  const directory = newDirectory(owner ?? ROOT, nowOf(step));
+  // As in BuildKit, an octal mode also applies to new parents, and no mode applies to an archive.
+  const parent = /^\d/.test(chmod)
+    ? { ...directory, mode: parseOctalMode(chmod) & 0o777 }
+    : directory;
+  return ({ isArchive = false }: Source, index: number): CopyOptions => ({
     adjust: (entry) => ({
       ...entry,
       ...owner,
-      mode: modeOf && entry.type !== "symlink" ? modeOf(entry) : entry.mode,
+      mode: modeOf && !isArchive && entry.type !== "symlink" ? modeOf(entry) : entry.mode,
+      // Hard links connect only the files of one source.
+      inode: entry.inode && `${index} ${entry.inode}`,
     }),
-    parent: newDirectory(owner ?? ROOT, nowOf(step)),
+    parent: isArchive ? directory : parent,
+    replaces: isArchive,
     pacer: step.pacer,
-  };
+  });
+}
+
+/** With `--parents`, creates a source's directories as they are in its tree, unless they exist. */
+function copyParents(changes: Changes, top: ByteString, source: Source, options: CopyOptions) {
+  const own = source.entry.type === "directory" && source.name !== "";
+  const directories: Listing = [
+    ...(source.parents ?? []),
+    ...(own ? [[source.name, source.entry] as const] : []),
+  ];
+  for (const [name, entry] of directories) {
+    const path = resolvePath(changes, posix.join(top, name));
+    // BuildKit resets the metadata of a directory that is itself the source.
+    changes.put(path, { ...options.adjust(entry), implicit: name !== source.name }, options.parent);
+  }
+}
+
+/** Returns the resolved path for a file in a directory. It replaces a link of its name. */
+function fileIn(changes: Changes, directory: ByteString, name: ByteString): ByteString {
+  const path = posix.join(directory, name);
+  return posix.join(resolvePath(changes, posix.dirname(path)), posix.basename(path));
 }
 
 function withoutExcluded(sources: readonly Source[], rules: readonly IgnoreRule[]): Source[] {
@@ -72,12 +101,22 @@ function withoutExcluded(sources: readonly Source[], rules: readonly IgnoreRule[
     .map((source) => ({ ...source, tree: withoutIgnored(source.tree, rules, source.path) }));
 }
 
+/** Returns the sources of COPY or ADD without the files that `--exclude` names. */
+export async function sourcesOf(
+  step: StepContext,
+  instruction: Copy,
+  root: SourceRoot,
+): Promise<Source[]> {
+  const expand = expanderOf(step.state, instruction);
+  const rules = (instruction.flags.get("exclude") ?? []).map(expand).map(parseIgnoreRule);
+  return withoutExcluded(await collectSources(step, instruction, root), rules);
+}
+
 async function applyCopy(step: StepContext, instruction: Copy, root: SourceRoot) {
   const expand = expanderOf(step.state, instruction);
   const changes = new Changes(await treeOf(step, step.state));
-  const options = copyOptions(step, instruction, changes);
-  const rules = (instruction.flags.get("exclude") ?? []).map(expand).map(parseIgnoreRule);
-  const sources = withoutExcluded(await collectSources(step, instruction, root), rules);
+  const optionsOf = copyOptions(step, instruction, changes);
+  const sources = await sourcesOf(step, instruction, root);
   const keepsParents = instruction.flags.get("parents")?.[0] === "true";
   const written = expand(instruction.destination);
   const destination = toBytes(posix.resolve("/", step.state.config.WorkingDir ?? "", written));
@@ -92,9 +131,13 @@ async function applyCopy(step: StepContext, instruction: Copy, root: SourceRoot)
       "end the destination with / to make it a directory",
     );
   }
-  for (const source of sources) {
-    const isNamed = source.entry.type === "directory" ? keepsParents : isDirectory;
-    const target: ByteString = isNamed ? posix.join(destination, source.name) : destination;
+  for (const [index, source] of sources.entries()) {
+    const options = optionsOf(source, index);
+    if (keepsParents) copyParents(changes, destination, source, options);
+    const target =
+      isDirectory && source.entry.type !== "directory"
+        ? fileIn(changes, destination, source.name)
+        : resolvePath(changes, keepsParents ? posix.join(destination, source.name) : destination);
     await copyInto(changes, target, source, options);
   }
   return storeChanges(step, changes);
@@ -110,25 +153,37 @@ export async function copyStep(step: StepContext, instruction: Copy): Promise<St
       tree: origin ? await treeOf(step, origin) : step.context,
       from,
     });
-  if (origin === undefined && !expanderOf(state, instruction)(checksumOf(instruction)))
-    return copy();
+  if (!hasFixedSources(step, instruction, origin)) return copy();
   // These sources cannot change, so an unchanged step needs no download and no hashing.
   const { keyword, rest, heredocs, escapeCharacter } = instruction;
   const scope = [state.key, state.config.WorkingDir, [...variablesOf(state)], escapeCharacter];
   return cachedLayer(step, [keyword, rest, heredocs, origin?.key, scope], copy);
 }
 
-function checksumOf({ flags }: Copy): string {
-  return flags.get("checksum")?.[0] ?? "";
+/** True if the sources are in a stage or an image, or have a checksum. */
+export function hasFixedSources(
+  { state }: StepContext,
+  instruction: Copy,
+  origin: StageState | undefined,
+): boolean {
+  if (origin !== undefined) return origin.files === undefined;
+  return expanderOf(state, instruction)(instruction.flags.get("checksum")?.[0] ?? "") !== "";
 }
 
-/** Creates the working directory for WORKDIR, owned by the current user, unless it exists. */
-export async function createWorkingDirectory(step: StepContext): Promise<StepLayer | undefined> {
+/** Returns the change that creates a missing working directory, owned by the current user. */
+export async function missingWorkingDirectory(step: StepContext): Promise<Changes | undefined> {
   const { WorkingDir = "/", User = "" } = step.state.config;
   const changes = new Changes(await treeOf(step, step.state));
   const path = resolvePath(changes, toBytes(WorkingDir));
   if (changes.get(path)?.type === "directory") return undefined;
-  const directory = newDirectory(resolveOwner(changes, User), nowOf(step));
+  // The user may be created later, or exist only at run time.
+  const directory = newDirectory(resolveOwner(changes, User, { orRoot: true }), nowOf(step));
   changes.put(path, directory, directory);
-  return storeChanges(step, changes);
+  return changes;
+}
+
+/** Creates the working directory for WORKDIR, unless it exists. */
+export async function createWorkingDirectory(step: StepContext): Promise<StepLayer | undefined> {
+  const changes = await missingWorkingDirectory(step);
+  return changes && storeChanges(step, changes);
 }

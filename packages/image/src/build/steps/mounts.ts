@@ -7,7 +7,7 @@ import type { CacheClaim } from "../cache-mounts.js";
 import { quote, syntaxError } from "../dockerfile/errors.js";
 import type { MountFlag } from "../dockerfile/mount.js";
 import type { RunMount } from "../executor.js";
-import { fingerprint, type Listing } from "../files/content.js";
+import { fingerprint, type Listing, withHardLinks } from "../files/content.js";
 import { copyInto } from "../files/copy.js";
 import { extract } from "../files/extract.js";
 import { parseId, parseOctalMode } from "../files/permissions.js";
@@ -15,6 +15,7 @@ import { Changes, type Entry, newDirectory, ROOT, resolvePath } from "../files/t
 import { buildDirectories } from "../scratch.js";
 import { nowOf, type StepContext, treeOf } from "../session.js";
 import { cacheKey, type StageState } from "../stage-state.js";
+import { withXattrs } from "./copy.js";
 import { missingSource } from "./sources.js";
 
 /** The name under which a mount's files are written to their own host directory. */
@@ -74,11 +75,12 @@ async function listSource(
   }
   const changes = new Changes();
   // An uploaded context has no mode for its root, so a directory context must not have one either.
-  const keepsTop = entry.type === "directory" && (origin !== undefined || path !== "/");
+  const keepsTop =
+    entry.type === "directory" && ((origin !== undefined && !origin.files) || path !== "/");
   const own = keepsTop ? entry : newDirectory(ROOT, nowOf(step));
   const copy = { adjust: (kept: Entry) => kept, parent: { ...own, ...top }, pacer: step.pacer };
   await copyInto(changes, DATA, { tree, path, entry }, copy);
-  return changes.entries();
+  return withHardLinks(await withXattrs(changes.entries()));
 }
 
 async function writeOut(step: StepContext, listing: Listing, scratch: string): Promise<string> {
@@ -115,7 +117,10 @@ async function planCache(step: StepContext, options: Options): Promise<PlannedMo
   }
   const permissions = permissionsOf(options, "755");
   const origin = options.get("from") ? await step.from(options.get("from")!) : undefined;
-  const name = cacheKey(options.get("id") || path, permissions, origin?.key, options.get("source"));
+  const seed = origin?.files
+    ? (await fingerprint(await listSource(step, options, origin), step.pacer)).key
+    : origin?.key;
+  const name = cacheKey(options.get("id") || path, permissions, seed, options.get("source"));
   const directory = join(buildDirectories(step.options.store).cacheMounts, name.slice(-32));
   return {
     key: name,

@@ -1,5 +1,5 @@
-import { chmod, mkdtemp, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { chmod, mkdir, mkdtemp, writeFile } from "node:fs/promises";
+import { join, posix } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import type { Layer } from "../../api/image.js";
 import { ImageError } from "../../errors.js";
@@ -7,29 +7,31 @@ import { withCacheMounts } from "../cache-mounts.js";
 import { quote, syntaxError } from "../dockerfile/errors.js";
 import { formatInstruction, type InstructionOf } from "../dockerfile/instructions.js";
 import { splitHeredocWords, withHeredocs } from "../dockerfile/statements.js";
-import type { RunMount, RunRequest } from "../executor.js";
+import type { BuildNetwork, RunMount, RunRequest } from "../executor.js";
+import { extract } from "../files/extract.js";
 import { removeTree } from "../scratch.js";
 import { cachedLayer, lowerDirectoriesOf, type StepContext, type StepLayer } from "../session.js";
 import { argvOf, expanderOf, variablesOf } from "../stage-state.js";
+import { missingWorkingDirectory } from "./copy.js";
 import { type PlannedMount, planMount } from "./mounts.js";
 
 type Run = InstructionOf<"RUN">;
 type Process = Pick<RunRequest, "argv" | "environment" | "workingDirectory" | "user" | "network">;
 
 /** Where BuildKit also puts a heredoc that starts with `#!`. */
-const SCRIPT_PATH = "/dev/pipes/script";
+const SCRIPTS = "/dev/pipes";
 
 /** Build arguments that RUN sees without an ARG instruction, and that cache keys ignore. */
 export const PROXY_ARGUMENT: RegExp = /^(?:https?|ftp|no|all)_proxy$/i;
 
-function scriptMount(content: string): PlannedMount {
+function scriptMount(path: string, content: string): PlannedMount {
   return {
     key: content,
     async create(scratch) {
       const source = join(scratch, "script");
       await writeFile(source, content);
       await chmod(source, 0o755);
-      return { kind: "bind", source, path: SCRIPT_PATH, readOnly: true };
+      return { kind: "bind", source, path, readOnly: true };
     },
   };
 }
@@ -40,15 +42,22 @@ function commandOf({ command, heredocs }: Run): { command: Run["command"]; scrip
   if (typeof command !== "string" || first === undefined) return { command };
   if (splitHeredocWords(command).length > 1) return { command: withHeredocs(command, heredocs) };
   if (!first.content.startsWith("#!")) return { command: first.content };
-  return { command: SCRIPT_PATH, script: scriptMount(first.content) };
+  const path = `${SCRIPTS}/${/^\w[\w.-]*$/.test(first.name) ? first.name : "script"}`;
+  return { command: path, script: scriptMount(path, first.content) };
 }
 
-function networkOf({ options }: StepContext, { flags }: Run): "host" | "none" {
+function networkOf({ options }: StepContext, { flags }: Run): BuildNetwork {
   const value = flags.get("network")?.[0] ?? "default";
   if (!["default", "host", "none"].includes(value)) {
     throw syntaxError(`invalid network ${quote(value)}`, "use default, host or none");
   }
-  return value === "none" || options.network === "none" ? "none" : "host";
+  const { network = "host" } = options;
+  if (value === "host" && typeof network === "object") {
+    throw new ImageError("build-failed", "RUN --network=host is not allowed on a private network", {
+      hint: "remove the flag, or give the whole build the host's network with --network host",
+    });
+  }
+  return value === "none" ? "none" : network;
 }
 
 async function execute(
@@ -92,6 +101,11 @@ async function runAndDiff(
     ...Object.fromEntries(planned.flatMap(({ variable }) => (variable ? [variable] : []))),
   };
   try {
+    const missing = await missingWorkingDirectory(step);
+    if (missing !== undefined) {
+      await mkdir(root.upper);
+      await extract(missing.entries(), root.upper, step.pacer);
+    }
     const claims = planned.flatMap(({ claim }) => claim ?? []);
     await withCacheMounts(claims, signal, async () => {
       const mounts: RunMount[] = [];
@@ -117,14 +131,16 @@ export async function runStep(step: StepContext, instruction: Run): Promise<Step
   const settings: Process = {
     argv: argvOf(state, command),
     environment: Object.fromEntries(variablesOf(state)),
-    workingDirectory: state.config.WorkingDir || "/",
+    workingDirectory: posix.resolve("/", state.config.WorkingDir ?? ""),
     user: state.config.User ?? "",
     network: networkOf(step, instruction),
   };
   const mounts = script ? [script] : [];
   const expand = expanderOf(state, instruction);
   for (const flag of instruction.mounts) mounts.push(await planMount(step, flag, expand));
-  return cachedLayer(step, ["run", state.key, settings, mounts.map(({ key }) => key)], () =>
+  // A private network has another address in each build.
+  const inputs = { ...settings, network: settings.network === "none" };
+  return cachedLayer(step, ["run", state.key, inputs, mounts.map(({ key }) => key)], () =>
     runAndDiff(step, instruction, settings, mounts),
   );
 }

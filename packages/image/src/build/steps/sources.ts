@@ -7,9 +7,10 @@ import { expandHeredoc } from "../dockerfile/expand.js";
 import type { InstructionOf } from "../dockerfile/instructions.js";
 import type { Heredoc } from "../dockerfile/statements.js";
 import { isArchive, readArchive, readDecompressed } from "../files/archive.js";
+import type { Listing } from "../files/content.js";
 import { glob, isPattern, relativePath } from "../files/glob.js";
 import { EMPTY_TREE, type Entry, ROOT, resolvePath, type Tree } from "../files/tree.js";
-import { nowOf, type StepContext } from "../session.js";
+import { loadOnce, nowOf, type StepContext } from "../session.js";
 import { expanderOf, variablesOf } from "../stage-state.js";
 import { download, parseSourceUrl } from "./download.js";
 
@@ -21,6 +22,10 @@ export interface Source {
   readonly entry: Entry;
   /** Its name inside a destination directory. With `--parents`, a relative path. */
   readonly name: ByteString;
+  /** With `--parents`, the directories that `name` leads through, by relative path. */
+  readonly parents?: Listing;
+  /** The tree is the content of an archive. */
+  readonly isArchive?: boolean;
 }
 
 /** The tree that COPY or a mount reads, with its description for errors. */
@@ -53,8 +58,13 @@ function findPaths(root: SourceRoot, pattern: string, keepsParents: boolean): So
     const entry = tree.get(path);
     if (entry === undefined && hasWildcards) return [];
     if (entry === undefined) throw missingSource(root, pattern);
-    const name = match.split("/").slice(keepsParents ? depth + 1 : -1);
-    return { tree, path, entry, name: name.join("/") };
+    const names = match.split("/");
+    const first = keepsParents ? depth + 1 : names.length - 1;
+    const parents: Listing = names.slice(first, -1).map((_, index) => {
+      const prefix = names.slice(0, first + index + 1);
+      return [prefix.slice(first).join("/"), tree.get(resolvePath(tree, prefix.join("/")))!];
+    });
+    return { tree, path, entry, name: names.slice(first).join("/"), parents };
   });
 }
 
@@ -72,7 +82,7 @@ async function heredocSource(step: StepContext, heredoc: Heredoc): Promise<Sourc
 async function unpacked({ spool, pacer }: StepContext, source: Source): Promise<Source> {
   if (source.entry.type !== "file" || !(await isArchive(source.entry))) return source;
   const tree = await readArchive(readDecompressed(source.entry), spool, pacer);
-  return { tree, path: "/", entry: tree.get("/")!, name: "" };
+  return { tree, path: "/", entry: tree.get("/")!, name: "", isArchive: true };
 }
 
 /** Expands wildcards, downloads URLs and unpacks archives for COPY or ADD. */
@@ -97,7 +107,8 @@ export async function collectSources(
     } else if (url !== undefined) {
       if (keyword === "COPY") throw syntaxError("COPY cannot download a URL", "use ADD");
       const name = posix.basename(posix.resolve("/", unescapeUrl(url.pathname))) || "__unnamed__";
-      const file = standalone(await download(step, url, checksum), name);
+      const load = () => download(step, url, checksum);
+      const file = standalone(await loadOnce(step.downloads, `${checksum} ${url}`, load), name);
       sources.push(unpack === "true" ? await unpacked(step, file) : file);
     } else {
       for (const source of findPaths(root, text, flags.get("parents")?.[0] === "true")) {
