@@ -18,6 +18,17 @@ export interface OpenPgpKey {
   readonly users: readonly string[];
 }
 
+/** Loads the optional peer dependency. Throws `unsupported` if it is not installed. */
+async function loadOpenPgp(): Promise<typeof import("openpgp")> {
+  try {
+    return await import("openpgp");
+  } catch (cause) {
+    if ((cause as NodeJS.ErrnoException).code !== "ERR_MODULE_NOT_FOUND") throw cause;
+    const message = 'cannot use OpenPGP keys or signatures: the package "openpgp" is not installed';
+    throw new ImageError("unsupported", message, { cause, hint: "run npm install openpgp@6" });
+  }
+}
+
 /** Returns the armored blocks of a file, or nothing if it is binary. */
 function armoredBlocks(bytes: Uint8Array): string[] {
   if ((bytes[0] ?? 0) & 0x80 && bytes[0] !== 0xef) return [];
@@ -27,7 +38,7 @@ function armoredBlocks(bytes: Uint8Array): string[] {
 
 /** Reads the public keys in a file, armored or binary. Throws `invalid-argument`. */
 export async function readOpenPgpKeys(bytes: Uint8Array): Promise<OpenPgpKey[]> {
-  const { readKeys } = await import("openpgp");
+  const { readKeys } = await loadOpenPgp();
   const refuse = (problem: string): never => {
     throw new ImageError("invalid-argument", `cannot read the OpenPGP key: ${printable(problem)}`, {
       hint: "export a public key with: gpg --armor --export KEY-ID",
@@ -60,7 +71,7 @@ export function trustHint(name?: string): string {
 }
 
 async function readSignature(bytes: Uint8Array, subject: string): Promise<Signature> {
-  const openpgp = await import("openpgp");
+  const openpgp = await loadOpenPgp();
   const [armoredSignature] = armoredBlocks(bytes);
   const signature = await (armoredSignature === undefined
     ? openpgp.readSignature({ binarySignature: bytes })
@@ -90,7 +101,7 @@ export async function verifyDetached(
   keys: readonly string[],
   subject: string,
 ): Promise<string[]> {
-  const openpgp = await import("openpgp");
+  const openpgp = await loadOpenPgp();
   const signature = await readSignature(signatureBytes, subject);
   const ids = signature.getSigningKeyIDs();
   const all = await Promise.all(keys.map((armoredKey) => openpgp.readKey({ armoredKey })));
