@@ -17,6 +17,7 @@ import {
   type PostPush,
   type PostRun,
   type PostTag,
+  type RegistryCa,
   type RegistryCredentials,
   type RunProgress,
   type RunResult,
@@ -139,7 +140,13 @@ export class ImageClient {
     await call(this.#connection, "PUT /flotilla/v1/image-logins/:registry", input);
   }
 
-  /** Removes a stored login. Rejects with `not-found`. */
+  /** Has all machines trust a CA for one registry. It replaces that registry's earlier CA. */
+  async trustCa(registry: string, body: RegistryCa, options?: CallOptions): Promise<void> {
+    const input = { ...options, parameters: { registry }, body, timeoutMs: SLOW_MS };
+    await call(this.#connection, "PUT /flotilla/v1/image-logins/:registry/ca", input);
+  }
+
+  /** Removes a registry's stored login and CA. Rejects with `not-found`. */
   async logout(registry: string, options?: CallOptions): Promise<void> {
     const input = { ...options, parameters: { registry } };
     await call(this.#connection, "DELETE /flotilla/v1/image-logins/:registry", input);

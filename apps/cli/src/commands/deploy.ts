@@ -140,6 +140,7 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
     revert: options.revert,
     ...(options.startFirst && { surge: true }),
   });
+  for (const warning of rollout.warnings ?? []) context.warn(warning);
   const { block, ...wait } = waitOptions(options);
   if (block) await follow(context, rollout, { backwards: false, ...wait });
   else await context.output.show(rollout, () => `Triggered deploy of ${rollout.name}\n`);

@@ -123,6 +123,20 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     await expect(deploy(image)).rejects.toThrow("its signature is for another digest");
   });
 
+  it("runs an image that was signed in the registry after a refused run", async () => {
+    const image = named("team/late:1");
+    await publish("team/late");
+    const args = ["run", "--rm", "--network=none", image, "echo", "signed"];
+    expect((await flotilla(...args)).stderr).toContain("it has no signature");
+    await cosign.sign("cosign.key", image, true);
+    // The search uses the caller's login, as the pull does.
+    await api().images.logout(registry.host);
+    const env = { DOCKER_CONFIG: registry.dockerConfig };
+    const result = await flotillaAt(cluster.other().socket, args, { env });
+    await api().images.login(registry.host, registry.login);
+    expect(result.stdout, result.stderr).toBe("signed\n");
+  });
+
   it("makes signatures that cosign verifies, with cosign's key file and with plain PEM", async () => {
     const { privateKey, publicKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     writeFileSync(file("rsa.key"), privateKey.export({ type: "pkcs8", format: "pem" }));

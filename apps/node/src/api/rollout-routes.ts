@@ -61,8 +61,10 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     sendJson(response, 200, revisions);
   });
   router.on("PUT /flotilla/v1/rollouts/:name", async (call) => {
-    await begin(call, options);
-    answer(call);
+    const warnings = await begin(call, options);
+    const { name } = unitName(call.parameters);
+    const rollout = rolloutInfo(name, find(name, options), options);
+    sendJson(call.response, 200, warnings.length === 0 ? rollout : { ...rollout, warnings });
   });
   turn("promote", ({ phase, strategy }) => {
     if (phase !== "paused") {
@@ -97,14 +99,17 @@ function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {
   });
 }
 
-async function begin(call: Call, options: RolloutRoutesOptions): Promise<void> {
+/** Starts a rollout, and returns the warnings about its references. */
+async function begin(call: Call, options: RolloutRoutesOptions): Promise<string[]> {
   const { view, registry, resolvers = [] } = options;
   const name = unitName(call.parameters);
   const { content: source, ...strategy } = checked(PutSchema, await readJson(call.request));
   checkUnit(name, source);
   checkPodChange(name.name, source, view);
-  const content = await resolveUnit(resolvers, name.name, source);
+  const warnings = new Set<string>();
+  const content = await resolveUnit(resolvers, name.name, source, (line) => warnings.add(line));
   await registry.putRollout(name.name, newRollout(name, content, strategy, view));
+  return [...warnings];
 }
 
 function rolloutInfo(

@@ -107,13 +107,15 @@ async function putUnit(
   refuseRunningTemplate(name, desired);
   const content = body.content ?? templateContent(name, view);
   let created = false;
-  let warnings: readonly string[] = [];
+  const warnings: string[] = [];
   if (content === undefined) {
     for (const one of extensions) await one.beforeDesired?.(name.name, desired);
     await registry.setDesired(name.name, desired);
   } else {
-    warnings = checkUnit(name, content);
-    const pinned = await resolveUnit(options.resolvers ?? [], name.name, content);
+    warnings.push(...checkUnit(name, content));
+    const pinned = await resolveUnit(options.resolvers ?? [], name.name, content, (line) =>
+      warnings.push(line),
+    );
     ({ created } = await registry.putUnit(name.name, pinned, desired, { replace }));
   }
   for (const one of extensions) await one.afterWrite?.(name.name);

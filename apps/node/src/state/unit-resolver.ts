@@ -11,6 +11,8 @@ export interface ResolveRequest {
   readonly content: string;
   /** Pins that the file already has, as when an instance is made from a stored template. Keep them. */
   readonly pins: Pins;
+  /** Reports a problem that does not refuse the unit, if the caller can show it. */
+  readonly warn?: ((line: string) => void) | undefined;
 }
 
 /** Resolves a unit's references to exact versions. Throws NodeError to refuse the unit. */
@@ -21,6 +23,7 @@ export async function resolveUnit(
   resolvers: readonly UnitResolver[],
   name: string,
   content: string,
+  warn?: ResolveRequest["warn"],
 ): Promise<string> {
   const { model } = parseUnit(name, content);
   if (model === undefined) return content;
@@ -29,7 +32,7 @@ export async function resolveUnit(
   const parts = [{ model, content }, ...(model.pod?.containers ?? [])];
   const resolved = await Promise.all(
     parts.flatMap(({ model, content }) =>
-      resolvers.map((resolve) => resolve({ name: model.name.name, model, content, pins })),
+      resolvers.map((resolve) => resolve({ name: model.name.name, model, content, pins, warn })),
     ),
   );
   const network = attachmentOf(model)?.requiresNetwork ? { "network:container": "required" } : {};

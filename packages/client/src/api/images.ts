@@ -51,6 +51,12 @@ export type RegistryCredentials =
   /** A bearer token. */
   | { readonly registryToken: string };
 
+/** The certificate authority of a registry that the machines do not trust by default. */
+export interface RegistryCa {
+  /** One or more PEM certificates, at most 64 KiB. */
+  readonly certificates: string;
+}
+
 /** The caller's logins by registry host. They apply to one request and are not stored. */
 export type CredentialsByRegistry = Readonly<Record<string, RegistryCredentials>>;
 
@@ -312,7 +318,9 @@ export interface ImageRoutes {
     takes: RegistryCredentials;
     gives: null;
   };
-  /** Removes a stored login. */
+  /** Checks that the registry is reachable with a CA, then has all machines trust it for that registry. */
+  "PUT /flotilla/v1/image-logins/:registry/ca": { role: "admin"; takes: RegistryCa; gives: null };
+  /** Removes a registry's stored login and CA. */
   "DELETE /flotilla/v1/image-logins/:registry": { role: "admin"; gives: null };
   /** Runs a container once and streams its output. Closing the connection stops it. */
   "POST /flotilla/v1/run": {

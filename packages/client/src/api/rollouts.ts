@@ -47,6 +47,8 @@ export interface RolloutInfo {
   readonly failure?: RolloutFailure;
   /** The extra instance, while it exists. It is not among `units`. */
   readonly surge?: string;
+  /** Only in the response that starts a rollout. For example, the registry could not be asked. */
+  readonly warnings?: readonly string[];
   readonly units: readonly {
     readonly name: string;
     /** The machine, for a global unit, which has one entry per machine. */

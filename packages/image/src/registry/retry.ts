@@ -60,7 +60,7 @@ function explain(error: unknown): { reason: string; hint?: string } {
   if (isCertificateError(error)) {
     return {
       reason: `the server's certificate is not trusted: ${message}`,
-      hint: "add the registry's CA certificate, or list the registry as insecure",
+      hint: "add its CA to the system's trust store, or run flotilla image login --registry-ca FILE REGISTRY",
     };
   }
   if (/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/.test(code)) {

@@ -106,9 +106,10 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
     .option("-u, --username <name>", "user name")
     .option("-p, --password <password>", "password or token")
     .option("--password-stdin", "read the password from standard input")
+    .option("--registry-ca <file>", "PEM file with the registry's CA; alone, it stores no login")
     .action(act(login));
   tells(image.command("logout [registry]"))
-    .description("remove a registry login from the cluster")
+    .description("remove a registry's login and CA from the cluster")
     .action(act(logout));
 }
 

@@ -1,7 +1,8 @@
+import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import { DOCKER_HUB, parseServer } from "@flotilla/image/reference";
 import type { Context } from "../../context.js";
-import { CliError } from "../../errors.js";
+import { CliError, messageOf } from "../../errors.js";
 import { prompt } from "./prompt.js";
 
 /** Options of `image login`. */
@@ -9,6 +10,7 @@ export interface LoginOptions {
   readonly username?: string;
   readonly password?: string;
   readonly passwordStdin?: boolean;
+  readonly registryCa?: string;
 }
 
 /** `flotilla image login`. */
@@ -24,6 +26,15 @@ export async function login(
   }
   if (options.passwordStdin && options.username === undefined) {
     throw usage("--password-stdin needs --username");
+  }
+  if (options.registryCa !== undefined) {
+    // The cluster needs the CA to check the login.
+    await api.images.trustCa(registry, { certificates: await readCa(options.registryCa) });
+    const stored = `Stored the CA of ${registry} in the cluster\n`;
+    if (options.username === undefined && options.password === undefined) {
+      return output.show({ registry, result: "stored" }, () => stored);
+    }
+    await output.say(stored);
   }
   const username = options.username ?? (await ask("Username: ", { echo: true }));
   const password = options.passwordStdin
@@ -42,6 +53,14 @@ export async function logout({ api, output }: Context, server: string | undefine
     { registry, result: "removed" },
     () => `Removed the cluster's login for ${registry}\n`,
   );
+}
+
+/** Returns only the file's certificates, so that a private key in it is never sent. */
+async function readCa(path: string): Promise<string> {
+  const content = await readFile(path, "utf8").catch((error: unknown) => {
+    throw new CliError(`cannot read the CA file ${path}: ${messageOf(error)}`);
+  });
+  return (await import("@flotilla/image/registry")).parseCertificates(content, path);
 }
 
 function usage(message: string): CliError {

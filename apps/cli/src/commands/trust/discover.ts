@@ -1,6 +1,10 @@
 import { discoverKeys } from "@flotilla/image/aci";
 import { ACI_SCHEME, parseReference, repositoryName } from "@flotilla/image/reference";
-import { createTransport, proxyFromEnvironment } from "@flotilla/image/registry";
+import {
+  createTransport,
+  proxyFromEnvironment,
+  systemCertificates,
+} from "@flotilla/image/registry";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
@@ -32,7 +36,10 @@ export async function addDiscoveredKeys(
   // The added component lets a bare host have a port.
   const reference = parseReference(`${ACI_SCHEME}${bare.replace(/\/$/, "")}/x`);
   const name = repositoryName(reference).slice(0, -"/x".length);
-  const transport = createTransport({ proxy: proxyFromEnvironment(environment) });
+  const transport = createTransport({
+    proxy: proxyFromEnvironment(environment),
+    ca: () => systemCertificates(environment),
+  });
   const options = { transport, portOf: () => reference.port, allowsPlainHttp: () => allowHttp };
   const found = await discoverKeys(name, options).finally(() => transport.close());
 

@@ -56,13 +56,14 @@ export class CatalogWriter {
       throw new NodeError("bad-request", `cannot add more than ${TAGS_MAX} tags at once`);
     }
     const { keys, view } = this.#options;
-    const { digest, platforms, size, createdAt, origin } = image;
+    const { digest, platforms, size, createdAt, origin, resolvedBy } = image;
     const record = {
       ...view.records.image.get(digest)?.value,
       platforms: [...platforms],
       size,
       ...(createdAt === undefined ? {} : { createdAt }),
       ...(origin === undefined ? {} : { origin }),
+      ...(resolvedBy === undefined ? {} : { resolvedBy }),
     };
     const put = putOp(keys.of("image", digest), encodeRecord("image", record));
     await this.#write(

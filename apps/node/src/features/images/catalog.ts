@@ -2,7 +2,7 @@ import type { ImageInfo } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
-import type { ImageLocation } from "./jobs.js";
+import type { ImageLocation, ImageSummary } from "./jobs.js";
 import { imageUsers } from "./pins.js";
 import { parseReference } from "./references.js";
 import { planReplicas } from "./replicas.js";
@@ -96,7 +96,18 @@ export class Catalog {
     // Machines start at different holders, which spreads the load.
     const first = others.filter((id) => id > this.#machineId);
     const holders = [...first, ...others.filter((id) => !first.includes(id))];
-    return { digest, holders, origin: record === undefined ? reference : record.origin };
+    const origin = record === undefined ? reference : record.origin;
+    const { resolvedBy = "" } = record ?? {};
+    const isPeer = resolvedBy !== this.#machineId && this.#view.machines.has(resolvedBy);
+    return { digest, holders, origin, ...(isPeer && { resolvedBy }) };
+  }
+
+  /** Returns the recorded facts about the image that a canonical tag names. */
+  summaryOf(tag: string): ImageSummary | undefined {
+    const { image, imageTag } = this.#view.records;
+    const digest = imageTag.get(tag)?.value.digest ?? "";
+    const record = image.get(digest)?.value;
+    return record && { ...record, digest };
   }
 
   /** Returns the location of every image, by tag and by digest. */

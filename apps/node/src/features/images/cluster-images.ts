@@ -68,18 +68,21 @@ export class ClusterImages {
     }
     const credentials = await logins.for(reference, body.credentials);
     await options.onProgress?.({ type: "status", text: `Pulling ${reference}` });
-    const image = await service.run("resolve", { reference, platform, credentials }, options);
+    const known = platform === undefined ? catalog.summaryOf(reference) : undefined;
+    const request = { reference, platform, credentials, known };
+    const image = await service.run("resolve", request, options);
     if (platform === undefined) checkPlatform(view, reference, image.platforms);
     const location = { ...catalog.locate(image.digest), origin: reference };
-    await local.download(location, { ...options, credentials });
+    await local.download(location, { ...options, credentials: body.credentials });
     const tags = parseReference(reference).digest === undefined ? [reference] : [];
     const info = await this.#publish(machineId, { ...image, tags, cached }, options, {
-      credentials,
+      // Another machine takes one login per registry, and the caller's has precedence.
+      credentials: Object.assign({}, ...credentials.logins.toReversed()),
     });
     const pulled = { reference, digest: image.digest };
     const text = await this.#options.verifier.afterPull(pulled, {
       signal: options.signal,
-      credentials,
+      credentials: body.credentials,
     });
     // A caller that runs the image at once reports the same as an error.
     if (text !== undefined && !cached) await options.onProgress?.({ type: "warning", text });
@@ -102,7 +105,7 @@ export class ClusterImages {
     const pushed = await service.run("push", { digest, reference, credentials }, options);
     await this.#options.signing.afterPush(reference, pushed, {
       signal: options.signal,
-      credentials,
+      credentials: body.credentials,
     });
     return [{ ...catalog.info(digest), digest: pushed, tags: [reference] }];
   }

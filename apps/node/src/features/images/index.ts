@@ -1,5 +1,6 @@
 import { join, resolve } from "node:path";
 import { checkContainerSupport, openDockerEngine } from "@flotilla/container";
+import type { RegistryClientOptions } from "@flotilla/image/registry";
 import { DOCKER_ENGINE } from "../../state/docker-engine.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
@@ -32,10 +33,13 @@ import { startUpkeep } from "./upkeep.js";
 export { imageUsers } from "./pins.js";
 export { ONE_OFF_LABEL } from "./run-unit.js";
 
+/** A deployment has only seconds, so it reports a rate limit instead of waiting for its end. */
+const DEPLOYMENT_RETRY_MS = 2_000;
+
 /** The services that images offer to other features. */
 export interface Images extends Feature {
-  /** Returns the cluster's stored logins for the registry of a reference. */
-  loginsFor(reference: string): ReturnType<Logins["for"]>;
+  /** Returns the options of a client for a reference's registry, with the cluster's login and CA. */
+  clientOptionsFor(reference: string): Promise<RegistryClientOptions>;
 }
 
 interface Needs {
@@ -94,20 +98,27 @@ async function openImages(context: FeatureContext, { secrets }: Needs): Promise<
     view,
     writer,
     verifier,
+    log,
     async discover(reference, signal) {
       await started;
       return (await cluster.pull({ reference }, { signal }))[0]!;
     },
     async askRegistry(reference, signal) {
       const credentials = await logins.for(reference);
-      return service.run("resolve", { reference, credentials }, { signal });
+      const known = catalog.summaryOf(reference);
+      const request = { reference, credentials, known, retryDelayMsMax: DEPLOYMENT_RETRY_MS };
+      return { resolvedBy: machineId, ...(await service.run("resolve", request, { signal })) };
     },
   });
   const closing = new AbortController();
   const { signal } = closing;
 
   return {
-    loginsFor: (reference) => logins.for(reference),
+    async clientOptionsFor(reference) {
+      const { accessOptions, connectionOptions } = await import("./registry-access.js");
+      const access = accessOptions(await logins.for(reference));
+      return { ...connectionOptions(settings.insecureRegistries), ...access };
+    },
     rolloutGate: new ImageGate(context),
     capabilities: available
       ? ["images", "containers", "trust", ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"])]

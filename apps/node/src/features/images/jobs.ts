@@ -37,6 +37,8 @@ export interface ImageSummary {
   readonly createdAt?: number;
   /** The registry reference that it came from. */
   readonly origin?: string;
+  /** The machine that has cached its manifests. */
+  readonly resolvedBy?: string;
 }
 
 /** An image with the tags that it is to get. */
@@ -51,6 +53,8 @@ export interface ImageLocation {
   readonly holders: readonly string[];
   /** A registry reference to try last. */
   readonly origin?: string | undefined;
+  /** A machine to ask for the manifests, if the layers come from `origin`. */
+  readonly resolvedBy?: string | undefined;
 }
 
 /** The metadata of an image for one platform. */
@@ -83,15 +87,30 @@ export interface AciExport {
   readonly reference: string;
 }
 
+/** The logins and CAs that a job may use. */
+export interface RegistryAccess {
+  /** In the order to try them: the caller's, then the cluster's. */
+  readonly logins: readonly CredentialsByRegistry[];
+  /** The cluster's PEM certificates by registry host. */
+  readonly cas: Readonly<Record<string, string>>;
+}
+
 interface WithCredentials {
-  readonly credentials: CredentialsByRegistry;
+  readonly credentials: RegistryAccess;
 }
 
 /** The jobs of the image service. A job that stores an image keeps it until `collect` drops it. */
 export interface Jobs {
   /** Asks the registry for an image's metadata. */
   resolve: {
-    takes: WithCredentials & { reference: string; platform?: string | undefined };
+    takes: WithCredentials & {
+      reference: string;
+      platform?: string | undefined;
+      /** The result if the tag still has this digest, which then costs no download. */
+      known?: ImageSummary | undefined;
+      /** The longest wait before a retry. A longer `Retry-After` fails the job at once. */
+      retryDelayMsMax?: number;
+    };
     gives: ImageSummary;
   };
   /** Makes sure that the store has the image. */
@@ -111,7 +130,12 @@ export interface Jobs {
     };
     gives: null;
   };
-  login: { takes: { registry: string; credentials: RegistryCredentials }; gives: null };
+  login: {
+    takes: Pick<RegistryAccess, "cas"> & { registry: string; credentials: RegistryCredentials };
+    gives: null;
+  };
+  /** Checks that the registry is reachable with these CAs, and returns them as plain PEM. */
+  checkCa: { takes: { registry: string; certificates: string }; gives: string };
   /** Reads the archive from the upload. */
   load: { takes: object; gives: NamedImage[] };
   /** Reads the ACI from the upload. `signature` is base64. */
@@ -122,7 +146,7 @@ export interface Jobs {
   };
   /** Reads the context from the upload. `known` has the cluster's images by tag and by digest. */
   build: {
-    takes: PostBuild &
+    takes: Omit<PostBuild, "credentials"> &
       WithCredentials & { known: Readonly<Record<string, ImageLocation>>; trust: BuildTrust };
     gives: BuildResult;
   };

@@ -4,13 +4,17 @@ import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { messageOf, NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
+import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
 import type { Sealer } from "../secrets/index.js";
+import type { RegistryAccess } from "./jobs.js";
 
 /** The parts that stored logins depend on. */
 export interface LoginsOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
+  readonly view: ClusterView;
   /** Absent on a worker, which cannot read logins. */
   readonly sealer: Sealer | undefined;
   readonly log: Logger;
@@ -19,7 +23,7 @@ export interface LoginsOptions {
 /** A container whose image is on this machine must start while the store is unavailable. */
 const READ_MS = 2_000;
 
-/** The cluster's registry logins. They are encrypted, and only managers can read them. */
+/** The cluster's registry logins and CAs. Logins are encrypted, and only managers can read them. */
 export class Logins {
   readonly #options: LoginsOptions;
   readonly #prefix: string;
@@ -36,26 +40,43 @@ export class Logins {
     await store.put(this.#prefix + registry, sealed);
   }
 
-  /** Throws `not-found` if there is no such login. */
-  async delete(registry: string): Promise<void> {
-    const { deleted } = await this.#options.store.delete(this.#prefix + registry);
-    if (deleted === 0) throw new NodeError("not-found", `the cluster has no login for ${registry}`);
+  /** Replaces a registry's CA. */
+  async putCa(registry: string, certificates: string): Promise<void> {
+    const { store, keys, view } = this.#options;
+    const record = encodeRecord("registryCa", { certificates });
+    await view.reaches((await store.put(keys.of("registryCa", registry), record)).revision);
   }
 
-  /** Returns the login for a reference's registry: the caller's if there is one, else the cluster's. */
+  /** Removes a registry's login and CA. Throws `not-found` if it has neither. */
+  async delete(registry: string): Promise<void> {
+    const { store, keys, view } = this.#options;
+    const login = await store.delete(this.#prefix + registry);
+    const ca = await store.delete(keys.of("registryCa", registry));
+    if (ca.deleted > 0) return view.reaches(ca.revision);
+    if (login.deleted > 0) return;
+    throw new NodeError("not-found", `the cluster has no login for ${registry}`);
+  }
+
+  /** Returns the caller's and the cluster's login for a reference's registry. */
   async for(
     reference: string | undefined,
     given: CredentialsByRegistry = {},
-  ): Promise<CredentialsByRegistry> {
+  ): Promise<RegistryAccess> {
     const registry = tryParseReference(reference ?? "")?.registry;
-    if (registry === undefined) return {};
-    const own = Object.hasOwn(given, registry) ? given[registry] : undefined;
-    return own === undefined ? this.#read(registry) : { [registry]: own };
+    if (registry === undefined) return { logins: [], cas: {} };
+    const own = Object.fromEntries(Object.entries(given).filter(([host]) => host === registry));
+    return { logins: [own, await this.#read(registry)], cas: this.cas() };
   }
 
-  /** Returns all logins that this machine can read. */
-  all(): Promise<CredentialsByRegistry> {
-    return this.#read(undefined);
+  /** Returns the caller's logins, and all of the cluster's that this machine can read. */
+  async all(given: CredentialsByRegistry = {}): Promise<RegistryAccess> {
+    return { logins: [given, await this.#read(undefined)], cas: this.cas() };
+  }
+
+  /** Returns the CAs of all registries, because a mirror may need one too. */
+  cas(): RegistryAccess["cas"] {
+    const records = [...this.#options.view.records.registryCa];
+    return Object.fromEntries(records.map(([host, { value }]) => [host, value.certificates]));
   }
 
   async #read(only: string | undefined): Promise<CredentialsByRegistry> {

@@ -59,7 +59,7 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
       return null;
     },
     async build(body, options) {
-      const credentials = { ...(await logins.all()), ...body.credentials };
+      const credentials = await logins.all(body.credentials);
       const cluster = { known: catalog.locateAll(), trust: buildTrust(view) };
       return service.run("build", { ...body, credentials, ...cluster }, options);
     },

@@ -10,6 +10,8 @@ const image = fields({
   createdAt: v.exactOptional(v.number()),
   /** The registry reference that the image came from. It can be pulled again if all copies are lost. */
   origin: v.exactOptional(v.string()),
+  /** The machine that read its manifests for a deployment. Others ask it before the registry. */
+  resolvedBy: v.exactOptional(v.string()),
 });
 
 const imageTag = fields({
@@ -23,6 +25,11 @@ const imageCopy = fields({
   error: v.exactOptional(v.string()),
 });
 
+const registryCa = fields({
+  /** PEM certificates. */
+  certificates: v.string(),
+});
+
 /** Record kinds for container images. */
 export const IMAGE_KINDS = {
   /** By digest. */
@@ -31,6 +38,8 @@ export const IMAGE_KINDS = {
   imageTag: { folder: "image-tags", schema: imageTag, writer: "manager" },
   /** By `DIGEST/MACHINE`. It has no lease, because a copy outlasts a restart of its machine. */
   imageCopy: { folder: "image-copies", schema: imageCopy, writer: "machine" },
+  /** By registry host. Unlike a login it is public, so workers read it too. */
+  registryCa: { folder: "registry-cas", schema: registryCa, writer: "manager" },
 } as const;
 
 declare module "../../state/records.js" {

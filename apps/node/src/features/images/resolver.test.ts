@@ -19,9 +19,12 @@ async function setUp(answer) {
     return answer(reference, signal);
   };
   const resolver = new ImageResolver({ ...state, askRegistry, timeoutMs: 20 });
+  const warnings = [];
   const resolve = (content, name = "web.service") =>
-    resolveUnit([(request) => resolver.resolve(request)], name, content);
-  return { ...state, asked, resolve };
+    resolveUnit([(request) => resolver.resolve(request)], name, content, (line) =>
+      warnings.push(line),
+    );
+  return { ...state, asked, warnings, resolve };
 }
 const file = (lines = "", name = WEB) => `[Container]\nImage=${name}\n${lines}`;
 
@@ -43,6 +46,24 @@ it.each([
   if (tag !== "no") await writer.add(image(OLD), [WEB], tag === "cached");
   if (expected instanceof RegExp) await expect(resolve(file(line))).rejects.toThrow(expected);
   else expect(pinnedImages(await resolve(file(line))).get(WEB)).toBe(expected);
+});
+
+it("fails if the registry refuses the login, and warns of any other failure", async () => {
+  let code = "unauthorized";
+  const { writer, resolve, warnings } = await setUp(() => Promise.reject(new JobError(code, code)));
+  await writer.add(image(OLD), [WEB, "docker.io/library/own:latest"], true);
+  for (const line of ["", "Pull=newer"]) {
+    await expect(resolve(file(line))).rejects.toMatchObject({
+      hint: expect.stringContaining("flotilla image login r.test"),
+    });
+  }
+  await resolve(file("Pull=missing"));
+  expect(warnings).toEqual([]);
+  await resolve(file("Pull=newer", "own"));
+  for (code of ["rate-limited", "unavailable", "not-found"]) await resolve(file());
+  expect(warnings.map((line) => /may be out of date: (.*)/.exec(line)?.[1])).toEqual([
+    ...["unauthorized", "rate-limited", "unavailable", "not-found"],
+  ]);
 });
 
 it("keeps the pins of a stored file, and drops those of another image", async () => {

@@ -1,6 +1,7 @@
-import type { Pins } from "@flotilla/client";
+import type { CredentialsByRegistry, Pins } from "@flotilla/client";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import type { ContainerSection } from "@flotilla/units";
+import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
 import { JobError, toJobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
@@ -20,7 +21,7 @@ import {
   parseReference,
 } from "./references.js";
 import { architecturesOf } from "./replicas.js";
-import type { Verifier } from "./trust/verifier.js";
+import type { AdmitOptions, Verifier } from "./trust/verifier.js";
 
 /** The parts that the resolver depends on. */
 export interface ResolverOptions {
@@ -32,8 +33,18 @@ export interface ResolverOptions {
   readonly discover?: (reference: string, signal: AbortSignal) => Promise<Resolved>;
   /** Refuses the images that lack a required signature. */
   readonly verifier?: Pick<Verifier, "admit">;
+  readonly log?: Pick<Logger, "warn">;
   /** How long the registry may take, in milliseconds. */
   readonly timeoutMs?: number;
+}
+
+/** A unit to resolve. */
+export interface ImageRequest extends ResolveRequest {
+  /**
+   * Set for a one-off container. It has Pull=never only because its image was pulled beforehand, so
+   * the registry is still asked for signatures, with the caller's logins.
+   */
+  readonly oneOff?: { readonly credentials: CredentialsByRegistry | undefined };
 }
 
 /** The facts that a unit pins. */
@@ -51,6 +62,13 @@ export function checkPlatform(view: ClusterView, name: string, platforms: readon
   throw new JobError("wrong-platform", message, "use an image for one of the cluster's platforms");
 }
 
+function hintFor({ code, hint }: JobError, registry: string): string {
+  if (code !== "unauthorized") {
+    return hint ?? "build, load or pull the image first; flotilla image ls lists them";
+  }
+  return `check the name, and run flotilla image login ${registry}; with Pull=missing, an image that the cluster has needs no login`;
+}
+
 /** Resolves the Image= of a unit to a digest, once per submission or deployment. */
 export class ImageResolver {
   readonly #options: ResolverOptions;
@@ -62,18 +80,25 @@ export class ImageResolver {
   }
 
   /** Returns the unit's pins. Throws `bad-unit` if its image cannot be found. */
-  async resolve({ name, model, pins, content }: ResolveRequest): Promise<Pins> {
+  async resolve(request: ImageRequest): Promise<Pins> {
+    const { name, model, content } = request;
     if (model.container === undefined) return {};
-    if (!model.container.imageDependsOnInstance) return this.#pin(name, model.container, pins);
+    if (!model.container.imageDependsOnInstance) return this.#pin(name, model.container, request);
     // A rollout gives this file to every instance, so it needs the pins of all of them.
     const all = instancesOf(name, this.#options.view).map((instance) => {
       const container = parseUnit(instance, content).model?.container;
-      return container === undefined ? {} : this.#pin(instance, container, pins);
+      return container === undefined ? {} : this.#pin(instance, container, request);
     });
     return Object.assign({}, ...(await Promise.all(all)));
   }
 
-  async #pin(unit: string, { image, pull }: ContainerSection, pins: Pins): Promise<Pins> {
+  async #pin(
+    unit: string,
+    { image, pull }: ContainerSection,
+    request: ImageRequest,
+  ): Promise<Pins> {
+    const { pins, oneOff } = request;
+    const search: AdmitOptions = oneOff ?? { offline: pull === "never" };
     const parsed = tryParseReference(image);
     if (parsed === undefined) {
       const hint = image.includes("%")
@@ -88,18 +113,31 @@ export class ImageResolver {
       const kept = [...keys, SIGNATURE_PIN, ACI_PIN].flatMap((key) =>
         key in pins ? [[key, pins[key]!]] : [],
       );
-      return { ...Object.fromEntries(kept), ...(await this.#admit(unit, reference, pinned, pull)) };
+      return {
+        ...Object.fromEntries(kept),
+        ...(await this.#admit(unit, reference, pinned, search)),
+      };
     }
     try {
       const began = performance.now();
-      const { digest, platforms } = await this.#find(parsed.scheme ? image : reference, pull);
+      const { digest, platforms, failure } = await this.#find(
+        parsed.scheme ? image : reference,
+        pull,
+      );
       checkPlatform(this.#options.view, reference, platforms);
-      const signature = await this.#admit(unit, reference, digest, pull, performance.now() - began);
+      const spentMs = performance.now() - began;
+      const signature = await this.#admit(unit, reference, digest, { ...search, spentMs });
+      if (failure !== undefined) {
+        const copy = `the cluster's ${displayName(reference)} (${displayName(digest)})`;
+        const warning = `using ${copy}, which may be out of date: ${failure.message}`;
+        this.#options.log?.warn({ unit }, warning);
+        request.warn?.(`warning: ${warning}`);
+      }
       const needs = { ...signature, ...(parsed.scheme === "aci" && { [ACI_PIN]: "required" }) };
       return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...needs };
     } catch (error) {
       if (!(error instanceof JobError)) throw error;
-      const { hint = "build, load or pull the image first; flotilla image ls lists them" } = error;
+      const hint = hintFor(error, parsed.registry);
       const message = `${unit}: cannot resolve Image=${image}: ${error.message}`;
       throw new NodeError("bad-unit", message, { hint, cause: error });
     }
@@ -109,11 +147,9 @@ export class ImageResolver {
     unit: string,
     reference: string,
     digest: string,
-    pull: ContainerSection["pull"] | undefined,
-    spentMs = 0,
+    options: AdmitOptions,
   ): Promise<Pins> {
     try {
-      const options = { offline: pull === "never", spentMs };
       const isSigned = await this.#options.verifier?.admit({ reference, digest }, options);
       return isSigned ? { [SIGNATURE_PIN]: "required" } : {};
     } catch (error) {
@@ -126,8 +162,14 @@ export class ImageResolver {
     }
   }
 
-  /** `name` is canonical, except that an ACI's may have the port to discover it at. */
-  async #find(name: string, pull: ContainerSection["pull"] | undefined): Promise<Resolved> {
+  /**
+   * `name` is canonical, except that an ACI's may have the port to discover it at. The result has a
+   * `failure` if the cluster's image stands in for the registry's answer.
+   */
+  async #find(
+    name: string,
+    pull: ContainerSection["pull"] | undefined,
+  ): Promise<Resolved & { readonly failure?: JobError | undefined }> {
     const { view, writer } = this.#options;
     const [reference, { digest }] = [canonical(name), parseReference(name)];
     await writer.catchUp();
@@ -144,15 +186,21 @@ export class ImageResolver {
       throw new JobError("not-found", `the cluster does not have it${policy}`);
     }
     const asksFirst = pull === "always" || pull === "newer" || (pull === undefined && tag.cached);
+    let failure: JobError | undefined;
     if (asksFirst && digest === undefined) {
       try {
         return await this.#ask(name, true);
       } catch (error) {
         if (pull === "always" || !(error instanceof JobError)) throw error;
+        // Docker Hub also answers "unauthorized" for a name, such as `web`, that only the cluster has.
+        const isLocal = record.origin === undefined && reference.startsWith("docker.io/library/");
+        // Unlike an outage, a refused login does not pass, and would hold back every later deployment.
+        if (error.code === "unauthorized" && !isLocal) throw error;
+        failure = error;
       }
     }
     await writer.use(tag.digest);
-    return { digest: tag.digest, platforms: record.platforms };
+    return { digest: tag.digest, platforms: record.platforms, failure };
   }
 
   #ask(reference: string, isTag: boolean): Promise<Resolved> {

@@ -103,13 +103,8 @@ async function connect(
       architecture,
     });
   }
-  const { createRegistryClient, proxyFromEnvironment } = await import("@flotilla/image/registry");
-  const logins = await images.loginsFor(source.reference);
-  const client = createRegistryClient({
-    proxy: proxyFromEnvironment(process.env),
-    insecure: config["insecure-registries"],
-    credentials: (host) => (Object.hasOwn(logins, host) ? logins[host] : undefined),
-  });
+  const { createRegistryClient } = await import("@flotilla/image/registry");
+  const client = createRegistryClient(await images.clientOptionsFor(source.reference));
   signal.addEventListener("abort", () => void client.close().catch(() => undefined));
   return ociChannel(client.repository(source.reference));
 }

@@ -149,8 +149,21 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
       withStatus(async (call) => {
         const registry = registryOf(call);
         const credentials = checked(BODIES.login, await readJson(call.request));
-        await service.run("login", { registry, credentials }, { signal: call.signal });
+        const request = { registry, credentials, cas: logins.cas() };
+        await service.run("login", request, { signal: call.signal });
         await logins.put(registry, credentials);
+        call.response.writeHead(204).end();
+      }),
+    )
+    .on(
+      "PUT /flotilla/v1/image-logins/:registry/ca",
+      withStatus(async (call) => {
+        const registry = registryOf(call);
+        const request = { registry, ...checked(BODIES.ca, await readJson(call.request)) };
+        await logins.putCa(
+          registry,
+          await service.run("checkCa", request, { signal: call.signal }),
+        );
         call.response.writeHead(204).end();
       }),
     )

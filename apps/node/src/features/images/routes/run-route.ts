@@ -63,7 +63,12 @@ async function run(
   refuseRunningTemplate(name, "launched");
   const source = runUnitFile(await findOrPull(body, job, options), body);
   checkUnit(name, source);
-  const content = await resolveUnit([(request) => resolver.resolve(request)], unit, source);
+  const oneOff = { credentials: body.credentials };
+  const content = await resolveUnit(
+    [(request) => resolver.resolve({ ...request, oneOff })],
+    unit,
+    source,
+  );
   job.signal.throwIfAborted();
   const isNew =
     !view.units.has(unit) &&

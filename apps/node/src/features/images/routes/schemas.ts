@@ -20,6 +20,9 @@ const credentials = v.exactOptional(v.record(v.string(), login));
 /** The request bodies of the image routes. */
 export const BODIES = {
   login,
+  ca: v.strictObject({
+    certificates: v.pipe(v.string(), v.maxBytes(64 * 1024, "must be at most 64 KiB")),
+  }),
   pull: v.strictObject({ reference: v.string(), platform: text, skipVerify: flag, credentials }),
   aci: v.strictObject({ signature: text, skipVerify: flag }),
   push: v.strictObject({ reference: v.string(), credentials }),

@@ -35,7 +35,7 @@ export function aciHandlers(
       async *stored(name): AsyncGenerator<Image> {
         for (const { reference, image } of known) {
           if (repositoryName(parseReference(reference)) !== name) continue;
-          await transfers.fetch({ image, credentials: {} }, context);
+          await transfers.fetch({ image, credentials: { logins: [], cas: {} } }, context);
           yield await store.inspect(image.digest, { lease });
         }
       },

@@ -1,9 +1,12 @@
 import type { IncomingMessage } from "node:http";
 import { ClientError, type Connection } from "@flotilla/client";
-import { ImageError, type ImageSource, MAX_MANIFEST_BYTES } from "@flotilla/image";
+import { digestOf, ImageError, type ImageSource, MAX_MANIFEST_BYTES } from "@flotilla/image";
+import { limited } from "../../../limited.js";
 
 /** A peer that sends nothing for this long is given up. */
 const SILENCE_MS = 30_000;
+/** How long to wait for a manifest that the registry has too. */
+const CACHED_MANIFEST_MS = 5_000;
 
 /** Another machine's image store. The daemon relays the requests, because it has the credentials. */
 export function peerSource(daemon: Connection, machine: string): ImageSource {
@@ -37,6 +40,19 @@ export function peerSource(daemon: Connection, machine: string): ImageSource {
     },
     async openBlob({ digest }, { offset, signal }) {
       return { body: await open(digest, offset, signal), offset };
+    },
+  };
+}
+
+/** Reads manifests from a peer if it has them, because registries count those requests. */
+export function withManifestsFrom(peer: ImageSource, registry: ImageSource): ImageSource {
+  return {
+    openBlob: (blob, options) => registry.openBlob(blob, options),
+    async getManifest(digest, options) {
+      const signal = limited(options.signal ?? new AbortController().signal, CACHED_MANIFEST_MS);
+      const cached = await peer.getManifest(digest, { signal }).catch(() => undefined);
+      const isSound = cached !== undefined && digestOf(cached.bytes) === digest;
+      return isSound ? cached : registry.getManifest(digest, options);
     },
   };
 }

@@ -1,3 +1,5 @@
+import { currentDigest } from "@flotilla/image";
+import type { SignatureSource } from "@flotilla/image/signature";
 import { parseReference } from "../references.js";
 import type { Handlers } from "./handler.js";
 import type { Transfers } from "./transfers.js";
@@ -10,11 +12,21 @@ export function signatureHandlers(
     async findSignatures({ reference, digest, credentials }, { signal }) {
       const { findSignatures } = await import("@flotilla/image/signature");
       const repository = transfers.registry(credentials).repository(reference);
-      return findSignatures(repository, digest, { tag: parseReference(reference).tag, signal });
+      const { tag } = parseReference(reference);
+      const source: SignatureSource = {
+        ...repository,
+        // The pull has just cached the index that the tag names.
+        async getManifest(name, options) {
+          const current = name === tag ? await currentDigest(repository, tag, options) : undefined;
+          const cached = current && (await transfers.cachedManifest(current));
+          return cached || repository.getManifest(name, options);
+        },
+      };
+      return findSignatures(source, digest, { tag, signal });
     },
     async uploadSignatures({ reference, digest, signatures, credentials }, { signal }) {
       const { uploadSignatures } = await import("@flotilla/image/signature");
-      const repository = transfers.registry(credentials, {}).repository(reference);
+      const repository = transfers.registry(credentials, { mirrors: {} }).repository(reference);
       await uploadSignatures(repository, digest, signatures, { signal });
       return null;
     },

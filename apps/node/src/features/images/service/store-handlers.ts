@@ -1,12 +1,21 @@
 import type { ImageHistoryEntry } from "@flotilla/client";
 import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { parseCertificates } from "@flotilla/image/registry";
 import type { NamedImage } from "../jobs.js";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
 import { createdAtOf, heldDigests, hold, release, summarize } from "./held.js";
 import type { Transfers } from "./transfers.js";
 
-type StoreJobs = "resolve" | "fetch" | "describe" | "push" | "login" | "load" | "collect";
+type StoreJobs =
+  | "resolve"
+  | "fetch"
+  | "describe"
+  | "push"
+  | "login"
+  | "checkCa"
+  | "load"
+  | "collect";
 
 /** An image that was stored more recently than this may be about to get its cluster record. */
 const NEW_IMAGE_MS = 10 * 60_000;
@@ -31,9 +40,14 @@ export function storeHandlers(store: ImageStore, transfers: Transfers): Pick<Han
       const options = { ...transferOptions(context), tag: repository.reference };
       return (await store.push(digest, repository, options)).digest;
     },
-    async login({ registry, credentials }, { signal }) {
-      await transfers.registry({}).login(registry, credentials, { signal });
+    async login({ registry, credentials, cas }, { signal }) {
+      await transfers.registry({ logins: [], cas }).login(registry, credentials, { signal });
       return null;
+    },
+    async checkCa({ registry, certificates }, { signal }) {
+      const ca = parseCertificates(certificates, "the request");
+      await transfers.registry({ logins: [], cas: { [registry]: ca } }).ping(registry, { signal });
+      return ca;
     },
     load: (_, context) => load(store, transfers.unpacks, context),
     async collect({ drop, keep, buildCache = false }) {

@@ -1,28 +1,36 @@
-import { Connection, type CredentialsByRegistry } from "@flotilla/client";
+import { Connection } from "@flotilla/client";
 import {
+  currentDigest,
   formatPlatform,
   ImageError,
   type ImageSource,
   type ImageStore,
   type Index,
   parsePlatform,
+  type RawManifest,
   type ResolvedImage,
 } from "@flotilla/image";
 import {
   createRegistryClient,
   createTransport,
-  dockerCredentials,
   type HttpTransport,
-  proxyFromEnvironment,
   type RegistryClient,
+  type RegistryClientOptions,
 } from "@flotilla/image/registry";
 import { messageOf } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
-import type { ImageLocation, ImageSummary, Jobs, ServiceSettings } from "../jobs.js";
-import { displayName } from "../references.js";
+import type {
+  ImageLocation,
+  ImageSummary,
+  Jobs,
+  RegistryAccess,
+  ServiceSettings,
+} from "../jobs.js";
+import { displayName, isDigest } from "../references.js";
+import { accessOptions, connectionOptions } from "../registry-access.js";
 import { type JobContext, transferOptions } from "./handler.js";
 import { hold, summarize } from "./held.js";
-import { peerSource } from "./peer-source.js";
+import { peerSource, withManifestsFrom } from "./peer-source.js";
 
 /** Errors that another source cannot fix. */
 const LOCAL_ERRORS = ["no-space", "io", "closed", "too-large"];
@@ -43,48 +51,51 @@ export class Transfers {
     this.unpacks = settings.missing.length === 0;
     const endpoints = [`unix://${settings.daemonSocket}`];
     this.#daemon = new Connection({ endpoints, timeoutMs: 30_000 });
-    const proxy = proxyFromEnvironment(process.env);
-    this.transport = createTransport({ proxy, insecure: settings.insecureRegistries });
+    this.transport = createTransport(connectionOptions(settings.insecureRegistries));
   }
 
   /** Returns a client that uses the given logins first, then this machine's Docker configuration. */
-  registry(
-    logins: CredentialsByRegistry,
-    mirrors: ServiceSettings["mirrors"] = this.#settings.mirrors,
-  ): RegistryClient {
-    const own = dockerCredentials({ environment: process.env });
+  registry(access: RegistryAccess, options: RegistryClientOptions = {}): RegistryClient {
     return createRegistryClient({
       transport: this.transport,
-      mirrors,
+      mirrors: this.#settings.mirrors,
       insecure: this.#settings.insecureRegistries,
-      credentials: (host) => (Object.hasOwn(logins, host) ? logins[host] : own(host)),
+      ...accessOptions(access),
+      ...options,
     });
+  }
+
+  /** Returns a manifest or index if this machine's store has it. */
+  cachedManifest(digest: string): Promise<RawManifest | undefined> {
+    return this.#store.source.getManifest(digest, {}).catch(() => undefined);
   }
 
   /** Asks the registry for an image. Without a platform, a multi-platform image keeps all of them. */
   async resolve(
-    { reference, platform, credentials }: Jobs["resolve"]["takes"],
+    { reference, platform, credentials, known, retryDelayMsMax }: Jobs["resolve"]["takes"],
     signal: AbortSignal,
   ): Promise<ImageSummary> {
-    const repository = this.registry(credentials).repository(reference);
-    const documents: Uint8Array[] = [];
-    const source: ImageSource = {
-      openBlob: (blob, options) => repository.openBlob(blob, options),
-      async getManifest(name, options) {
-        const manifest = await repository.getManifest(name, options);
-        documents.push(manifest.bytes);
-        return manifest;
-      },
-    };
+    const retry = retryDelayMsMax === undefined ? {} : { delayMsMax: retryDelayMsMax };
+    const repository = this.registry(credentials, { retry }).repository(reference);
+    const name = repository.reference;
+    const current = isDigest(name) ? name : await currentDigest(repository, name, { signal });
+    if (known !== undefined && known.digest === current) return { ...known, origin: reference };
+    const source: ImageSource = { ...repository, getDigest: async () => current };
     const wanted = platform === undefined ? "any" : parsePlatform(platform);
-    const image = await this.#store.resolve(source, repository.reference, {
+    const image = await this.#store.resolve(source, name, {
       platform: wanted,
+      cache: true,
       signal,
     });
     const summary = { ...summarize(image), origin: reference };
     const [index] = image.indexDigests;
     if (index === undefined || platform !== undefined) return summary;
-    const platforms = new Set([...summary.platforms, ...documents.flatMap(platformsIn)]);
+    const platforms = new Set(summary.platforms);
+    for (const digest of image.indexDigests) {
+      const { bytes } =
+        (await this.cachedManifest(digest)) ?? (await repository.getManifest(digest, { signal }));
+      for (const each of platformsIn(bytes)) platforms.add(each);
+    }
     return { ...summary, digest: index, platforms: [...platforms].slice(0, PLATFORMS_MAX) };
   }
 
@@ -119,8 +130,8 @@ export class Transfers {
   }
 
   async #fromAnySource<T>(
-    { digest, holders, origin }: ImageLocation,
-    credentials: CredentialsByRegistry,
+    { digest, holders, origin, resolvedBy }: ImageLocation,
+    credentials: RegistryAccess,
     signal: AbortSignal,
     read: (source: ImageSource) => Promise<T>,
   ): Promise<T> {
@@ -134,7 +145,11 @@ export class Transfers {
         failures.push(messageOf(error));
       }
     }
-    if (origin !== undefined) return read(this.registry(credentials).repository(origin));
+    if (origin !== undefined) {
+      const registry = this.registry(credentials).repository(origin);
+      if (resolvedBy === undefined) return read(registry);
+      return read(withManifestsFrom(peerSource(this.#daemon, resolvedBy), registry));
+    }
     const reason = failures.length === 0 ? "no live machine has it" : failures.join("; ");
     throw new ImageError("unavailable", `cannot fetch image ${displayName(digest)}: ${reason}`, {
       hint: "start a machine that has it, or build or load it again",

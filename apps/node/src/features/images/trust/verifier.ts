@@ -24,6 +24,14 @@ export interface LookUpOptions {
   readonly credentials?: CredentialsByRegistry | undefined;
 }
 
+/** Options of {@link Verifier.admit}. */
+export interface AdmitOptions extends Pick<LookUpOptions, "credentials"> {
+  /** Use only the stored signatures. */
+  readonly offline?: boolean;
+  /** The time that the deployment has already waited for the registry. */
+  readonly spentMs?: number;
+}
+
 /** The parts that the verifier depends on. */
 export interface VerifierOptions {
   readonly view: ClusterView;
@@ -61,10 +69,10 @@ export class Verifier {
 
   /**
    * Checks an image at deployment, and returns true if it needed a signature. If no stored one is
-   * valid, the registry is asked unless `offline` is set. `spentMs` is the time that the
-   * deployment has already waited for the registry. Throws `untrusted`.
+   * valid, the registry is asked. Throws `untrusted`.
    */
-  async admit(image: NamedDigest, { offline = false, spentMs = 0 } = {}): Promise<boolean> {
+  async admit(image: NamedDigest, options: AdmitOptions = {}): Promise<boolean> {
+    const { offline = false, spentMs = 0, credentials } = options;
     const { view, signatures } = this.#options;
     await signatures.catchUp();
     const policy = policyOf(view);
@@ -77,7 +85,7 @@ export class Verifier {
       );
       const asking =
         this.#asking.get(id) ??
-        this.#fetch(image, policy, { signal }).finally(() => this.#asking.delete(id));
+        this.#fetch(image, policy, { signal, credentials }).finally(() => this.#asking.delete(id));
       this.#asking.set(id, asking);
       reason = await asking;
     }
