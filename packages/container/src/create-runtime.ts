@@ -54,6 +54,11 @@ export interface RuntimeOptions {
   readonly perl?: string;
   /** The path of the helper script, if a bundler has moved it. Default: the one in this package. */
   readonly helper?: string;
+  /**
+   * Returns the `oomScoreAdjust` for those processes of a sandbox that have none. By default they
+   * inherit this process's.
+   */
+  readonly oomScoreAdjust?: (sandbox: string) => number;
   /** Called when a setting cannot be applied and is skipped. */
   readonly onWarning?: (warning: Warning) => void;
 }
@@ -119,7 +124,8 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
       dockerEngine &&
       images &&
       new (await import("./engine/host.js")).EngineHost(dockerEngine, images);
-    return new HelperRuntime({ cgroups, host, notify, containers, images, engine, kept, warn });
+    const parts = { cgroups, host, notify, containers, images, engine, kept, warn };
+    return new HelperRuntime({ ...parts, oomScoreAdjust: options.oomScoreAdjust });
   } catch (error) {
     await host.close();
     throw error;

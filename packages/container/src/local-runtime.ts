@@ -85,6 +85,7 @@ export interface RuntimeParts {
   /** What an earlier runtime of the same directory left. */
   readonly kept: KeptThings | undefined;
   readonly warn: (warning: Warning) => void;
+  readonly oomScoreAdjust: ((sandbox: string) => number) | undefined;
 }
 
 /** Sandboxes whose processes are started, and outlived, by a helper. */
@@ -236,6 +237,7 @@ export class HelperRuntime implements LocalRuntime {
       leased: spec.leased ?? false,
       isDelegated: spec.delegated !== undefined,
       namespaceGroup: spec.namespaceGroup,
+      oomScoreAdjust: this.#parts.oomScoreAdjust?.(spec.id),
       track: cgroup === undefined ? "tree" : "cgroup",
       notify: socket,
       launcher: new DispatchingLauncher(makeLauncher(socket), images, {

@@ -89,6 +89,14 @@ describe.each(IMAGE_RUNTIMES)("a container on %s", (oci) => {
     expect(await text(script, { openStdin: true })).toMatch(/^143$/m);
   });
 
+  test("has the runtime's OOM score unless it sets one, and so has a process that enters", async () => {
+    const { text, start, enter } = await observeImage({ oci, oomScoreAdjust: () => 500 });
+    const script = "cat /proc/self/oom_score_adj";
+    expect(await text(script, { process: { oomScoreAdjust: 700 } })).toBe("700\n");
+    await start();
+    expect(await enter(`${script} /proc/1/oom_score_adj`)).toBe("500\n500\n");
+  });
+
   test("syncs a durable root, and continues with its files", async () => {
     const { text, specOf, root } = await observeImage({ oci });
     const isVolatile = "grep ' / overlay' /proc/mounts | grep -c volatile";

@@ -78,6 +78,8 @@ export interface SandboxParts {
   /** Its cgroup belongs to the user of its processes. */
   readonly isDelegated: boolean;
   readonly namespaceGroup: string | undefined;
+  /** The default for its processes. */
+  readonly oomScoreAdjust?: number | undefined;
   /** How the helper finds the sandbox's processes without a cgroup. */
   readonly track: "cgroup" | "tree";
   /** The notify socket's path on the host. */
@@ -197,11 +199,13 @@ export class HelperSandbox implements Sandbox {
   }
 
   async exec(spec: ProcessSpec): Promise<RunningProcess> {
-    const { cgroup, isDelegated, launcher } = this.#parts;
+    const { cgroup, isDelegated, launcher, oomScoreAdjust } = this.#parts;
     const helper = await this.#attached();
     if (cgroup?.limitsMemory && this.#processes === 0 && this.#used) await cgroup.resetOom();
     this.#used = true;
-    const launch = await launcher.launch(spec);
+    const launch = await launcher.launch(
+      oomScoreAdjust === undefined ? spec : { oomScoreAdjust, ...spec },
+    );
     const executed = deferred<SpawnFailure | undefined>();
     const exited = deferred<ProcessExit>();
     // A health check writes elsewhere, and must not time out behind the service's output.
