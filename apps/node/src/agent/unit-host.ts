@@ -1,3 +1,4 @@
+import { INGRESS_UNIT } from "@flotilla/client";
 import { createRuntime } from "@flotilla/container";
 import {
   createSupervisor,
@@ -7,6 +8,7 @@ import {
 import type { Logger } from "pino";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
+import { ownOomScore, workloadOomScore } from "../oom-score.js";
 import { coreosVariables } from "./coreos-variables.js";
 import type { MachinePresence } from "./machine-presence.js";
 
@@ -63,6 +65,7 @@ export async function startUnitHost(options: {
     cgroupParent: `flotilla/${directory.machineId}`,
     adoptMs: bound(),
     dockerEngine: socket === "off" ? undefined : { socket, owner: directory.machineId },
+    oomScoreAdjust: (unit) => (unit === INGRESS_UNIT ? ownOomScore() : workloadOomScore()),
     onWarning: ({ sandbox, pid, step, message }) =>
       log.warn({ unit: sandbox, pid, step, reason: message }, "a unit setting was not applied"),
   });

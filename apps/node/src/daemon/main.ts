@@ -7,6 +7,7 @@ import { unknownVariables } from "../config/load-config.js";
 import type { Config } from "../config/options.js";
 import { messageOf, NodeError } from "../errors.js";
 import { notifyReady } from "../notify-ready.js";
+import { protectFromOom } from "../oom-score.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";
 import { type ConfigSource, configSource } from "./config-source.js";
 import { isHostShuttingDown } from "./host-shutdown.js";
@@ -113,6 +114,7 @@ async function run(
   },
 ): Promise<number> {
   const { unknown, onUp } = options;
+  protectFromOom();
   // Loaded only now: a bad option, --help and --version answer without the whole machine.
   const [{ pino }, { createNode }] = await Promise.all([import("pino"), import("./node.js")]);
   const log = pino({ level: config["log-level"], base: { name: config.name } });

@@ -37,7 +37,7 @@ const SERVICE: Rules<Service> = {
   ...all("converted", "cpus", "cpu_shares", "cpu_quota", "cpu_period", "cpuset", "pids_limit"),
   ...all("converted", "mem_limit", "mem_reservation", "memswap_limit", "oom_score_adj"),
   ...all(WINDOWS, "cpu_count", "cpu_percent", "credential_spec", "isolation"),
-  ...all({ warning: "ignored: the main process has no terminal or input" }, "tty", "stdin_open"),
+  ...all("converted", "tty", "stdin_open"),
   ...all({ ignored: "cgroup v2 has no such setting" }, "mem_swappiness", "oom_kill_disable"),
   annotations: METADATA,
   label_file: "converted",

@@ -1,8 +1,11 @@
 import { parseDuration } from "../syntax/duration.js";
 import { type ServiceContext, sortedEntries } from "./context.js";
 
+/** The largest user or group ID that a container's user namespace has for itself. */
+const PRIVATE_ID_MAX = 262_143;
+
 /** Converts the keys that describe the main process. */
-export function writeProcess({ service, unit }: ServiceContext): void {
+export function writeProcess({ service, unit, legacy }: ServiceContext): void {
   const { entrypoint, command, stop_grace_period: grace } = service;
   if (entrypoint?.length === 0 && !command?.length) {
     unit.refuse(["entrypoint"], "an empty entrypoint needs a command", "add command");
@@ -21,6 +24,11 @@ export function writeProcess({ service, unit }: ServiceContext): void {
     unit.plain("Container.GroupAdd", group, ["group_add", index]);
   }
   unit.plain("Container.WorkingDir", service.working_dir, ["working_dir"]);
+  if (service.user?.split(":").some((id) => Number(id) > PRIVATE_ID_MAX)) {
+    unit.warn(["user"], `IDs above ${PRIVATE_ID_MAX} map to host IDs that all containers share`);
+  }
+  if (service.tty && !legacy) unit.raw("X-Compose.Tty", "true");
+  if (service.stdin_open && !legacy) unit.raw("X-Compose.StdinOpen", "true");
   if (service.init) unit.raw("Container.RunInit", "true");
   unit.plain("Container.StopSignal", service.stop_signal?.toUpperCase(), ["stop_signal"]);
   if (grace !== undefined) {

@@ -245,9 +245,11 @@ describe("keys that are not converted", () => {
   });
 
   it("gives a reason for each key that it ignores", async () => {
-    const { notices } = await convert(web("logging: { driver: local }\ntty: true\nipc: private"));
+    const { notices } = await convert(
+      web("logging: { driver: local }\nuser: '1000680000'\nipc: private"),
+    );
     expect(notices).toMatchObject([
-      { kind: "warning", key: "services.web.tty", location: { line: 5 } },
+      { kind: "warning", key: "services.web.user", location: { line: 5 } },
       { kind: "ignored", key: "services.web.logging", message: expect.stringContaining("journal") },
     ]);
   });

@@ -221,8 +221,10 @@ export class HealthMonitor implements Disposable {
     const { unit, host, signal, settings } = watched;
     const run: RunBeside = (command, limit) =>
       capture && pipes !== undefined
-        ? withOutput(pipes, (to) => supervisor.exec(unit, command, { ...to, signal: limit }))
-        : supervisor.exec(unit, command, { signal: limit });
+        ? withOutput(pipes, (to) =>
+            supervisor.exec(unit, command, { ...to, signal: limit, killsChildren: true }),
+          )
+        : supervisor.exec(unit, command, { signal: limit, killsChildren: true });
     const limit = limited(signal, settings.timeoutMs);
     const answers = await Promise.all(checks.map((check) => ask(check, { host, run }, limit)));
     const failed = answers.findIndex((answer) => answer !== undefined);

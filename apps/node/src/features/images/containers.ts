@@ -12,7 +12,7 @@ import { JobError, toJobError } from "../../job-error.js";
 import { sleep } from "../../sleep.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { ImageService } from "./image-service.js";
-import type { ImageSummary, JobOptions } from "./jobs.js";
+import type { ImageSummary, JobOptions, LayerOwner } from "./jobs.js";
 import type { LocalImages } from "./local-images.js";
 import { pinnedImages } from "./pins.js";
 import { displayName, mayBeInRegistry, parseReference } from "./references.js";
@@ -41,9 +41,12 @@ const RETRY_MS = [1_000, 2_000, 4_000, 8_000];
 /** Unit names can contain characters that overlayfs options cannot. */
 const idOf = (unit: string): string => createHash("sha256").update(unit).digest("hex").slice(0, 16);
 
+const isCompose = (content: string): boolean => /^\[X-Compose\]$/m.test(content);
+
 /**
- * The images and writable layers of this machine's containers. A layer is replaced at each start.
- * After a stop it stays for `diff` and `commit` until the unit leaves the machine.
+ * The images and writable layers of this machine's containers. A layer is replaced at each start,
+ * but that of a Compose container only if its unit has changed or was created again. After a stop
+ * it stays until the unit leaves the machine.
  */
 export class Containers {
   readonly #options: ContainersOptions;
@@ -64,10 +67,10 @@ export class Containers {
       image: await this.#prepare(request),
       output: this.outputs.get(request.name),
     }),
-    adopt: async ({ name, signal }) => {
+    adopt: async ({ name, content, signal }) => {
       this.#active.add(name);
-      const image = await this.#options.service.run("adopt", { container: idOf(name) }, { signal });
-      return { image };
+      const layer = { container: idOf(name), owner: this.#ownerOf(name, content) };
+      return { image: await this.#options.service.run("adopt", layer, { signal }) };
     },
     release: async (name) => void this.#active.delete(name),
   };
@@ -103,13 +106,27 @@ export class Containers {
       value.machine === machineId ? name : [],
     );
     const kept = new Set([...loadedUnits(), ...scheduled, ...this.#active].map(idOf));
-    const containers = [...this.#layers].filter((id) => !kept.has(id));
+    const unused = [...this.#layers].filter((id) => !kept.has(id));
+    if (unused.length === 0) return;
+    // A Compose container that has no machine, as after a reboot or a finished job, may return.
+    for (const [name, { value }] of view.units) {
+      if (!view.schedule.has(name) && isCompose(value.content)) kept.add(idOf(name));
+    }
+    const containers = unused.filter((id) => !kept.has(id));
     if (containers.length === 0) return;
     const discarding = this.#options.service.run("discard", { containers }).then(() => {
       for (const id of containers) this.#layers?.delete(id);
     });
     this.#discarding = discarding.catch(() => undefined);
     await discarding;
+  }
+
+  /** Undefined for a container that starts with a fresh layer each time. */
+  #ownerOf(unit: string, content: string): LayerOwner | undefined {
+    const { view, inEngine } = this.#options;
+    if (inEngine || !isCompose(content)) return undefined;
+    const file = createHash("sha256").update(content).digest("hex");
+    return { file, created: view.units.get(unit)?.createRevision };
   }
 
   #checkOwnLayers(verb: string): void {
@@ -146,7 +163,8 @@ export class Containers {
     local.announce(digest).catch(() => undefined);
     await this.#discarding;
     this.#layers?.add(idOf(name));
-    return service.run("prepare", { container: idOf(name), digest }, { signal });
+    const owner = this.#ownerOf(name, content);
+    return service.run("prepare", { container: idOf(name), digest, owner }, { signal });
   }
 
   async #fetch(digest: string, reference: string, request: PreparationRequest): Promise<void> {

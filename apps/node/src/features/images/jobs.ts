@@ -81,6 +81,14 @@ export interface ImportedImage extends NamedImage {
   readonly signers: readonly string[];
 }
 
+/** Identifies a container whose writable layer is kept from one start to the next. */
+export interface LayerOwner {
+  /** The hash of its unit file, with the pins. */
+  readonly file: string;
+  /** The store's revision that created its unit, if the machine knows it. */
+  readonly created: number | undefined;
+}
+
 /** An image to export as an ACI of this name. */
 export interface AciExport {
   readonly digest: string;
@@ -151,9 +159,12 @@ export interface Jobs {
     gives: BuildResult;
   };
   /** Unpacks a stored image for a container. Discards the container's earlier changes. */
-  prepare: { takes: { container: string; digest: string }; gives: PreparedImage };
+  prepare: {
+    takes: { container: string; digest: string; owner?: LayerOwner | undefined };
+    gives: PreparedImage;
+  };
   /** Returns what `prepare` returned for the container. */
-  adopt: { takes: { container: string }; gives: PreparedImage };
+  adopt: { takes: { container: string; owner?: LayerOwner | undefined }; gives: PreparedImage };
   changes: { takes: { container: string }; gives: ContainerChange[] };
   commit: {
     takes: { container: string; message?: string | undefined; author?: string | undefined };

@@ -2,6 +2,7 @@ import type { ImageProgress } from "@flotilla/client";
 import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
 import type { BuildEvent } from "@flotilla/image/build";
+import { workloadOomScore } from "../../../oom-score.js";
 import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
 import { mayBeInRegistry, parseReference } from "../references.js";
 import { checkBaseImage } from "../trust/base-images.js";
@@ -105,7 +106,9 @@ export class Builds {
       throw new ImageError("build-failed", message);
     }
     this.#runtime ??= import("@flotilla/container")
-      .then(({ createRuntime }) => createRuntime(buildRuntime))
+      .then(({ createRuntime }) =>
+        createRuntime({ ...buildRuntime, oomScoreAdjust: workloadOomScore }),
+      )
       .catch((error: unknown) => {
         this.#runtime = undefined;
         throw error;

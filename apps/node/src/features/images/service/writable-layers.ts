@@ -7,6 +7,7 @@ import { ACI_MANIFEST_LABEL, type Image, ImageError, type ImageStore } from "@fl
 import type { PreparedImage } from "@flotilla/supervisor";
 import { type Handlers, type JobContext, transferOptions } from "./handler.js";
 import { hold, summarize } from "./held.js";
+import { forgetOwner, isOwnedBy, recordOwner } from "./layer-owner.js";
 
 type LayerJobs = "prepare" | "adopt" | "changes" | "commit" | "discard";
 
@@ -59,18 +60,27 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
   }
 
   return {
-    prepare: ({ container, digest }, context) =>
+    prepare: ({ container, digest, owner }, context) =>
       inTurn(container, async () => {
         context.signal.throwIfAborted();
-        await removeTree(join(root, container));
-        await mkdir(root, { recursive: true, mode: 0o700 });
-        await mkdir(join(root, container));
-        if (store.pins().get(pinOf(container))?.[0] !== digest) {
-          await store.pin(pinOf(container), [digest]);
+        const directory = join(root, container);
+        const isSameImage = store.pins().get(pinOf(container))?.[0] === digest;
+        if (!(isSameImage && owner && (await isOwnedBy(directory, owner)))) {
+          await removeLayer(directory);
+          await mkdir(root, { recursive: true, mode: 0o700 });
+          await mkdir(directory);
+          if (!isSameImage) await store.pin(pinOf(container), [digest]);
+          if (owner) await recordOwner(directory, owner);
         }
-        return describe(container, context);
+        return { ...(await describe(container, context)), isKept: owner !== undefined };
       }),
-    adopt: ({ container }, context) => inTurn(container, () => describe(container, context)),
+    adopt: ({ container, owner }, context) =>
+      inTurn(container, async () => {
+        const image = await describe(container, context);
+        // An earlier release started the container, and recorded no owner.
+        if (owner) await recordOwner(image.writableDirectory, owner).catch(() => undefined);
+        return image;
+      }),
     changes: ({ container }, context) =>
       inTurn(container, async () => store.changes(await openChanges(container, context))),
     commit: ({ container, message, author }, context) =>
@@ -89,7 +99,7 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
       for (const container of containers) {
         await inTurn(container, async () => {
           await store.unpin(pinOf(container));
-          await removeTree(join(root, container));
+          await removeLayer(join(root, container));
         });
       }
       return null;
@@ -102,6 +112,8 @@ function noContainer(): ImageError {
 }
 
 /** A container can nest directories beyond PATH_MAX, which Node's `rm` cannot delete. */
-async function removeTree(path: string): Promise<void> {
+async function removeLayer(path: string): Promise<void> {
+  // First, so that a partly deleted layer is never used again.
+  await forgetOwner(path);
   if (existsSync(path)) await promisify(execFile)("rm", ["-rf", "--", path]);
 }
