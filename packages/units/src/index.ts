@@ -1,3 +1,4 @@
+export { fromCron } from "./calendar/cron.js";
 export { formatCalendar } from "./calendar/format.js";
 export { elapses, nextDate, nextElapse } from "./calendar/next.js";
 export { parseCalendar } from "./calendar/parse.js";

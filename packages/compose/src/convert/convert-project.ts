@@ -17,6 +17,7 @@ import { needsOwnMachine, writePlacement, writeResources } from "./placement.js"
 import { PodWriter } from "./pods.js";
 import { writeProcess, writeSecurity } from "./process.js";
 import { Report } from "./report.js";
+import { convertSchedule } from "./schedule.js";
 import { writeSecrets } from "./secrets.js";
 import { serviceMounts } from "./service-mounts.js";
 import type { Conversion, ConvertedService, ConvertOptions } from "./types.js";
@@ -115,6 +116,7 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   const count = replicas === 0 ? 0 : Math.min(Math.max(replicas, min), max, REPLICAS_MAX);
   unit.plain("X-Compose.Project", project.name, []);
   unit.plain("X-Compose.Service", name, []);
+  const timer = convertSchedule(context, `${stem}1.service`);
   const numbers = Array.from({ length: count }, (_, i) => i + 1);
   return {
     service: name,
@@ -123,6 +125,7 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
     content: unit.finish(`${stem}.service`),
     instances: (mode === "global" ? [""] : numbers).map((number) => `${stem}${number}.service`),
     ...(autoscale && { autoscale }),
+    ...(timer && { timer }),
     mode,
     image,
     dependencies,

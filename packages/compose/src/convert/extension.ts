@@ -14,12 +14,13 @@ export interface Extension {
   readonly spread: readonly string[];
   readonly job?: boolean | undefined;
   readonly sticky?: boolean | undefined;
+  readonly schedule: readonly string[];
 }
 
 /** Reports a problem at a key. */
 type Refuse = (path: KeyPath, message: string, hint?: string) => void;
 
-const KEYS = ["ingress", "machine", "metadata", "spread", "job", "sticky", "autoscale"];
+const KEYS = ["ingress", "machine", "metadata", "spread", "job", "sticky", "autoscale", "schedule"];
 const INGRESS_OPTIONS = ["tls", "cert", "key", "strip", "shared"];
 
 /** Returns `value` if it is a mapping. Reports other values, and keys that are not in `known`. */
@@ -64,6 +65,7 @@ export function readExtension(service: Service, unit: UnitWriter): Extension {
     return `${given[key]}` === "true";
   };
   const metadata = readMapping(given["metadata"], undefined, ["x-flotilla", "metadata"], refuse);
+  const schedule = texts(given["schedule"], "schedule");
   return {
     ingress: given["ingress"],
     autoscale: given["autoscale"],
@@ -72,8 +74,9 @@ export function readExtension(service: Service, unit: UnitWriter): Extension {
       Object.entries(metadata).map(([key, value]) => [key, texts(value, "metadata", key)]),
     ),
     spread: texts(given["spread"], "spread"),
-    job: flag("job"),
+    job: flag("job") || schedule.length > 0,
     sticky: flag("sticky"),
+    schedule,
   };
 }
 

@@ -61,6 +61,8 @@ export interface ConvertedService {
   readonly instances: readonly string[];
   /** The bounds of `x-flotilla.autoscale`. `instances` is then only the initial count. */
   readonly autoscale?: { readonly min: number; readonly max: number };
+  /** The timer of `x-flotilla.schedule`. It starts the job, which `up` only submits. */
+  readonly timer?: ConvertedTimer;
   /** A job runs to completion once. */
   readonly mode: "replicated" | "global" | "job";
   readonly image: ImagePlan;
@@ -76,6 +78,13 @@ export interface ConvertedService {
   readonly volumes: readonly string[];
   /** Present if the service shares a network through `network_mode`. Only the pod is submitted then. */
   readonly pod?: ConvertedPod;
+}
+
+/** A timer unit. */
+export interface ConvertedTimer {
+  /** `shop-backup.timer`. */
+  readonly unit: string;
+  readonly content: string;
 }
 
 /** The pod of the services that share one service's network. */

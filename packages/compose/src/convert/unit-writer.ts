@@ -8,6 +8,7 @@ const SECTIONS = [
   "Pod",
   "Container",
   "Service",
+  "Timer",
   "X-Fleet",
   "X-Flotilla",
   "X-Compose",

@@ -14,9 +14,13 @@ const NICKNAMES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /**
- * The time of a crontab(5) line, as `0 5 * * 1-5` or `@daily`, in the form of a calendar expression, which is right
- * where that time was. Undefined for other text, and where none says the same: cron takes a day of the month or one of
- * the week.
+ * Translates the time of a crontab(5) line to a calendar expression, without validating it. Returns
+ * undefined for other text, and for a line with both a day of the month and a day of the week.
+ *
+ * @example
+ * ```ts
+ * fromCron("0 5 * * 1-5"); // "Mon..Fri *-*-* 5:0"
+ * ```
  */
 export function fromCron(text: string): string | undefined {
   const fields = text.toLowerCase().trim().split(/\s+/);
@@ -40,7 +44,7 @@ function field(text: string, first: number): string {
 function weekdays(text: string): string {
   const numbered = text.replace(/[a-z]+/g, (name) => String(DAYS.indexOf(name) + 1 || name));
   return numbered
-    .replace("0-", "7,1-")
+    .replace(/[07]-(?=[1-6])|0-(?=7)/, "7,1-")
     .replaceAll("-", "..")
     .replace(/[0-7]/g, (digit) => WEEKDAYS[(Number(digit) + 6) % 7]!);
 }

@@ -1,6 +1,7 @@
 import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
+import { withoutRecreateMark } from "./up/recreate.js";
 
-/** Returns the files of a project's templates and global units, without pins, by unit name. */
+/** Returns the files of a project's templates and global units, without pins or marks, by unit name. */
 export async function deployedFiles(
   api: Client,
   project: string,
@@ -8,8 +9,15 @@ export async function deployedFiles(
 ): Promise<ReadonlyMap<string, string>> {
   const own = units.filter(
     ({ name, compose, pod }) =>
-      compose?.project === project && pod === undefined && !/@[^.]+\.service$/.test(name),
+      compose?.project === project &&
+      pod === undefined &&
+      !name.endsWith(".timer") &&
+      !/@[^.]+\.service$/.test(name),
   );
   const files = await Promise.all(own.map(({ name }) => api.findUnit(name)));
-  return new Map(files.flatMap((one) => (one ? [[one.name, splitPins(one.content).source]] : [])));
+  return new Map(
+    files.flatMap((one) =>
+      one ? [[one.name, withoutRecreateMark(splitPins(one.content).source)]] : [],
+    ),
+  );
 }

@@ -11,7 +11,13 @@ export async function convert(invocation: Invocation, names: readonly string[]):
   printNotices(context, notices);
   const units = services
     .filter(({ service }) => selected.has(service))
-    .flatMap((one) => (one.pod?.service === one.service ? [one.pod, one] : one))
+    .flatMap((one) => [
+      ...(one.pod?.service === one.service ? [one.pod] : []),
+      one,
+      ...(one.timer
+        ? [{ ...one, ...one.timer, file: one.timer.unit, instances: [one.timer.unit] }]
+        : []),
+    ])
     .map(({ service, file, instances, content }) => ({ service, file, instances, content }));
   await context.output.show(units, () =>
     units

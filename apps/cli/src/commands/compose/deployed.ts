@@ -26,6 +26,7 @@ export function deployedServices(
         .filter(
           ({ name }) => !name.includes("@.") && !name.startsWith(`${project}-${service}-pod@`),
         )
+        .filter(({ name }) => !isTimer(name))
         .sort((a, b) => (replicaOf(a.name) ?? 0) - (replicaOf(b.name) ?? 0));
       return [service, { service, units: own, instances }];
     }),
@@ -54,6 +55,11 @@ export function selectDeployed(
 /** Tells whether a service exists only as containers in the pod of another service. */
 export function isInOthersPod({ units }: DeployedService): boolean {
   return units.every(({ pod }) => pod !== undefined);
+}
+
+/** Tells whether a unit is the timer of a scheduled service. */
+export function isTimer(unit: string): boolean {
+  return unit.endsWith(".timer");
 }
 
 /** Returns the number of an instance. */

@@ -34,7 +34,7 @@ export function addLifecycleCommands(
     .addOption(
       new Option("--pull <policy>", "when to pull images").choices(["always", "missing", "never"]),
     )
-    .option("--force-recreate", "restart services and run jobs even if they are unchanged")
+    .option("--force-recreate", "replace containers and run jobs even if they are unchanged")
     .option("--no-deps", "leave the dependencies of the named services alone")
     .option("--remove-orphans", "remove services that the Compose file no longer defines")
     .option("--scale <service=count>", "number of replicas; may be repeated", collect)

@@ -1,8 +1,9 @@
-import type { ImageInfo } from "@flotilla/client";
+import { ClientError, type ImageInfo } from "@flotilla/client";
 import type { BuildPlan, ConvertedService, ImagePlan } from "@flotilla/compose/convert";
 import { contextImages, packContext } from "@flotilla/image/build/context";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import { CliError } from "../../../errors.js";
+import { printable } from "../../../output/printable.js";
 import { TransferProgress } from "../../images/progress.js";
 import { credentialsFor } from "../../images/shared.js";
 import type { Invocation } from "../invocation.js";
@@ -12,6 +13,8 @@ export interface ImageAction {
   readonly action: "build" | "pull";
   readonly reference: string;
   readonly services: readonly string[];
+  /** If the pull fails: build the image, or keep the one that the cluster has. Otherwise it is an error. */
+  readonly fallback?: "build" | "keep";
 }
 
 /** The options of `up` that concern images. */
@@ -28,7 +31,10 @@ export function digestOf(reference: string, images: readonly ImageInfo[]): strin
   return images.find(({ digest, tags }) => digest === parsed.digest || tags.includes(name))?.digest;
 }
 
-/** Decides which images to build or pull. Throws if one can be had in neither way. */
+/**
+ * Decides which images to build or pull. Throws if one can be had in neither way. An image that can
+ * be both is pulled first, as the Compose specification says under "Using build and image".
+ */
 export function planImages(
   services: readonly ConvertedService[],
   images: readonly ImageInfo[],
@@ -46,16 +52,19 @@ export function planImages(
       fail(`${referenceProblem(reference)}`, "write image: [REGISTRY/]NAME[:TAG]");
     const { build, policy } = sourceOf(users);
     const pull = options.pull ?? policy;
-    const isMissing = digestOf(reference, images) === undefined;
-    if (build !== undefined && options.build !== false) {
-      if (isMissing || options.build || policy === "build") {
-        actions.push({ action: "build", reference, services: names });
-      }
-    } else if (pull === "never" || registry === "localhost") {
-      if (isMissing)
-        fail(`the cluster has no ${reference}`, "build or load it with flotilla image");
-    } else if (isMissing || pull === "always") {
-      actions.push({ action: "pull", reference, services: names });
+    const digest = digestOf(reference, images);
+    // The cluster remembers an image after it has lost every copy, as after a restore.
+    const isMissing = !images.some((one) => one.digest === digest && one.machines.length > 0);
+    const mayBuild = build !== undefined && options.build !== false;
+    const mayPull = pull !== "never" && registry !== "localhost";
+    const common = { reference, services: names };
+    if (mayBuild && (options.build || policy === "build" || (isMissing && !mayPull))) {
+      actions.push({ action: "build", ...common });
+    } else if (mayPull && (isMissing || pull === "always")) {
+      const fallback = isMissing ? "build" : "keep";
+      actions.push({ action: "pull", ...common, ...(mayBuild && { fallback }) });
+    } else if (digest === undefined) {
+      fail(`the cluster has no ${reference}`, "build or load it with flotilla image");
     }
   }
   return actions;
@@ -64,7 +73,7 @@ export function planImages(
 /** Builds or pulls an image, and prints the progress to standard error. */
 export async function fetchImage(
   invocation: Invocation,
-  { action, reference, services: names }: ImageAction,
+  { action, reference, services: names, fallback }: ImageAction,
   services: readonly ConvertedService[],
   options: ImageOptions,
 ): Promise<void> {
@@ -77,11 +86,25 @@ export async function fetchImage(
     await buildImage(invocation, { ...build, pull }, platform, progress);
     return;
   }
-  const credentials = await credentialsFor([reference], environment, context);
-  await context.api.images.pull(
-    { reference, credentials, ...(platform && { platform }) },
-    progress,
-  );
+  try {
+    const credentials = await credentialsFor([reference], environment, context);
+    await context.api.images.pull(
+      { reference, credentials, ...(platform && { platform }) },
+      progress,
+    );
+  } catch (error) {
+    if (fallback === undefined || !ClientError.is(error) || error.code === "unreachable")
+      throw error;
+    const next = fallback === "build" ? "building it instead" : "keeping the cluster's image";
+    context.warn(`warning: ${printable(error.message)}; ${next}`);
+    if (fallback === "keep") return;
+    await fetchImage(
+      invocation,
+      { action: "build", reference, services: names },
+      services,
+      options,
+    );
+  }
 }
 
 /** Of the services that share an image, the one that builds it decides. */

@@ -1,4 +1,4 @@
-import type { Client, ImageInfo } from "@flotilla/client";
+import type { ImageInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
@@ -17,11 +17,13 @@ import { seedVolume, volumeNames } from "../volumes.js";
 import { applyPlans, submitNew } from "./apply.js";
 import { withLiveCount } from "./autoscaled.js";
 import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js";
-import { digestOf, fetchImage, type ImageOptions, planImages } from "./images.js";
-import { planService, type ServicePlan } from "./plan.js";
-import { type ProjectPlan, planText } from "./plan-text.js";
-import { type Deployment, deploymentsOf, regroupedUnits, withPodMates } from "./pods.js";
+import { containerChanges } from "./container-changes.js";
+import { fetchImage, type ImageOptions, planImages } from "./images.js";
+import { planServices } from "./plan-services.js";
+import { containersText, type ProjectPlan, planText } from "./plan-text.js";
+import { deploymentsOf, regroupedUnits, withPodMates } from "./pods.js";
 import { checkCluster } from "./preflight.js";
+import { withRecreateMark } from "./recreate.js";
 import { printSummary } from "./summary.js";
 
 /** Options of `flotilla compose up`. */
@@ -55,13 +57,14 @@ export async function up(
     autoscalersOf(api),
   ]);
   const isNamed = (service: string): boolean => names.length === 0 || names.includes(service);
-  const restarts = (service: string): boolean => options.forceRecreate === true && isNamed(service);
+  const recreates = (service: string): boolean =>
+    options.forceRecreate === true && isNamed(service);
   const conversion = await convertProject(project, {
     files: localFiles,
     fingerprint: stored.fingerprint,
     existingVolumes: volumes,
     deployed: await deployedFiles(api, project.name, snapshot.units),
-    recreates: restarts,
+    recreates,
   });
   const selected = withPodMates(conversion.services, (service) =>
     options.deps ? loaded.selected.has(service) : isNamed(service),
@@ -78,12 +81,26 @@ export async function up(
     ...now,
     units: now.units.filter(({ name }) => !regrouped.some((one) => one.name === name)),
   });
-  const planAll = (now: Snapshot, known: readonly ImageInfo[]): Promise<ServicePlan[]> =>
-    planServices(api, project.name, deploymentsOf(services), {
+  const planAll = async (
+    now: Snapshot,
+    known: readonly ImageInfo[],
+  ): Promise<Pick<ProjectPlan, "services" | "containers">> => {
+    const deployments = deploymentsOf(services);
+    const plans = await planServices(api, project.name, deployments, {
       snapshot: withoutRegrouped(now),
       images: known,
-      restarts,
+      recreates,
     });
+    const removed = [
+      ...regrouped,
+      ...(options.removeOrphans ? orphans.flatMap(({ units }) => units) : []),
+    ];
+    const containers = containerChanges(deployments, plans, {
+      services: [...deployedServices(now.units, project.name).values()],
+      removed: new Set(removed.map(({ name }) => name)),
+    });
+    return { services: plans, containers };
+  };
 
   printNotices(context, conversion.notices);
   const files = services.flatMap((service) => service.files);
@@ -100,7 +117,7 @@ export async function up(
     binds: conversion.binds
       .filter((bind) => services.some(({ service }) => bind.services.includes(service)))
       .map((bind) => ({ ...bind, isNew: bind.action === "pin" && !volumes.has(bind.volume) })),
-    services: await planAll(snapshot, images),
+    ...(await planAll(snapshot, images)),
     orphans: orphans.map(({ service }) => ({ service, remove: options.removeOrphans === true })),
   };
   checkCluster(project, deploymentsOf(services), plan.services, {
@@ -113,24 +130,30 @@ export async function up(
     context.warn(`warning: not in the Compose file: ${list}; --remove-orphans removes them`);
   }
   await output.say(planText(plan, deploymentsOf(services)));
-  if (options.dryRun) return output.show(plan, () => "Dry run: nothing was changed.\n");
+  if (options.dryRun)
+    return output.show(plan, () => `${containersText(plan)}Dry run: nothing was changed.\n`);
 
   let initial = snapshot;
   if (plan.images.length > 0) {
     for (const image of plan.images) await fetchImage(invocation, image, services, options);
     initial = await readSnapshot(api);
     services = servicesAt(initial);
-    plan = { ...plan, services: await planAll(initial, await api.images.list()) };
+    plan = { ...plan, ...(await planAll(initial, await api.images.list())) };
   }
   const poller = new ClusterPoller(api);
   await stored.store(missing);
   if (options.removeOrphans) await removeServices(context, orphans, poller);
   await removeServices(context, [...deployedServices(regrouped, project.name).values()], poller);
-  await submitNew(api, deploymentsOf(services), plan.services);
+  const deployments = deploymentsOf(services).map((one) =>
+    (one.members ?? [one]).some(({ service }) => recreates(service))
+      ? { ...one, content: withRecreateMark(one.content) }
+      : one,
+  );
+  await submitNew(api, deployments, plan.services);
   for (const bind of plan.binds.filter(({ isNew, hasContent }) => isNew && hasContent)) {
     await seedVolume(context, bind);
   }
-  await applyPlans(deploymentsOf(services), plan.services, {
+  await applyPlans(deployments, plan.services, {
     ...{ context, poller, initial, machineName: hostNames(context) },
     timeoutMs: timeoutMs || undefined,
   });
@@ -152,48 +175,4 @@ function scaled(project: Project, assignments: readonly string[]): Project {
     services[name] = { ...service, scale: numberOption("--scale", count) };
   }
   return { ...project, services };
-}
-
-async function planServices(
-  api: Client,
-  project: string,
-  services: readonly Deployment[],
-  known: {
-    readonly snapshot: Snapshot;
-    readonly images: readonly ImageInfo[];
-    readonly restarts: (service: string) => boolean;
-  },
-): Promise<ServicePlan[]> {
-  const { snapshot, images, restarts } = known;
-  const deployed = deployedServices(snapshot.units, project);
-  const contents = await Promise.all(
-    services.map(async ({ service, unit }) => {
-      const exists = deployed.get(service)?.units.some(({ name }) => name === unit);
-      return exists ? (await api.unit(unit)).content : undefined;
-    }),
-  );
-  const plans: ServicePlan[] = [];
-  for (const [index, converted] of services.entries()) {
-    const { service, dependencies, members = [converted] } = converted;
-    const current = {
-      units: deployed.get(service)?.units.filter(({ pod }) => pod === undefined) ?? [],
-      states: snapshot.states,
-      content: contents[index],
-      containers: members
-        .flatMap((one) => deployed.get(one.service)?.units ?? [])
-        .filter(({ pod }) => pod),
-      digest: members.flatMap(({ image }) => digestOf(image.reference, images) ?? []),
-    };
-    const follows = dependencies.some(({ service: other, restart }) => {
-      const owner = services.find((one) => one.members?.some((each) => each.service === other));
-      const action = plans.find((plan) => plan.service === (owner?.service ?? other))?.action;
-      return restart && (action === "update" || action === "replace" || action === "restart");
-    });
-    plans.push(
-      planService(converted, current, {
-        restart: follows || members.some((one) => restarts(one.service)),
-      }),
-    );
-  }
-  return plans;
 }

@@ -1,5 +1,7 @@
 import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../../output/printable.js";
+import { isTimer } from "../deployed.js";
+import type { ContainerChange } from "./container-changes.js";
 import type { ImageAction } from "./images.js";
 import type { ServicePlan } from "./plan.js";
 
@@ -11,6 +13,8 @@ export interface ProjectPlan {
   readonly uploads: readonly string[];
   readonly binds: readonly (BindPlan & { readonly isNew: boolean })[];
   readonly services: readonly ServicePlan[];
+  /** The effect of `services` and `orphans` on each container, with the images that the cluster has. */
+  readonly containers: readonly ContainerChange[];
   readonly orphans: readonly { readonly service: string; readonly remove: boolean }[];
 }
 
@@ -19,8 +23,12 @@ export function planText(plan: ProjectPlan, services: readonly ConvertedService[
   const fetched = new Set(plan.images.flatMap((image) => image.services));
   const mounted = new Set(plan.binds.map(({ shown }) => shown));
   const rows = [
-    ...plan.images.map(({ action, reference, services }) => [
-      ...[action, reference, `for ${services.join(", ")}`],
+    ...plan.images.map(({ action, reference, services, fallback }) => [
+      ...[
+        action,
+        reference,
+        `for ${services.join(", ")}${fallback === "build" ? "; built if that fails" : ""}`,
+      ],
     ]),
     ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
     ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown))),
@@ -37,6 +45,15 @@ export function planText(plan: ProjectPlan, services: readonly ConvertedService[
     `  ${verb.padEnd(8)} ${object.padEnd(width)}  ${why}`.trimEnd(),
   );
   return `Plan for project ${plan.project}:\n${lines.map((line) => `${line}\n`).join("")}`;
+}
+
+/** Formats the containers that a dry run would change, one line for each action. */
+export function containersText({ containers }: ProjectPlan): string {
+  const lines = ["create", "replace", "restart", "start", "remove"].flatMap((verb) => {
+    const names = containers.filter(({ action }) => action === verb).map(({ name }) => name);
+    return names.length === 0 ? [] : `  ${verb.padEnd(8)} ${printable(names.join(", "))}\n`;
+  });
+  return lines.length === 0 ? "" : `Containers:\n${lines.join("")}`;
 }
 
 function bindRow(bind: ProjectPlan["binds"][number], isChanged: boolean): string[] {
@@ -58,16 +75,18 @@ function serviceRow(
 ): string[] {
   const count = converted?.instances.length ?? 0;
   const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
+  if (action === "schedule") return [action, service, "its timer is set"];
   if (action === "create") {
+    if (converted?.timer) return ["create", service, "job, runs on its schedule"];
     const shape = { replicated: replicas, global: "on every machine", job: "job, runs once" };
     return ["create", service, shape[converted?.mode ?? "replicated"]];
   }
+  const surplus = remove.filter((name) => !name.includes("@.") && !isTimer(name)).length;
   const notes = [
     ...(changed.length > 0 ? [`changed: ${changed.join(", ")}`] : []),
-    ...(add.length + remove.length > 0
-      ? [`from ${count - add.length + remove.length} to ${replicas}`]
-      : []),
-    ...(action === "restart" ? ["forced, or after a dependency"] : []),
+    ...(add.length + surplus > 0 ? [`from ${count - add.length + surplus} to ${replicas}`] : []),
+    ...(remove.some(isTimer) ? ["no longer scheduled"] : []),
+    ...(action === "restart" ? ["after a dependency"] : []),
     ...(start.length > 0 ? [`${start.length} not running`] : []),
     ...(mayChange && changed.length === 0 ? ["updated if its image changes"] : []),
   ];

@@ -58,7 +58,9 @@ it("takes a container without a health check for ready only once it has stayed u
   expect(at(0, { mainPid: 1 })).toBe("waiting");
   expect(at(1_500, { mainPid: 2, restarts: 1 })).toBe("waiting");
   expect(at(2_500, { mainPid: 2, restarts: 1 })).toBe("ready");
-  expect(at(9_000, { sub: "auto-restart", restarts: 4 })).toBe("failed");
+  expect(at(9_000, { sub: "auto-restart", restarts: 4 })).toBe("looping");
+  expect(at(40_000, { mainPid: 3, restarts: 6 })).toBe("waiting");
+  expect(at(41_000, { mainPid: 3, restarts: 6 })).toBe("ready");
 });
 
 it("does not blame a new run for the failure of the previous one", () => {

@@ -2,6 +2,7 @@ import { splitPins, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { parseUnitFile } from "@flotilla/units";
 import { isServing, statesOf, statusOf } from "../status.js";
+import { withoutRecreateMark } from "./recreate.js";
 
 /** The cluster's side of one service. */
 export interface Current {
@@ -10,6 +11,8 @@ export interface Current {
   readonly states: readonly UnitStateInfo[];
   /** The stored file of its template or global unit. */
   readonly content: string | undefined;
+  /** The stored files of its other units, if they differ from `content`, by hash. */
+  readonly others?: ReadonlyMap<string, string>;
   /** The containers in its pods. */
   readonly containers?: readonly UnitInfo[];
   /** The digests that the service's image references name now. A pod has several. */
@@ -21,22 +24,61 @@ export interface ServicePlan {
   readonly service: string;
   /**
    * `update` is a rolling update. `replace` changes all units at once, because none works.
-   * `start` and `scale` keep the unit file.
+   * `start` and `scale` keep the unit file. `schedule` changes only the timer.
    */
-  readonly action: "create" | "update" | "replace" | "restart" | "scale" | "start" | "none";
+  readonly action:
+    | "create"
+    | "update"
+    | "replace"
+    | "restart"
+    | "scale"
+    | "schedule"
+    | "start"
+    | "none";
   /** The unit keys that differ. Their values may be confidential. */
   readonly changed: readonly string[];
   /** Instances to create, to start again, and to destroy. */
   readonly add: readonly string[];
   readonly start: readonly string[];
   readonly remove: readonly string[];
+  /** Instances that get another file. */
+  readonly replace: readonly string[];
+}
+
+/** The reasons to touch a service that is unchanged. */
+export interface Reasons {
+  /** One of its dependencies with `restart: true` changes. */
+  readonly restart: boolean;
+  /** `--force-recreate` names it. */
+  readonly recreate?: boolean;
 }
 
 /** Compares a service with the cluster. */
 export function planService(
+  wanted: ConvertedService,
+  current: Current,
+  reasons: Reasons,
+): ServicePlan {
+  const { timer } = wanted;
+  if (timer === undefined) return planUnits(wanted, current, reasons);
+  const stored = current.units.find(({ name }) => name === timer.unit);
+  const units = current.units.filter((one) => one !== stored);
+  // Only the timer starts the job, so nothing is started, restarted or rolled out.
+  const plan = {
+    ...planUnits(wanted, { ...current, units }, { ...reasons, restart: false }),
+    start: [],
+  };
+  if (plan.action === "update") return { ...plan, action: "replace" };
+  if (plan.action !== "start" && plan.action !== "none") return plan;
+  const isSet =
+    stored?.desired === "launched" && current.others?.get(stored.hash) === timer.content;
+  return { ...plan, action: isSet ? "none" : "schedule" };
+}
+
+function planUnits(
   { service, unit, content, instances }: ConvertedService,
   current: Current,
-  { restart }: { readonly restart: boolean },
+  { restart, recreate = false }: Reasons,
 ): ServicePlan {
   const { units, states } = current;
   const own = units.find(({ name }) => name === unit);
@@ -56,14 +98,22 @@ export function planService(
     .map(({ name }) => name);
   const changed = current.content === undefined ? [] : changedKeys(content, current);
   if (changed.length === 0 && kept.some(({ hash }) => hash !== own?.hash)) changed.push("replicas");
-  const plan = { service, changed, add, start, remove };
+  if (changed.length === 0 && recreate) changed.push("--force-recreate");
+  const plan = { service, changed, add, start, remove, replace: [] };
   if (own === undefined && kept.length === 0) return { ...plan, changed: [], action: "create" };
+  // An update that stopped halfway has given some instances the file already.
+  const needsFile = ({ hash }: UnitInfo): boolean => {
+    const stored = hash === own?.hash ? current.content : current.others?.get(hash);
+    if (recreate || stored === undefined || withoutRecreateMark(stored) !== stored) return true;
+    return changedKeys(content, { ...current, content: stored }).length > 0;
+  };
   if (changed.length > 0) {
     // A replica that is briefly down still has a version that is worth returning to.
     const works = kept
       .flatMap(statusesOf)
       .some((status) => isServing(status) || /^(completed|starting)$/.test(status));
-    return { ...plan, action: works && own !== undefined ? "update" : "replace" };
+    const replace = kept.filter(needsFile).map(({ name }) => name);
+    return { ...plan, replace, action: works && own !== undefined ? "update" : "replace" };
   }
   if (restart && kept.length > start.length) return { ...plan, action: "restart" };
   if (add.length + remove.length > 0) return { ...plan, action: "scale" };
@@ -71,7 +121,7 @@ export function planService(
 }
 
 function changedKeys(wanted: string, { content = "", digest }: Current): string[] {
-  const { source, pins } = splitPins(content);
+  const { source, pins } = splitPins(withoutRecreateMark(content));
   const hasMoved = [digest ?? []].flat().some((one) => !Object.values(pins).includes(one));
   const keys = new Set(hasMoved ? ["Image"] : []);
   if (source === wanted) return [...keys];

@@ -21,11 +21,11 @@ export function checkCluster(
   const problems = new Map<string, string>();
   const able = (capability: string): number =>
     machines.filter(({ capabilities }) => capabilities?.includes(capability)).length;
-  for (const { service, unit, content, instances, externals, onePerMachine } of services) {
+  for (const { service, unit, timer, content, instances, externals, onePerMachine } of services) {
     const where = formatLocation(project.locate(["services", service]));
     const taken = units.find(
       ({ name, compose }) =>
-        (name === unit || instances.includes(name)) &&
+        (name === unit || name === timer?.unit || instances.includes(name)) &&
         (compose?.project !== project.name || compose.service !== service),
     );
     if (taken !== undefined) {

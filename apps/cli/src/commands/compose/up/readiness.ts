@@ -3,12 +3,13 @@ import { type Status, statusOf } from "../status.js";
 
 /** The verdict on one container. `failed` has a reason that follows the container's name. */
 export type Verdict =
-  | { readonly type: "ready" | "waiting"; readonly status: Status }
+  /** `looping` is waiting, for a container that has restarted several times. */
+  | { readonly type: "ready" | "waiting" | "looping"; readonly status: Status }
   | { readonly type: "failed"; readonly status: Status; readonly reason: string };
 
 /** A container without a health check must stay up this long. */
 const STABLE_MS = 1_000;
-/** Many programs exit until their database is up, so a few restarts are normal. */
+/** Many programs exit until their database is up, so a few restarts are not worth a warning. */
 const RESTARTS_MAX = 4;
 /** A machine may be about to register, or another unit about to leave. */
 const UNPLACED_MS = 10_000;
@@ -41,7 +42,8 @@ export class Readiness {
     }
     if (state !== undefined && status !== "pending") {
       this.#restarts ??= state.restarts;
-      if (state.restarts - this.#restarts >= RESTARTS_MAX) return failed("keeps exiting");
+      const isLooping = state.restarts - this.#restarts >= RESTARTS_MAX;
+      if (isLooping && status === "restarting") return { type: "looping", status };
     }
     const isProven = this.#isUntouched && status === "running" && state?.restarts === 0;
     // A launched unit also looks like an exited one in the moment before it starts.

@@ -2,7 +2,7 @@ import { ClientError, type RolloutInfo } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import { containerName, destroyUnits } from "../deployed.js";
+import { containerName, destroyUnits, isTimer } from "../deployed.js";
 import { statesOf, statusOf } from "../status.js";
 import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller.js";
 import { lastLines } from "./last-lines.js";
@@ -29,6 +29,8 @@ interface Culprit {
 
 /** The exit code of timeout(1). */
 const TIMED_OUT = 124;
+/** The exit code of a unit whose program could not be executed (systemd.exec(5)). */
+const EXEC_FAILED = 203;
 
 const isActive = ({ phase }: RolloutInfo): boolean => phase === "running" || phase === "reverting";
 
@@ -38,6 +40,8 @@ export class ServiceRunner {
   readonly #options: RunnerOptions;
   /** The last status that was printed for each container. */
   #printed = new Map<string, string>();
+  /** Containers that were reported as exiting again and again. */
+  readonly #looping = new Set<string>();
   /** The extra replica that the cluster runs during a start-first update. */
   #extra: string | undefined;
 
@@ -67,11 +71,13 @@ export class ServiceRunner {
 
   /** Makes the changes. Resolves when an update is complete, or when new replicas are launched. */
   async launch({ action, add, start, remove }: ServicePlan): Promise<void> {
-    const { unit, content, instances, onePerMachine } = this.#service;
+    const { unit, content, instances, onePerMachine, timer } = this.#service;
+    // Only its timer starts a scheduled job.
+    const wanted = timer ? "inactive" : "launched";
     await this.#report(this.#options.initial, { silently: true });
     // Surplus replicas keep serving during an update, unless they take up needed machines.
     const early = action !== "update" || onePerMachine;
-    if (early) await this.#remove(remove);
+    await this.#remove(early ? remove : remove.filter(isTimer));
     const running = instances.filter((name) => !add.includes(name) && !start.includes(name));
     if (action === "update") await this.#update();
     else if (action === "restart") await this.#restart(running);
@@ -81,7 +87,7 @@ export class ServiceRunner {
       await this.#api.put(unit, { content, desired, replace: true });
       // The stored file has the pins, so all replicas get the same image.
       const stored = { content: (await this.#api.unit(unit)).content, replace: true };
-      for (const name of instances) await this.#api.put(name, { ...stored, desired: "launched" });
+      for (const name of instances) await this.#api.put(name, { ...stored, desired: wanted });
     } else {
       // The plan may have counted the extra replica of an earlier update, which is gone by now.
       const { units } =
@@ -90,13 +96,22 @@ export class ServiceRunner {
         (name) => !units.some((one) => one.name === name),
       );
       for (const name of [...add, ...start, ...gone])
-        await this.#api.put(name, { desired: "launched" });
+        await this.#api.put(name, { desired: wanted });
+    }
+    if (timer && action !== "none") {
+      await this.#api.put(timer.unit, {
+        content: timer.content,
+        desired: "launched",
+        replace: true,
+      });
+      await this.#say(`${this.#service.service}: scheduled`);
     }
     if (!early) await this.#remove(remove);
   }
 
   /** Resolves when every replica is healthy. Rejects with the failed one's last lines. */
   untilReady({ action }: ServicePlan): Promise<void> {
+    if (this.#service.timer) return Promise.resolve();
     const untouched = action === "none" ? this.#options.initial : undefined;
     return this.#untilReady(this.#service.instances, untouched);
   }
@@ -112,7 +127,7 @@ export class ServiceRunner {
     while ((await this.#options.poller.next()).states.some(({ name }) => units.includes(name))) {
       if (performance.now() > deadline) throw this.#timedOut(`${units.join(", ")} to stop`);
     }
-    for (const name of units.filter((one) => !one.includes("@."))) {
+    for (const name of units.filter((one) => !one.includes("@.") && !isTimer(one))) {
       await this.#say(`${containerName(this.#service.service, name)}: removed`);
     }
   }
@@ -214,7 +229,6 @@ export class ServiceRunner {
       let waiting: string | undefined;
       for (const name of names) {
         const unit = units.find((one) => one.name === name);
-        const container = containerName(service, name);
         if (unit === undefined && this.#service.autoscale) continue;
         if (unit === undefined)
           throw new CliError(`cannot start ${service}: ${name} was destroyed`);
@@ -225,13 +239,8 @@ export class ServiceRunner {
           judges.set(key, judge);
           const isStale = unit.global && state?.hash !== unit.hash;
           const verdict = judge.judge(unit, isStale ? undefined : state, performance.now());
-          if (verdict.type === "failed") {
-            throw new CliError(`cannot start ${service}: ${container} ${verdict.reason}`, {
-              code: "service-failed",
-              details: await lastLines(this.#api, name, { replaced: false }),
-              hint: `flotilla compose logs ${service} shows more; fix it and run up again`,
-            });
-          }
+          if (verdict.type === "failed") throw await this.#failed(name, verdict.reason);
+          if (verdict.type === "looping") await this.#noteLoop(name);
           const isDone =
             verdict.type === "ready" &&
             (mode !== "job" || unit.finished) &&
@@ -248,6 +257,29 @@ export class ServiceRunner {
         throw this.#timedOut(containerName(service, waiting), lines);
       }
     }
+  }
+
+  /** A program that exits may be waiting for its database. One that cannot be run never recovers. */
+  async #noteLoop(unit: string): Promise<void> {
+    if (this.#looping.has(unit)) return;
+    this.#looping.add(unit);
+    const reports = await this.#api.status(unit).catch(() => []);
+    if (reports.some(({ exitCode }) => exitCode === EXEC_FAILED)) {
+      throw await this.#failed(unit, "cannot run its command");
+    }
+    const name = containerName(this.#service.service, unit);
+    const lines = await lastLines(this.#api, unit, { replaced: false });
+    await this.#say(`${name}: keeps exiting; the time limit is ${this.#deadlineMs / 1_000} s`);
+    for (const line of lines) await this.#say(`  ${line}`);
+  }
+
+  async #failed(unit: string, reason: string): Promise<CliError> {
+    const { service } = this.#service;
+    return new CliError(`cannot start ${service}: ${containerName(service, unit)} ${reason}`, {
+      code: "service-failed",
+      details: await lastLines(this.#api, unit, { replaced: false }),
+      hint: `flotilla compose logs ${service} shows more; fix it and run up again`,
+    });
   }
 
   async #fittingMachines(unit: string): Promise<number> {

@@ -1,0 +1,59 @@
+import type { UnitInfo } from "@flotilla/client";
+import { containerName, type DeployedService, replicaOf } from "../deployed.js";
+import type { ServicePlan } from "./plan.js";
+import type { Deployment } from "./pods.js";
+
+/** The effect of `up` on one container. A global service counts as one. */
+export interface ContainerChange {
+  readonly name: string;
+  readonly unit: string;
+  /** `restart` and `start` keep the container's files; `replace` does not. */
+  readonly action: "create" | "replace" | "restart" | "start" | "remove";
+}
+
+/** The containers in the cluster, and those that `up` removes apart from its services' plans. */
+export interface Deployed {
+  readonly services: readonly DeployedService[];
+  /** Units of orphans, and of services that join or leave a pod. They go first. */
+  readonly removed: ReadonlySet<string>;
+}
+
+/** Lists every container that the plans change. */
+export function containerChanges(
+  deployments: readonly Deployment[],
+  plans: readonly ServicePlan[],
+  { services, removed }: Deployed,
+): ContainerChange[] {
+  const before = new Map(
+    services.flatMap(({ service, instances }) =>
+      instances.map((unit): [string, UnitInfo & { service: string }] => [
+        unit.name,
+        { ...unit, service },
+      ]),
+    ),
+  );
+  const changes = new Map<string, ContainerChange>();
+  const add = (service: string, unit: string, action: ContainerChange["action"]): void => {
+    changes.set(unit, { name: containerName(service, unit), unit, action });
+  };
+  // An update of a pod removes the containers that its new file lacks.
+  const going = new Set(plans.flatMap(({ remove, replace }) => [...remove, ...replace]));
+  for (const { name, pod = name, service } of before.values()) {
+    if (going.has(pod) || removed.has(pod)) add(service, name, "remove");
+  }
+  for (const deployment of deployments) {
+    const plan = plans.find(({ service }) => service === deployment.service);
+    if (plan === undefined) continue;
+    for (const { service, instances } of deployment.members ?? [deployment]) {
+      for (const name of instances) {
+        const owner =
+          deployment.instances.find((one) => replicaOf(one) === replicaOf(name)) ?? name;
+        if (!before.has(name)) add(service, name, "create");
+        else if (changes.has(name)) add(service, name, "replace");
+        else if (plan.start.includes(owner)) add(service, name, "start");
+        else if (plan.action === "restart") add(service, name, "restart");
+      }
+    }
+  }
+  return [...changes.values()];
+}
