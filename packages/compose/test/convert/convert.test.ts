@@ -249,8 +249,8 @@ describe("keys that are not converted", () => {
       web("logging: { driver: local }\nuser: '1000680000'\nipc: private"),
     );
     expect(notices).toMatchObject([
-      { kind: "warning", key: "services.web.user", location: { line: 5 } },
       { kind: "ignored", key: "services.web.logging", message: expect.stringContaining("journal") },
+      { kind: "warning", key: "services.web.user", location: { line: 5 } },
     ]);
   });
 });
