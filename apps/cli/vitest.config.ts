@@ -1,4 +1,3 @@
 import { tests } from "../../vitest.base.js";
 
-// Some have Node's timers mocked, which stays so in a process.
-export default tests({ isolate: true });
+export default tests();

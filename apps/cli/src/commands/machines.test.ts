@@ -1,12 +1,13 @@
 import type { PutAvailability, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import { Command } from "commander";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { contextOf } from "../../test/context.js";
+import { skipSleeps } from "../../test/skip-sleeps.js";
 import type { Format } from "../output/format-option.js";
 import { addMachines } from "./machines.js";
 
 // Looks are counted here, not the time between them.
-vi.mock("node:timers/promises", () => ({ setTimeout: async () => undefined }));
+skipSleeps();
 
 const MACHINES = ["a", "b"].map((id) => ({ id, name: `n-${id}`, ip: "10.0.0.1" }));
 const MOVES = [{ unit: "web.service", from: "a", to: "b" }];

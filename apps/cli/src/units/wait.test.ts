@@ -1,10 +1,11 @@
 import type { Client, DesiredState, UnitStateInfo } from "@flotilla/client";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
+import { skipSleeps } from "../../test/skip-sleeps.js";
 import type { Context } from "../context.js";
 import { poll, untilEverywhere, type WaitOptions } from "./wait.js";
 
 // Looks are counted here, not the time between them.
-vi.mock("node:timers/promises", () => ({ setTimeout: async () => undefined }));
+skipSleeps();
 
 /** Waits for what is there after `looks`, with `steps` steps on the way; gives the looks that it took. */
 async function looksUntil(looks: number, steps: number, options: WaitOptions): Promise<number> {

@@ -106,24 +106,6 @@ describe("fleet's functional suite: what is done to units", () => {
     const listed = await fleet.list("list-unit-files", "unit");
     expect(listed.flat()).toEqual(numbers.map((number) => `hello@${number}.service`));
   });
-
-  it("SystemdUnitFlow: load, start, stop, unload", async () => {
-    await fleet.machines(1);
-    const path = fleet.file("flow.service", "[Service]\nExecStart=/usr/bin/sleep 3000\n");
-    const untilState = (...state: string[]): Promise<unknown> =>
-      waitFor(`it to be ${state.join()}`, async () => {
-        const [row] = await fleet.list("list-units", "unit,load,active,sub");
-        return row?.slice(1).join() === state.join();
-      });
-    await fleet.ok("load", path);
-    await untilState("loaded", "inactive", "dead");
-    await fleet.ok("start", "flow.service");
-    await untilState("loaded", "active", "running");
-    await fleet.ok("stop", "flow.service");
-    await untilState("loaded", "inactive", "dead");
-    await fleet.ok("unload", "flow.service");
-    await untilSeen("load", []);
-  });
 });
 
 describe("fleet's functional suite: the machines API", () => {

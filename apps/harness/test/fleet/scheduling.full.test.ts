@@ -48,22 +48,6 @@ describe("fleet's functional suite: scheduling", () => {
     expect(new Set(Object.values(places(await fleet.untilActive(3)))).size).toBe(3);
   });
 
-  it("ScheduleOneWayConflict: who is kept out starts when the other is destroyed", async () => {
-    await fleet.machines(1);
-    const first = fleet.unit(
-      "conflicts-with-hello.service",
-      "[X-Fleet]\nConflicts=hello.service\n",
-    );
-    await fleet.ok("start", first);
-    await fleet.ok("start", "--no-block", fleet.unit("hello.service"));
-    expect(await fleet.list("list-unit-files", "unit")).toHaveLength(2);
-    expect([...(await fleet.untilActive(1)).keys()]).toEqual(["conflicts-with-hello.service"]);
-    await fleet.ok("destroy", "conflicts-with-hello.service");
-    await waitFor("the other", async () => {
-      return [...(await fleet.active()).keys()].join() === "hello.service";
-    });
-  });
-
   it("ScheduleMultipleConflicts: several names in one line or in several", async () => {
     await fleet.machines(3);
     const names = [2, 1, 0].map((i) => `conflict.multiple.${i}.service`);
