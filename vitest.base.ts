@@ -51,9 +51,8 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
  * Returns `sequence` options that order files by parts of their paths. Start long files first, so that
  * no worker is left alone with one at the end. Vitest orders the other files by size.
  */
-export function inOrder(first: string[], last: string[] = []): { sequencer: typeof BaseSequencer } {
+export function inOrder(first: string[]): { sequencer: typeof BaseSequencer } {
   const rank = ({ moduleId }: TestSpecification): number => {
-    if (last.some((part) => moduleId.includes(part))) return first.length + 1;
     const index = first.findIndex((part) => moduleId.includes(part));
     return index === -1 ? first.length : index;
   };

@@ -11,12 +11,12 @@ export const workspaces = ["packages", "apps"].flatMap((folder) =>
   readdirSync(join(root, folder)).map((name) => `${folder}/${name}`),
 );
 
-export async function run(what, [tool, ...args], { optional = false } = {}) {
+export async function run(what, [tool, ...args], { optional = false, env = {} } = {}) {
   console.log(`… ${what}`);
   const child = spawn(resolvePath(root, "node_modules/.bin", tool), args, {
     cwd: root,
     stdio: "inherit",
-    env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },
+    env: { ...process.env, ...env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },
   });
   const status = await new Promise((resolve) => {
     child.once("exit", resolve);

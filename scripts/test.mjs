@@ -8,6 +8,8 @@ import { clearReports, printSummary } from "./test-summary.mjs";
 const HARNESS = "@flotilla/harness";
 /** These tests saturate the CPUs and measure latency, so nothing runs concurrently with them. */
 const EXCLUSIVE = "test/units/floods.full.test.ts";
+/** The lane that finishes first runs these tests of the harness, so that both lanes end at about the same time. */
+const SHARED = ["test/units/", "test/access/", "test/secrets/", "test/readme.test.ts"];
 const REPORTERS = ["default", "json", join(root, "scripts/failure-reporter.mjs")];
 
 const isFull = process.argv.includes("--full");
@@ -15,11 +17,11 @@ const filter = process.argv.slice(2).filter((argument) => argument !== "--full")
 const tier = isFull ? ["--mode=full"] : [];
 const failedSteps = [];
 
-async function step(what, command) {
+async function step(what, command, env = {}) {
   const startedAt = performance.now();
   const isOk = await (typeof command === "string"
     ? runScript(what, command)
-    : run(what, command, { optional: true }));
+    : run(what, command, { optional: true, env }));
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
   console.log(`… ${what}: ${isOk ? "done" : "FAILED"} after ${seconds} s`);
   if (!isOk) failedSteps.push(what);
@@ -29,11 +31,25 @@ async function step(what, command) {
 const turbo = (...args) => ["turbo", "run", "--only", "--output-logs=errors-only", ...args];
 
 // One package at a time: real processes, disks and elections share few cores.
-const test = (what, packages, vitestArguments = []) =>
-  step(what, [
-    ...["turbo", "run", "test", "--only", "--concurrency=1", "--continue", "--log-order=stream"],
-    ...[...packages, "--", ...REPORTERS.map((name) => `--reporter=${name}`), ...vitestArguments],
-  ]);
+const test = (what, packages, vitestArguments = [], env = {}) =>
+  step(
+    what,
+    [
+      ...["turbo", "run", "test", "--only", "--concurrency=1", "--continue", "--log-order=stream"],
+      ...[...packages, "--", ...REPORTERS.map((name) => `--reporter=${name}`), ...vitestArguments],
+    ],
+    env,
+  );
+
+function testHarness(part, vitestArguments, env = {}) {
+  const report = `--outputFile=reports/vitest-${part}.json`;
+  return test(
+    `cluster tests (${part})`,
+    [`--filter=${HARNESS}`],
+    [...vitestArguments, report],
+    env,
+  );
+}
 
 const buildDeclarations = () => step("declarations", turbo("build:types", "--concurrency=2"));
 
@@ -53,22 +69,33 @@ async function checkPackages() {
   await step("types of the dashboard", ["tsc", "-p", "apps/dashboard/tsconfig.check.json"]);
 }
 
+/** Runs two lanes concurrently: the harness's tests, and everything else. */
 async function testAll() {
-  const harness = [`--filter=${HARNESS}`];
-  const testPackages = async () => {
-    await buildDeclarations();
+  const declarations = buildDeclarations();
+  let shared;
+  const testShared = () => {
+    // The README test needs the declarations.
+    shared ??= declarations.then(() => testHarness("shared", SHARED));
+    return shared;
+  };
+  const clusterLane = async () => {
+    await testHarness(
+      "quick",
+      SHARED.map((path) => `--exclude=${path.replace(/\/$/, "/**")}`),
+    );
+    if (!isFull) return testShared();
+    // More files share the CPUs, so leases and time limits are longer.
+    const env = { PATIENCE: process.env.PATIENCE ?? "2" };
+    return testHarness("full", [".full.test.ts", `--exclude=${EXCLUSIVE}`, "--maxWorkers=3"], env);
+  };
+  const packageLane = async () => {
+    await declarations;
     await checkTree();
     await Promise.all([checkPackages(), test("package tests", [`--filter=!${HARNESS}`], tier)]);
+    await testShared();
   };
-  await Promise.all([test("cluster tests", harness), testPackages()]);
-  if (!isFull) return;
-  // Three files share the CPUs, so leases and time limits are longer.
-  process.env.PATIENCE ??= "2";
-  await test("long cluster tests", harness, [
-    ...[".full.test.ts", `--exclude=${EXCLUSIVE}`, "--maxWorkers=3"],
-    "--outputFile=reports/vitest-full.json",
-  ]);
-  await test("floods", harness, [EXCLUSIVE, "--outputFile=reports/vitest-floods.json"]);
+  await Promise.all([clusterLane(), packageLane()]);
+  if (isFull) await testHarness("exclusive", [EXCLUSIVE]);
 }
 
 async function testFiltered() {

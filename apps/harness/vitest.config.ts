@@ -7,8 +7,6 @@ const FIRST = [
   ...["soak/", "failover/", "fleet/adoption", "openstack/", "pools/", "updates/", "compose/"],
   ...["compatibility/", "engine.", "demo/", "docs/getting-started", "autoscaling/", "durability/"],
 ].map((path) => `/test/${path}`);
-// This file needs those declarations.
-const LAST = ["/test/readme.test.ts"];
 
 // Every test starts real clusters, which wait more than they compute: two files at once do on few cores.
-export default tests({ testTimeout: limit, hookTimeout: limit, sequence: inOrder(FIRST, LAST) });
+export default tests({ testTimeout: limit, hookTimeout: limit, sequence: inOrder(FIRST) });
