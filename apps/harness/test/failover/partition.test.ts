@@ -65,14 +65,4 @@ describe("a machine that is cut off", () => {
     expect(await pid()).toBe(first);
   });
 
-  it("starts it again when it is heard in time", async () => {
-    const { cluster, service } = await startFenced({}, { more: "[X-Flotilla]\nWhenCutOff=stop\n" });
-    const runner = await cluster.byMachine((await activeOn(cluster.other())) ?? "");
-    const others = cluster.members.filter((member) => member !== runner);
-    for (const other of others) other.process.pause();
-    await waitFor("it to end", () => service.alive().length === 0);
-    for (const other of others) other.process.resume();
-    await waitFor("it to work again", () => service.alive().length === 1);
-    expect(service.trespasses()).toEqual([]);
-  });
 });

@@ -1,0 +1,27 @@
+import { Resolver } from "node:dns/promises";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@flotilla/kv/client";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
+import { run } from "../run.js";
+import { ETCDCTL, has, LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
+import { activeState, doctorClears, doctorNames, storeOf } from "./support.js";
+
+export const SLEEP = "[Service]\nExecStart=/bin/sleep 1000\n";
+export const web = (port: number) =>
+  ({ content: `${SLEEP}[X-Flotilla]\nService=web\nPort=${port}\n`, desired: "launched" }) as const;
+
+export async function startEtcd(flags: string[] = [], members = 1) {
+  const options = { directory: temporaryDirectory(), members, flags };
+  const etcd = untilFinished(await EtcdCluster.start({ ...options, command: [DEBIAN_ETCD] }));
+  return { etcd, kv: untilFinished(connect({ endpoints: etcd.endpoints, timeoutMs: 60_000 })) };
+}
+
+export async function startMachine(etcd: EtcdCluster, ...flags: string[]) {
+  const options = { directory: temporaryDirectory(), members: 1, store: storeOf(etcd), flags };
+  return untilFinished(await FlotillaCluster.start(options)).members[0]!;
+}
+
+export const portsOf = async ({ api }) => (await api.service("web")).endpoints.map(({ port }) => port);
+
