@@ -10,6 +10,8 @@ export interface Context {
   readonly api: Client;
   /** Opens a raw connection with the endpoints and credentials of `api`. */
   readonly connect: () => Connection;
+  /** The node is reached through a unix socket of this computer. */
+  readonly isLocal?: boolean;
   /** PEM files by which nodes and their stores are known, and this caller to them. */
   readonly files: CredentialFiles;
   readonly ssh: SshOptions;

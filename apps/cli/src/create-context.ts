@@ -54,6 +54,8 @@ export function createContext(
   return {
     api: createClient(connection),
     connect: () => new Connection(connection),
+    isLocal:
+      ssh.tunnel === undefined && connection.endpoints.every((one) => one.startsWith("unix:")),
     files: credentialFiles(global),
     ssh,
     output: createOutput(command),

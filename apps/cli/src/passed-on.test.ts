@@ -15,6 +15,10 @@ it.each([
   ["compose -f a exec --index 2 web ls -f", "compose -f a exec --index 2 web -- ls -f"],
   ["compose -f logs logs -f web", "compose -f logs logs --follow web"],
   ["compose logs -ft", "compose logs --follow -t"],
+  ["compose rm -fsv web", "compose rm --force -s -v web"],
+  ["compose run -p80 -Tu web app ls -p", "compose run --publish 80 -T -u web app -- ls -p"],
+  ["compose exec -Te -f app ls -fl", "compose exec -T -e -f app -- ls -fl"],
+  ["run -itv a:/a alpine sh -it", "run -i -t -v a:/a alpine -- sh -it"],
   ["stop exec ssh -o json", "stop exec ssh -o json"],
 ])("leaves a program its own options: %s", (line, separated) => {
   expect(separatePassedOn(createProgram({}), line.split(" "))).toEqual(separated.split(" "));

@@ -9,7 +9,8 @@ const IN_PLACE = ["-m", "--machine", "-u", "--unit"];
  * Puts `--` before the program that `exec`, `run` and `ssh` are to run: what stands behind its name is its own, also where
  * it looks like an option of ours, as in `exec web@1 python3 -m http.server`.
  */
-export function separatePassedOn(program: Command, argv: readonly string[]): string[] {
+export function separatePassedOn(program: Command, given: readonly string[]): string[] {
+  let argv = given;
   let command = program;
   let left: number | undefined;
   for (let at = 0; at < argv.length; at++) {
@@ -23,8 +24,8 @@ export function separatePassedOn(program: Command, argv: readonly string[]): str
       if (option?.required) at++;
     } else if (left === undefined) {
       command = command.commands.find((each) => each.name() === word) ?? program;
-      if (word === "logs" && command.parent?.name() === "compose") {
-        return [...argv.slice(0, at), ...argv.slice(at).flatMap(spellOutFollow)];
+      if (word === "run" || command.parent?.name() === "compose") {
+        argv = [...argv.slice(0, at + 1), ...spellOut(command, argv.slice(at + 1))];
       }
       left = ARGUMENTS_BEFORE[word];
       // `compose exec` is one level down.
@@ -34,9 +35,26 @@ export function separatePassedOn(program: Command, argv: readonly string[]): str
   return [...argv];
 }
 
-/** Commander would give the `-f` of `compose logs` to `compose`, where it names a file. */
-function spellOutFollow(word: string): string[] {
-  if (!/^-t?f/.test(word)) return [word];
-  const rest = word.replace("f", "");
-  return rest === "-" ? ["--follow"] : ["--follow", rest];
+/**
+ * Splits groups such as `-sf` into single options, up to the user's program. Commander would give a
+ * verb's `-f` and `-p` to `compose`, so those are spelled out.
+ */
+function spellOut(verb: Command, argv: readonly string[]): string[] {
+  const words = [...argv];
+  let operands = 0;
+  for (let at = 0; at < words.length && words[at] !== "--"; at++) {
+    const word = words[at] ?? "";
+    const isShort = /^-[^-]/.test(word);
+    if (!word.startsWith("-") && operands++ === ARGUMENTS_BEFORE[verb.name()]) break;
+    const option = verb.options.find(({ long, short }) =>
+      isShort ? short === word.slice(0, 2) : long === word,
+    );
+    if (option === undefined) continue;
+    const rest = isShort ? word.slice(2) : "";
+    const isTaken = !isShort || option.short === "-f" || option.short === "-p";
+    const name = (isTaken && option.long) || word.slice(0, 2);
+    words.splice(at, 1, name, ...(rest === "" ? [] : [option.required ? rest : `-${rest}`]));
+    if (option.required) at++;
+  }
+  return words;
 }

@@ -77,10 +77,17 @@ it("names the formats that there are", async () => {
 /** What a program has nothing of: they hand on what others write, go on until they are stopped, or fail. */
 const WITHOUT_DATA = ["exec", "ssh", "fd-forward", "completion", "complete", "discovery", "verify"];
 
+/** These follow Docker Compose: scripts read their exit code, or their lists with `--format json`. */
+const AS_IN_DOCKER =
+  /^compose (run|cp|start|stop|kill|rm|wait|pull|build|push|ls|images|top|port|version)$/;
+
 it("gives programs the result of every command, and tells its shape", () => {
   const shapes = readFileSync(new URL("../docs/output.md", import.meta.url), "utf8");
   const check = (command: Command, words: string): void => {
     for (const each of command.commands) check(each, `${words} ${each.name()}`.trim());
+    // A hidden verb of compose only names its alternative.
+    if (AS_IN_DOCKER.test(words) || (words.startsWith("compose ") && !command.description()))
+      return;
     // These two print an archive and a container's output.
     if (command.commands.length > 0 || ["compose exec", "image save", "run"].includes(words))
       return;

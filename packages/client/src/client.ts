@@ -28,6 +28,7 @@ import type {
 } from "./api/units.js";
 import { type CallOptions, call, type Input } from "./call.js";
 import { Connection, type ConnectionOptions } from "./connection.js";
+import { ContainerClient } from "./containers.js";
 import { diagnose } from "./doctor/diagnose.js";
 import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
@@ -66,6 +67,8 @@ const DOCTOR_MS = 20_000;
 export class Client {
   /** The cluster's container images. */
   readonly images: ImageClient;
+  /** The processes and files of units' containers. */
+  readonly containers: ContainerClient;
   /** Join tokens, certificates and machine roles. */
   readonly membership: MembershipClient;
   /** Host names, certificates and ACME settings. */
@@ -87,6 +90,7 @@ export class Client {
   constructor(options: ConnectionOptions) {
     this.#connection = new Connection(options);
     this.images = new ImageClient(this.#connection);
+    this.containers = new ContainerClient(this.#connection);
     this.membership = new MembershipClient(this.#connection);
     this.trust = new TrustClient(this.#connection);
     this.ingress = new IngressClient(this.#connection);

@@ -1,4 +1,5 @@
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
+export * from "./api/containers.js";
 export type { Diagnosis, Finding } from "./api/doctor.js";
 export type { ErrorBody } from "./api/errors.js";
 export type * from "./api/events.js";
@@ -55,6 +56,7 @@ export {
   readText,
   type TlsOptions,
 } from "./connection.js";
+export * from "./containers.js";
 export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";
 export { type Endpoint, parseEndpoint } from "./endpoint.js";
 export { ClientError } from "./errors.js";

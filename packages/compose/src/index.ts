@@ -9,4 +9,6 @@ export type * from "./model/project.js";
 export type * from "./model/service.js";
 export type * from "./model/values.js";
 export type { LoadOptions } from "./options.js";
+export { splitCommand, type Words } from "./syntax/command.js";
 export { parseDuration } from "./syntax/duration.js";
+export { type PortEntry, parsePort } from "./syntax/port.js";

@@ -14,7 +14,11 @@ export async function buildBases(cluster: NetworkCluster): Promise<void> {
   await Promise.all([buildBase(cluster, "postgres"), buildBase(cluster, "redis")]);
 }
 
-async function buildBase(cluster: NetworkCluster, name: "postgres" | "redis"): Promise<void> {
+/** Builds one of them. */
+export async function buildBase(
+  cluster: NetworkCluster,
+  name: "postgres" | "redis",
+): Promise<void> {
   const context = mkdtempSync(join(cluster.root, `${name}-`));
   const config = await assembleDebianRoot(name, join(context, "root"));
   const lines = [

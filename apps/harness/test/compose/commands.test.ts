@@ -181,7 +181,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     expect(service.stderr).toMatch(
       /cannot update web: web-1 failed; it was rolled back.*bad flag/s,
     );
-    expect(await app.ok("ps")).toMatch(/migrate-1\s+n1\s+completed.*web-1\s+n1\s+healthy/s);
+    expect(await app.ok("ps", "-a")).toMatch(/migrate-1\s+n1\s+completed.*web-1\s+n1\s+healthy/s);
     await waitFor("the log", async () => {
       const lines = await app.ok("logs");
       expect(lines.match(/migrate-1 \| migrated/g)).toHaveLength(1);

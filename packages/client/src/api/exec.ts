@@ -18,6 +18,12 @@ export interface PostExec {
   readonly argv: readonly string[];
   /** The machine ID, for a unit that runs on several machines. Default: any of them. */
   readonly machine?: string;
+  /** `NAME|UID[:GROUP]` in place of the service's. Only for a container. */
+  readonly user?: string;
+  /** Variables to add to the service's. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** An absolute path in place of the service's. Only for a container. */
+  readonly workingDirectory?: string;
   /** Allocates a terminal. All output then arrives as `stdout`. */
   readonly terminal?: TerminalSize & {
     /** The terminal type, as in $TERM. Default: `xterm`. */

@@ -1,4 +1,5 @@
 import type { ErrorBody } from "./errors.js";
+import type { PostExec } from "./exec.js";
 
 /** A transfer's response has a line every 5 s. After this many milliseconds without one, the connection is dead. */
 export const IMAGE_SILENCE_MS = 60_000;
@@ -148,6 +149,21 @@ export interface PostRun {
   readonly network?: string;
   /** Values of `PublishPort=`. */
   readonly publish?: readonly string[];
+  /** Values of `Volume=`. */
+  readonly volumes?: readonly string[];
+  /** The ID of the machine that it must run on. */
+  readonly machine?: string;
+  /**
+   * A whole unit file with `Type=oneshot` and `RemainAfterExit=yes`, in place of the fields above.
+   * `image` is then only pulled if it is missing.
+   */
+  readonly content?: string;
+  /** Its standard input comes from the route `input`. Default: it has none. */
+  readonly interactive?: boolean;
+  /** Allocates a terminal. All output then arrives as `stdout`. */
+  readonly terminal?: NonNullable<PostExec["terminal"]>;
+  /** The unit stays loaded after `attached` until the caller launches it, as after a copy. */
+  readonly held?: boolean;
   /** The name of its unit. Default: `run-` and random digits. */
   readonly name?: string;
   /** Destroy the unit afterwards. Otherwise it stays, stopped, for `diff` and `commit`. */

@@ -1,4 +1,5 @@
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
+import type { ContainerRoutes } from "./containers.js";
 import type { Diagnosis } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
@@ -69,6 +70,7 @@ export interface RestartQuery {
  */
 export interface Routes
   extends ImageRoutes,
+    ContainerRoutes,
     IngressRoutes,
     TrustRoutes,
     MembershipRoutes,

@@ -11,6 +11,11 @@ import { TarReader } from "./reader.js";
 export interface UnpackPathOptions {
   /** Keeps numeric owners, and the setuid and setgid bits of files. It needs root. */
   readonly owners?: boolean;
+  /** Returns true for an entry whose local path is to be left as it is. */
+  readonly keeps?: (
+    path: string,
+    entry: { readonly size: number; readonly mtime: number },
+  ) => boolean;
 }
 
 const lookAt = (path: ByteString): Promise<Stats | undefined> =>
@@ -32,7 +37,7 @@ function refuse(path: ByteString, reason: string): never {
 export async function unpackPath(
   archive: AsyncIterable<Buffer>,
   destination: string,
-  { owners = false }: UnpackPathOptions = {},
+  { owners = false, keeps }: UnpackPathOptions = {},
 ): Promise<void> {
   const wantsDirectory = /\/\.?$/.test(destination);
   const given = wantsDirectory ? await fs.realpath(destination).catch(() => undefined) : undefined;
@@ -61,11 +66,16 @@ export async function unpackPath(
       const to = place(entry.path);
       if (to === top && isInside) continue;
       if (to !== top && !directories.has(dirname(to))) refuse(to, "its parent is not a directory");
+      const isKept = keeps?.(Buffer.from(to, "latin1").toString(), entry) === true;
+      if (isKept && entry.type !== "directory") {
+        files.add(to);
+        continue;
+      }
       const old = await lookAt(to);
       if (entry.type === "directory") {
         if (old && !old.isDirectory()) refuse(to, "it exists and is not a directory");
         if (!old) await fs.mkdir(fsPath(to), 0o700);
-        directories.set(to, entry);
+        directories.set(to, isKept && old ? undefined : entry);
       } else if (old?.isDirectory()) refuse(to, "it is a directory");
       else if (to === top && wantsDirectory) refuse(to, "no such directory");
       else if (entry.type === "hardlink") {

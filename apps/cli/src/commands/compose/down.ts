@@ -1,31 +1,34 @@
-import type { UnitInfo } from "@flotilla/client";
-import { parseUnitFile } from "@flotilla/units";
+import type { Client, UnitInfo } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { removeAnonymousVolumes } from "../images/one-off.js";
+import { containersOf, oneOffsOf } from "./containers.js";
+import { inStopOrder, readDependencies } from "./dependencies.js";
 import { type DeployedService, destroyUnits, isInOthersPod, selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { loadComposeProject } from "./project.js";
+import { STOP_MS, setStopTimeouts, timeoutOption } from "./stop.js";
 import { removeUnusedFiles } from "./stored-files.js";
-import { ClusterPoller } from "./up/cluster-poller.js";
+import { ClusterPoller, readSnapshot } from "./up/cluster-poller.js";
 import { keptText, projectVolumes } from "./volumes.js";
 
 /** Options of `flotilla compose down`. */
 export interface DownOptions {
   readonly volumes?: boolean;
   readonly dryRun?: boolean;
+  readonly timeout?: string;
 }
-
-const STOP_MS = 600_000;
 
 /** `flotilla compose down`. */
 export async function down(
   invocation: Invocation,
   names: readonly string[],
-  { volumes: deletesData = false, dryRun = false }: DownOptions,
+  { volumes: deletesData = false, dryRun = false, timeout }: DownOptions,
 ): Promise<void> {
   const { context, command, environment } = invocation;
   const { api, output } = context;
+  const timeoutMs = timeoutOption(timeout);
   if (deletesData && names.length > 0) {
     const hint = "delete single volumes with flotilla volume rm";
     throw new CliError("--volumes applies to a whole project", { hint, exitCode: 2 });
@@ -35,7 +38,9 @@ export async function down(
     ? await loadComposeProject(command, environment, { profiles: ["*"] })
     : undefined;
   const project = file?.name ?? (await projectNameOf(invocation));
-  const units = await api.units();
+  const snapshot = await readSnapshot(api);
+  const { units } = snapshot;
+  const oneOffs = oneOffsOf({ project, snapshot }, names);
   const services = selectDeployed(units, project, names);
   refusePartsOfPods(services, units);
   const { volumes = [], kept = [] } = file ? await projectVolumes(api, file, services) : {};
@@ -43,19 +48,26 @@ export async function down(
   if (dryRun) {
     const lines = [
       ...result.services.map((service) => `  remove ${printable(service)}\n`),
+      ...oneOffs.map(({ name }) => `  remove ${printable(name)}\n`),
       ...volumes.map((volume) => `  delete volume ${volume}\n`),
       keptText(kept),
     ];
     return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
   }
-  await removeServices(context, services, new ClusterPoller(api));
+  const poller = new ClusterPoller(api);
+  await setStopTimeouts(context, [...oneOffs, ...containersOf(services, snapshot)], timeoutMs);
+  const oneOffUnits = oneOffs.map(({ unit }) => unit.name);
+  await destroyAndWait(api, oneOffUnits, poller);
+  for (const { name } of oneOffs) await output.say(`  ${printable(name)}: removed\n`);
+  await removeServices(context, services, poller, timeoutMs);
+  if (deletesData) await removeAnonymousVolumes(api, oneOffUnits);
   await removeUnusedFiles(api, project);
   for (const volume of volumes) {
     await api.volumes.remove(volume);
     await output.say(`  volume ${volume}: deleted\n`);
   }
   await output.show(result, () => {
-    if (services.length + volumes.length === 0) {
+    if (services.length + oneOffs.length + volumes.length === 0) {
       return `Project ${project} is not deployed.\n${keptText(kept)}`;
     }
     const subject =
@@ -69,47 +81,38 @@ export async function removeServices(
   { api, output }: Context,
   services: readonly DeployedService[],
   poller: ClusterPoller,
+  timeoutMs = 0,
 ): Promise<void> {
-  const awaited = new Map<DeployedService, readonly string[]>();
-  for (const service of services.filter((one) => !isInOthersPod(one))) {
-    const [first] = [...service.instances, ...service.units];
-    const { content = "" } = (await api.findUnit(first?.name ?? "")) ?? {};
-    const values = parseUnitFile(content).values("X-Flotilla", "WaitFor");
-    awaited.set(
-      service,
-      values.map((value) => value.split(" ", 1)[0] ?? ""),
-    );
-  }
-  const deadline = performance.now() + STOP_MS;
-  while (awaited.size > 0) {
-    const needed = new Set([...awaited.values()].flat());
-    const left = [...awaited.keys()];
-    const free = left.filter(
-      ({ units }) => !units.some(({ name }) => needed.has(name.replace(/@\d+\./, "@."))),
-    );
-    // Files from different runs of `up` can form a cycle.
-    const batch = free.length > 0 ? free : left;
-    const names = batch.flatMap(({ units }) => units.map(({ name }) => name));
+  const whole = services.filter((one) => !isInOthersPod(one));
+  const batches = inStopOrder(await readDependencies(api, whole));
+  for (const batch of [...batches, services.filter(isInOthersPod)]) {
+    const units = batch.flatMap((service) => service.units);
     // Containers go with their pod.
-    const destroyed = batch.flatMap(({ units }) => units.filter(({ pod }) => pod === undefined));
-    await destroyUnits(
-      api,
-      destroyed.map(({ name }) => name),
-    );
-    while ((await poller.next()).states.some(({ name }) => names.includes(name))) {
-      if (performance.now() < deadline) continue;
-      throw new CliError(`timed out waiting for ${batch.map(({ service }) => service)} to stop`, {
-        code: "timeout",
-        hint: "run the command again to remove the remaining services",
-      });
-    }
-    for (const service of batch) {
-      awaited.delete(service);
-      await output.say(`  ${printable(service.service)}: removed\n`);
-    }
+    const names = units.filter(({ pod }) => pod === undefined).map(({ name }) => name);
+    const others = units.map(({ name }) => name);
+    await destroyAndWait(api, names, poller, { others, timeoutMs });
+    for (const { service } of batch) await output.say(`  ${printable(service)}: removed\n`);
   }
-  for (const { service } of services.filter(isInOthersPod)) {
-    await output.say(`  ${printable(service)}: removed\n`);
+}
+
+/** Destroys units, and waits until no machine has them or the `others`. */
+export async function destroyAndWait(
+  api: Client,
+  names: readonly string[],
+  poller: ClusterPoller,
+  { others = [], timeoutMs = 0 }: { others?: readonly string[]; timeoutMs?: number } = {},
+): Promise<void> {
+  const awaited = new Set([...names, ...others]);
+  await destroyUnits(api, names);
+  const deadline = performance.now() + STOP_MS + timeoutMs;
+  while (awaited.size > 0) {
+    const left = (await poller.next()).states.find(({ name }) => awaited.has(name));
+    if (left === undefined) return;
+    if (performance.now() < deadline) continue;
+    throw new CliError(`timed out waiting for ${left.name} to stop`, {
+      code: "timeout",
+      hint: "run the command again to remove the remaining services",
+    });
   }
 }
 

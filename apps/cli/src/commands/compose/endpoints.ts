@@ -8,23 +8,29 @@ export function ingressUrls(unit: string, content: string): string[] {
   return rules.map(({ host, path, tls }) => `${tls === "off" ? "http" : "https"}://${host}${path}`);
 }
 
-/** Returns a lookup of the host ports of a container, such as `10.0.0.2:8080->80/tcp`. */
-export async function publishedPorts(
+/** Returns a lookup of a container's published ports. Each has an `ip`, by default its machine's. */
+export async function readPorts(
   api: Client,
-): Promise<(unit: string, machine: string | undefined) => string[]> {
+): Promise<(unit: string, machine: string | undefined) => NetworkPorts[]> {
   const { attachments, machines } = await api.network();
   return (unit, machine) => {
     const address = machines.find((one) => one.machine === machine)?.endpoint ?? "";
     const own = attachments.find((one) => one.unit === unit && one.machine === machine);
-    return (own?.ports ?? []).map((ports) => portsText(ports, address));
+    return (own?.ports ?? []).map((ports) => ({ ...ports, ip: ports.ip ?? address }));
   };
 }
 
-function portsText(
-  { ip, host, container, count, protocol }: NetworkPorts,
-  address: string,
-): string {
+/** Returns a lookup of the host ports of a container, such as `10.0.0.2:8080->80/tcp`. */
+export async function publishedPorts(
+  api: Client,
+): Promise<(unit: string, machine: string | undefined) => string[]> {
+  const portsOf = await readPorts(api);
+  return (unit, machine) => portsOf(unit, machine).map(portsText);
+}
+
+/** Formats ports from {@link readPorts}. */
+export function portsText({ ip, host, container, count, protocol }: NetworkPorts): string {
   const range = (first: number): string =>
     count > 1 ? `${first}-${first + count - 1}` : `${first}`;
-  return `${ip ?? address}:${range(host)}->${range(container)}/${protocol}`;
+  return `${ip}:${range(host)}->${range(container)}/${protocol}`;
 }

@@ -1,42 +1,39 @@
 import { CliError } from "../../errors.js";
-import { numberOption } from "../../number-option.js";
 import { exec } from "../exec/index.js";
-import { replicaOf, selectDeployed } from "./deployed.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
-import { readSnapshot } from "./up/cluster-poller.js";
+import { assignments } from "../images/shared.js";
+import { type ChoiceOptions, chooseContainers, hasProcess, machineOf } from "./containers.js";
+import type { Invocation } from "./invocation.js";
 
 /** Options of `flotilla compose exec`. */
-export interface ExecInServiceOptions {
-  readonly index?: string;
-  readonly machine?: string;
+export interface ExecInServiceOptions extends ChoiceOptions {
   readonly tty?: boolean;
+  readonly env?: readonly string[];
+  readonly user?: string;
+  readonly workdir?: string;
 }
 
 /** `flotilla compose exec`. As in Docker, the command gets standard input, and a terminal if there is one. */
 export async function execInService(
   invocation: Invocation,
   [service = "", ...argv]: readonly string[],
-  { index, machine, tty = true }: ExecInServiceOptions,
+  options: ExecInServiceOptions,
 ): Promise<void> {
-  const { context } = invocation;
-  const replica = index === undefined ? undefined : numberOption("--index", index, 1);
-  const project = await projectNameOf(invocation);
-  const { units, states } = await readSnapshot(context.api);
-  const [{ instances = [] } = {}] = selectDeployed(units, project, [service]);
-  const [running] = instances
-    .filter(({ name }) => replica === undefined || replicaOf(name) === replica)
-    .flatMap((unit) =>
-      states.filter(({ name, active }) => name === unit.name && active === "active"),
-    );
-  if (running === undefined) {
-    const subject = replica === undefined ? service : `replica ${replica} of ${service}`;
+  const { index, tty = true, env, user, workdir } = options;
+  const [container] = await chooseContainers(invocation, service, options);
+  if (!hasProcess(container)) {
+    const subject = index === undefined ? service : `replica ${index} of ${service}`;
     throw new CliError(`${subject} is not running`, {
-      hint: "flotilla compose ps shows its state",
+      hint: "flotilla compose ps -a shows its state",
     });
   }
-  await exec(context, running.name, argv, {
-    machine: machine ?? running.machine,
+  await exec(invocation.context, container.unit.name, argv, {
+    ...machineOf(container),
     interactive: true,
     tty: tty && process.stdin.isTTY === true && process.stdout.isTTY === true,
+    process: {
+      ...(env && { environment: assignments(env, invocation.environment) }),
+      ...(user && { user }),
+      ...(workdir && { workingDirectory: workdir }),
+    },
   });
 }

@@ -2,7 +2,10 @@ import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
 import { addConfig } from "./config.js";
+import { addContainerCommands } from "./container-commands.js";
 import { addLifecycleCommands } from "./lifecycle-commands.js";
+import { addUnsupported } from "./unsupported.js";
+import { verbAction } from "./verb-action.js";
 
 /** Adds `flotilla compose`. Its commands import `@flotilla/compose` only when they run. */
 export function addCompose(program: Command, context: ContextOf, environment: Environment): void {
@@ -23,6 +26,9 @@ export function addCompose(program: Command, context: ContextOf, environment: En
       "--project-directory <path>",
       "base of relative paths (default: the first file's directory)",
     );
-  addLifecycleCommands(compose, context, environment);
+  const action = verbAction(context, environment);
+  addLifecycleCommands(compose, action);
+  addContainerCommands(compose, action);
   addConfig(compose, environment);
+  addUnsupported(compose);
 }

@@ -1,26 +1,115 @@
-import type { UnitDetail, UnitInfo } from "@flotilla/client";
+import type { NetworkPorts, UnitDetail, UnitInfo } from "@flotilla/client";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { CliError } from "../../errors.js";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
-import { containerName, selectDeployed } from "./deployed.js";
-import { ingressUrls, publishedPorts } from "./endpoints.js";
-import { type Invocation, projectNameOf } from "./invocation.js";
-import { statesOf, statusOf } from "./status.js";
-import { readSnapshot } from "./up/cluster-poller.js";
+import { ago, longTime } from "../../output/times.js";
+import {
+  type Container,
+  containersOf,
+  exitCodeOf,
+  hasProcess,
+  isStopped,
+  oneOffsOf,
+  readTargets,
+} from "./containers.js";
+import { ingressUrls, portsText, readPorts } from "./endpoints.js";
+import type { Invocation } from "./invocation.js";
+import { formatRows, type TemplateRow } from "./template.js";
 
-/** `flotilla compose ps`. */
+/** Options of `flotilla compose ps`. */
+export interface PsOptions {
+  readonly all?: boolean;
+  readonly format?: string;
+  readonly status?: readonly string[];
+  readonly filter?: string;
+  readonly services?: boolean;
+  readonly quiet?: boolean;
+}
+
+interface Described extends Container {
+  readonly machine: string | undefined;
+  readonly reason: string | undefined;
+  readonly image: string;
+  readonly command: readonly string[];
+  readonly labels: Readonly<Record<string, string>>;
+  readonly ports: readonly NetworkPorts[];
+  readonly endpoints: readonly string[];
+}
+
+const STATES = ["created", "running", "restarting", "exited", "paused", "removing", "dead"];
+const FIELDS = [
+  ...["Command", "CreatedAt", "ExitCode", "Health", "ID", "Image", "Labels", "Machine", "Name"],
+  ...["Names", "Ports", "Project", "Publishers", "RunningFor", "Service", "State", "Status"],
+];
+
+/** `flotilla compose ps`. `-o json` and `-o yaml` list stopped containers even without `-a`. */
 export async function ps(
   invocation: Invocation,
   names: readonly string[],
-  { quiet = false }: { readonly quiet?: boolean },
+  options: PsOptions,
 ): Promise<void> {
   const { context } = invocation;
   const { api, output } = context;
-  const project = await projectNameOf(invocation);
-  const [{ units, states }, portsOf, machineName] = await Promise.all([
-    readSnapshot(api),
-    publishedPorts(api),
-    machineNames(context),
-  ]);
+  const { all = false, format = "table" } = options;
+  const states = wantedStates(options);
+  const targets = await readTargets(invocation, names);
+  const listed = [
+    ...containersOf(targets.services, targets.snapshot),
+    ...(all ? oneOffsOf(targets, names) : []),
+  ].filter((one) => all || output.isData || states.length > 0 || !isStopped(one));
+  const needsCodes = format !== "table" || states.length > 0;
+  const codes = new Map<Container["unit"], number | undefined>();
+  for (const one of needsCodes ? listed.filter(isStopped) : []) {
+    codes.set(one.unit, await exitCodeOf(api, one));
+  }
+  const containers = await describe(
+    invocation,
+    listed.filter(
+      (one) => states.length === 0 || states.includes(stateOf(one, codes.get(one.unit))),
+    ),
+  );
+  const machineName = await machineNames(context);
+  const machineText = ({ machine }: Described): string => (machine ? machineName(machine) : "-");
+  await output.show(containers.map(asData), () => {
+    if (options.quiet || options.services) {
+      const lines = containers.map((one) => `${options.quiet ? one.unit.name : one.service}\n`);
+      return [...new Set(lines)].join("");
+    }
+    if (format !== "table") {
+      const rows = containers.map((one) =>
+        asDocker(targets.project, one, machineText(one), codes.get(one.unit)),
+      );
+      return formatRows(format, rows, FIELDS);
+    }
+    const cells = containers.map((one) => [
+      one.name,
+      machineText(one),
+      one.reason === undefined ? one.status : `${one.status} (${one.reason})`,
+      `${one.state?.restarts ?? 0}`,
+      one.image,
+      one.endpoints.join(", ") || "-",
+      ...(output.wide ? [labelsText(one.labels) || "-"] : []),
+    ]);
+    const heading = ["NAME", "MACHINE", "STATUS", "RESTARTS", "IMAGE", "ENDPOINTS"];
+    if (output.wide) heading.push("LABELS");
+    return table(output.legend ? [heading, ...cells] : cells);
+  });
+}
+
+function wantedStates({ status = [], filter }: PsOptions): string[] {
+  const states = [...status, ...(filter === undefined ? [] : [filter.replace(/^status=/, "")])];
+  const unknown = states.find((state) => !STATES.includes(state));
+  if (unknown === undefined) return states;
+  const hint = "the states are created, running, restarting and exited";
+  throw new CliError(`cannot filter by "${unknown}"`, { hint, exitCode: 2 });
+}
+
+async function describe(
+  { context: { api } }: Invocation,
+  containers: readonly Container[],
+): Promise<Described[]> {
+  const portsOf = await readPorts(api);
   // Running replicas with the same file share one request.
   const details = new Map<string, Promise<UnitDetail | undefined>>();
   const detailOf = ({ name, hash, current }: UnitInfo): Promise<UnitDetail | undefined> => {
@@ -29,39 +118,101 @@ export async function ps(
     details.set(key, detail);
     return detail;
   };
-  const rows = selectDeployed(units, project, names).flatMap(({ service, instances }) =>
-    instances.map(async (unit) => {
+  return Promise.all(
+    containers.map(async (container) => {
+      const { unit, state } = container;
       const { content = "", awaits } = (await detailOf(unit)) ?? {};
-      const reason = unit.unplaced ?? awaits;
-      return statesOf(unit, states).map((state) => ({
-        name: containerName(service, unit.name),
-        service,
-        unit: unit.name,
+      const model = loadUnit(unit.name, parseUnitFile(content)).unit?.container;
+      const ports = portsOf(unit.pod ?? unit.name, state?.machine);
+      return {
+        ...container,
         machine: state?.machine ?? unit.target,
-        status: statusOf(unit, state),
-        reason: state?.progress ?? reason,
-        restarts: state?.restarts ?? 0,
+        reason: state?.progress ?? unit.unplaced ?? awaits,
         image: /^Image=(.*)$/m.exec(content)?.[1] ?? "",
-        endpoints: [
-          ...ingressUrls(unit.name, content),
-          ...portsOf(unit.pod ?? unit.name, state?.machine),
-        ],
-      }));
+        command: [...(model?.entrypoint ?? []), ...(model?.command ?? [])],
+        labels: model?.labels ?? {},
+        ports,
+        endpoints: [...ingressUrls(unit.name, content), ...ports.map(portsText)],
+      };
     }),
   );
-  await output.show((await Promise.all(rows)).flat(), (containers) => {
-    if (quiet) return [...new Set(containers.map(({ unit }) => `${unit}\n`))].join("");
-    const cells = containers.map(
-      ({ name, machine, status, reason, restarts, image, endpoints }) => [
-        name,
-        machine === undefined ? "-" : machineName(machine),
-        reason === undefined ? status : `${status} (${reason})`,
-        `${restarts}`,
-        image,
-        endpoints.join(", ") || "-",
-      ],
-    );
-    const heading = ["NAME", "MACHINE", "STATUS", "RESTARTS", "IMAGE", "ENDPOINTS"];
-    return table(output.legend ? [heading, ...cells] : cells);
-  });
+}
+
+function asData(one: Described): object {
+  const { name, service, unit, machine, status, reason, state, image, endpoints, labels } = one;
+  const restarts = state?.restarts ?? 0;
+  return {
+    name,
+    service,
+    unit: unit.name,
+    machine,
+    status,
+    reason,
+    restarts,
+    image,
+    endpoints,
+    labels,
+  };
+}
+
+/** Returns Docker's word for a container's state. One that has no exit code has not run yet. */
+function stateOf(container: Container, exitCode: number | undefined): string {
+  if (container.status === "restarting") return "restarting";
+  if (hasProcess(container)) return "running";
+  return exitCode !== undefined || container.status === "failed" ? "exited" : "created";
+}
+
+function labelsText(labels: Described["labels"]): string {
+  return Object.entries(labels)
+    .map(([name, value]) => `${name}=${value}`)
+    .join(",");
+}
+
+function asDocker(
+  project: string,
+  one: Described,
+  machine: string,
+  exitCode: number | undefined,
+): TemplateRow {
+  const state = stateOf(one, exitCode);
+  const health =
+    state === "running" ? (one.state?.health?.replace("unready", "starting") ?? "") : "";
+  const changedAt = one.state?.changedAt ?? Date.now();
+  const since = ago(Date.now() - changedAt);
+  const statuses: Readonly<Record<string, string>> = {
+    running: `Up ${since}${health && ` (${health === "starting" ? "health: " : ""}${health})`}`,
+    restarting: `Restarting ${since} ago`,
+    exited: `Exited (${exitCode ?? 1}) ${since} ago`,
+  };
+  const labels = {
+    ...one.labels,
+    "com.docker.compose.oneoff": one.isOneOff ? "True" : "False",
+    "com.docker.compose.project": project,
+    "com.docker.compose.service": one.service,
+  };
+  const name = one.unit.name.replace(/\.service$/, "").replace("@", "-");
+  const fields = {
+    Command: JSON.stringify(one.command.join(" ")),
+    CreatedAt: longTime(changedAt).slice(4).replace("UTC", "+0000 UTC"),
+    ExitCode: exitCode ?? 0,
+    Health: health,
+    ID: one.unit.name,
+    Image: one.image,
+    Labels: labelsText(labels),
+    Machine: machine,
+    Name: name,
+    Names: name,
+    Ports: one.ports.map(portsText).join(", "),
+    Project: project,
+    Publishers: one.ports.flatMap(({ ip, host, container, count, protocol }) =>
+      Array.from({ length: count }, (_, i) => ({
+        ...{ URL: ip, TargetPort: container + i, PublishedPort: host + i, Protocol: protocol },
+      })),
+    ),
+    RunningFor: `${since} ago`,
+    Service: one.service,
+    State: state,
+    Status: statuses[state] ?? "Created",
+  };
+  return { fields, labels };
 }

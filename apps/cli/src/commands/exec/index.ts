@@ -6,13 +6,15 @@ import type { Context } from "../../context.js";
 import { CliError, Exit } from "../../errors.js";
 import { getMachine } from "../../ssh/find-machine.js";
 import { unitArgument } from "../../units/unit-source.js";
-import { OwnInput, terminalSize } from "./own-input.js";
+import { OwnInput, terminalOption } from "./own-input.js";
 
 /** Options of `flotilla exec`. */
 export interface ExecOptions {
   readonly machine?: string;
   readonly interactive?: boolean;
   readonly tty?: boolean;
+  /** Only for a container. */
+  readonly process?: Pick<PostExec, "user" | "environment" | "workingDirectory">;
 }
 
 /** `flotilla exec`: a command beside a service, wherever that runs; its output and exit code are the command's. */
@@ -34,16 +36,13 @@ export async function exec(
   { api, warn }: Context,
   unit: string,
   argv: readonly string[],
-  { machine, interactive = false, tty = false }: ExecOptions,
+  { machine, interactive = false, tty = false, process: settings }: ExecOptions,
 ): Promise<void> {
-  if (tty && interactive && !process.stdin.isTTY) {
-    throw new CliError("standard input is not a terminal", { hint: "leave out -t" });
-  }
-  const kind = process.env["TERM"];
   const body: PostExec = {
     argv,
+    ...settings,
+    ...terminalOption(tty, interactive),
     ...(machine === undefined ? {} : { machine: (await getMachine(api, machine)).id }),
-    ...(tty && { terminal: { ...terminalSize(), ...(kind !== undefined && { kind }) } }),
   };
   using own = interactive ? new OwnInput({ hasTerminal: tty }) : undefined;
   for await (const piece of api.exec(unit, body, own)) {

@@ -1,7 +1,8 @@
 import { spawnSync } from "node:child_process";
 import { constants } from "node:os";
 import { PassThrough } from "node:stream";
-import type { ExecInput, TerminalSize } from "@flotilla/client";
+import type { ExecInput, PostExec, TerminalSize } from "@flotilla/client";
+import { CliError } from "../../errors.js";
 
 /** Those that ask a program to end. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;
@@ -11,9 +12,19 @@ const WAITING_MAX = 4;
 const USUAL_SIZE: TerminalSize = { rows: 24, columns: 80 };
 
 /** How large this process's terminal is. */
-export function terminalSize(): TerminalSize {
+function terminalSize(): TerminalSize {
   const stream = [process.stdout, process.stderr].find(({ isTTY }) => isTTY);
   return stream === undefined ? USUAL_SIZE : { rows: stream.rows, columns: stream.columns };
+}
+
+/** Returns the `terminal` field of a request. Throws if keys cannot be typed into it. */
+export function terminalOption(tty: boolean, interactive: boolean): Pick<PostExec, "terminal"> {
+  if (!tty) return {};
+  if (interactive && !process.stdin.isTTY) {
+    throw new CliError("standard input is not a terminal", { hint: "leave out -t" });
+  }
+  const kind = process.env["TERM"];
+  return { terminal: { ...terminalSize(), ...(kind !== undefined && { kind }) } };
 }
 
 /**
@@ -30,14 +41,17 @@ export class OwnInput implements Disposable {
   };
   readonly #pieces = new PassThrough({ objectMode: true, highWaterMark: WAITING_MAX });
   readonly #hasTerminal: boolean;
+  readonly #forwardsSignals: boolean;
   #isAsked = false;
 
-  constructor({ hasTerminal }: { readonly hasTerminal: boolean }) {
-    this.#hasTerminal = hasTerminal;
+  constructor(options: { readonly hasTerminal: boolean; readonly forwardsSignals?: boolean }) {
+    this.#hasTerminal = options.hasTerminal;
+    this.#forwardsSignals = options.forwardsSignals ?? true;
   }
 
   [Symbol.dispose](): void {
     const { stdin, stdout } = process;
+    if (this.#pieces.destroyed && stdin.destroyed) return;
     if (this.#hasTerminal) stdin.setRawMode(false);
     stdout.off("resize", this.#resize);
     for (const signal of SIGNALS) process.off(signal, this.#pass);
@@ -47,6 +61,7 @@ export class OwnInput implements Disposable {
   }
 
   #begin(): void {
+    if (this.#pieces.destroyed) return;
     const { stdin, stdout } = process;
     if (this.#hasTerminal) {
       stdin.setRawMode(true);
@@ -56,7 +71,7 @@ export class OwnInput implements Disposable {
     }
     stdin.on("data", this.#read).once("end", this.#end);
     this.#pieces.on("drain", () => stdin.resume());
-    for (const signal of SIGNALS) process.on(signal, this.#pass);
+    for (const signal of this.#forwardsSignals ? SIGNALS : []) process.on(signal, this.#pass);
   }
 
   #send(piece: ExecInput): boolean {

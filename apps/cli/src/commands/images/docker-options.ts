@@ -1,23 +1,30 @@
 import { type Command, Option } from "commander";
 import { CliError } from "../../errors.js";
 
-const USE_EXEC = "start a .container file, then use flotilla exec -it UNIT COMMAND";
+const IN_FILE = (key: string): string => `write a .container file with ${key}`;
 
 /** Common options of `docker run` that `flotilla run` lacks, and their replacements. */
-const REPLACEMENTS: Readonly<Record<string, string>> = {
+export const RUN_REPLACEMENTS: Readonly<Record<string, string>> = {
   "-d, --detach": "write a .container file and run flotilla start FILE",
-  "-i, --interactive": USE_EXEC,
-  "-t, --tty": USE_EXEC,
-  "-v, --volume <mount>": "write a .container file with Volume=, and Type=oneshot in [Service]",
+  "--mount <mount>": "use -v SOURCE:TARGET",
+  "--volumes-from <container>": "use -v VOLUME:TARGET, or flotilla compose run SERVICE",
+  "--env-file <file>": "use -e NAME=VALUE",
+  "--restart <policy>": IN_FILE("Restart= in [Service]"),
+  "--privileged": IN_FILE("AddCapability="),
+  "--cap-add <name>": IN_FILE("AddCapability="),
 };
 
-/** Makes `run` name the replacement for a Docker option, instead of calling it unknown. */
-export function refuseDockerOptions(run: Command): void {
-  for (const [flags, hint] of Object.entries(REPLACEMENTS)) {
+/** Makes a command name the replacement for each Docker option that it lacks. */
+export function refuseDockerOptions(
+  command: Command,
+  replacements: Readonly<Record<string, string>>,
+): void {
+  for (const [flags, hint] of Object.entries(replacements)) {
     const option = new Option(flags).hideHelp();
-    run.addOption(option).on(`option:${option.name()}`, () => {
-      const message = `run does not support ${option.short} (${option.long})`;
-      throw new CliError(message, { hint, exitCode: 2 });
+    if (command.options.some(({ long }) => long === option.long)) continue;
+    command.addOption(option).on(`option:${option.name()}`, () => {
+      const name = option.short ? `${option.short} (${option.long})` : option.long;
+      throw new CliError(`${command.name()} does not support ${name}`, { hint, exitCode: 2 });
     });
   }
 }

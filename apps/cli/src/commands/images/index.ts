@@ -5,7 +5,7 @@ import { tells } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
 import { build } from "./build.js";
 import { commit, diff } from "./containers.js";
-import { refuseDockerOptions } from "./docker-options.js";
+import { RUN_REPLACEMENTS, refuseDockerOptions } from "./docker-options.js";
 import { inspectImages, listImages, showHistory } from "./list.js";
 import { login, logout } from "./login.js";
 import { pruneImages, removeImages, transfer } from "./manage.js";
@@ -153,6 +153,13 @@ function addContainerVerbs(program: Command, act: Act, environment: Environment)
     .command("run <image> [command...]")
     .description("run a container once on the cluster, with its output and exit code")
     .option("--rm", "destroy its unit afterwards")
+    .option("-i, --interactive", "forward standard input")
+    .option("-t, --tty", "allocate a terminal; use -it for a shell")
+    .option(
+      "-v, --volume <[source:]target[:ro]>",
+      "mount a volume or path; may be repeated",
+      collect,
+    )
     .option("--name <unit>", "name of its unit (default: run- and random digits)")
     .option("--network <name>", "a container network, host or none (default: the network default)")
     .option("-p, --publish <[ip:][host:]port>", "publish a port; may be repeated", collect)
@@ -166,7 +173,7 @@ function addContainerVerbs(program: Command, act: Act, environment: Environment)
         run(context, environment, [image, ...command], options),
       ),
     );
-  refuseDockerOptions(runCommand);
+  refuseDockerOptions(runCommand, RUN_REPLACEMENTS);
   tells(program.command("diff <unit>"))
     .description("list the paths that a container has added (A), changed (C) or deleted (D)")
     .option(...MACHINE)

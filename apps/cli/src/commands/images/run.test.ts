@@ -13,9 +13,8 @@ it("exits with 125 if the image cannot be pulled", async () => {
 });
 
 it.each([
-  ["-it", "flotilla exec -it"],
   ["-d", "flotilla start"],
-  ["--volume=/a:/b", "Volume="],
+  ["--mount=type=tmpfs", "use -v"],
 ])("names the replacement for docker run %s", async (option, hint) => {
   const words = ["run", ...option.split(" "), "localhost/web"];
   await expect(createProgram({}).parseAsync(words, { from: "user" })).rejects.toMatchObject({

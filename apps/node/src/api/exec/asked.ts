@@ -20,10 +20,25 @@ const LINE_MAX = 1024 * 1024;
 const Extent = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(0xffff));
 const SIZE = { rows: Extent, columns: Extent };
 
+/** The `terminal` field of a request. */
+export const TerminalSchema: v.GenericSchema<NonNullable<PostExec["terminal"]>> = v.strictObject({
+  ...SIZE,
+  kind: v.exactOptional(v.string()),
+});
+
+const Text = v.pipe(v.string(), v.excludes("\0", "a value contains a NUL character"));
+
 const CommandSchema = v.strictObject({
   argv: v.pipe(v.array(v.string()), v.minLength(1, "argv: a program is required")),
   machine: v.exactOptional(v.string()),
-  terminal: v.exactOptional(v.strictObject({ ...SIZE, kind: v.exactOptional(v.string()) })),
+  terminal: v.exactOptional(TerminalSchema),
+  user: v.exactOptional(Text),
+  environment: v.exactOptional(
+    v.record(v.pipe(Text, v.regex(/^[^=]+$/, "environment: invalid variable name")), Text),
+  ),
+  workingDirectory: v.exactOptional(
+    v.pipe(Text, v.startsWith("/", "the working directory must be an absolute path")),
+  ),
 });
 
 const InputSchema = v.variant("type", [
@@ -39,6 +54,13 @@ export async function readAsked(request: IncomingMessage): Promise<Asked> {
   const lines = linesOf(request);
   const { value } = await inTime(request, lines.next());
   return { command: checked(CommandSchema, value), input: new CommandInput(request, lines) };
+}
+
+/** Reads lines of JSON as the input of a command that runs already. The first line is skipped. */
+export async function readInput(request: IncomingMessage): Promise<CommandInput> {
+  const lines = linesOf(request);
+  await inTime(request, lines.next());
+  return new CommandInput(request, lines);
 }
 
 /** What comes for a command while it runs. */

@@ -14,6 +14,13 @@ export function refusePod({ name }: UnitName, { units }: Pick<ClusterView, "unit
   });
 }
 
+/** Only a command in a container can have its own user or working directory. */
+export function requireContainer({ name }: UnitName, { units }: Pick<ClusterView, "units">): void {
+  const content = units.get(name)?.value.content;
+  if (content && parseUnit(name, content).model?.container) return;
+  throw new NodeError("bad-request", `cannot set a user or directory: ${name} is not a container`);
+}
+
 /** Of a command that was to run beside a unit that is no running service. */
 export function notRunning(
   { name, type }: UnitName,

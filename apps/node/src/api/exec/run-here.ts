@@ -7,7 +7,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { Call } from "../router.js";
 import { unitName } from "../unit-routes.js";
 import type { Asked, CommandInput } from "./asked.js";
-import { notRunning, refusePod } from "./not-running.js";
+import { notRunning, refusePod, requireContainer } from "./not-running.js";
 import { type CommandStreams, openStreams } from "./streams.js";
 
 /** What runs commands, and where their pipes lie; nobody else may write there. */
@@ -35,6 +35,8 @@ export async function runHere(
   const { response, parameters, signal } = call;
   const unit = unitName(parameters);
   refusePod(unit, view);
+  const { argv, machine: _machine, terminal: _terminal, ...settings } = command;
+  if ((settings.user ?? settings.workingDirectory) !== undefined) requireContainer(unit, view);
   let send = (_signal: string): void => {};
   using streams = await openStreams(command, input !== undefined, directory, (signal) =>
     send(signal),
@@ -45,7 +47,8 @@ export async function runHere(
   const begun = setTimeout(begin, BEGUN_MS, response);
   const life = input && setInterval(showLife, SIGN_OF_LIFE_MS, response);
   try {
-    const exit = await supervisor.exec(unit.name, execCommand(command.argv), {
+    const exit = await supervisor.exec(unit.name, execCommand(argv), {
+      ...settings,
       ...streams.given,
       signal: AbortSignal.any([signal, broken.signal]),
       onStarted(sendIt) {
@@ -137,7 +140,7 @@ async function pass(
 }
 
 /** Until no more comes. What the command does not read holds up who sends it; what it cannot read is dropped. */
-async function feed(
+export async function feed(
   input: AsyncIterable<ExecInput>,
   { input: stdin, resize }: CommandStreams,
   send: (signal: string) => void,

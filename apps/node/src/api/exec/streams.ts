@@ -17,7 +17,7 @@ export interface CommandStreams extends Disposable {
 
 /** A terminal where it is to have one, which `send`s it what the kernel does not; else pipes, in `directory`. */
 export function openStreams(
-  { terminal }: PostExec,
+  { terminal }: Pick<PostExec, "terminal">,
   hasInput: boolean,
   directory: string,
   send: (signal: string) => void,

@@ -56,8 +56,8 @@ export class Containers {
   #layers: Set<string> | undefined;
   #discarding: Promise<unknown> | undefined;
 
-  /** Pipes that take the place of the journal for a unit's next start. */
-  readonly outputs: Map<string, Prepared["output"]> = new Map();
+  /** Pipes or a terminal that take the place of the journal for a unit's next start. */
+  readonly streams: Map<string, Pick<Prepared, "output" | "input">> = new Map();
 
   /** Provides a container's root file system before it starts. */
   readonly hook: PreparationHook = {
@@ -65,7 +65,7 @@ export class Containers {
     applies: (model) => model.container !== undefined,
     prepare: async (request) => ({
       image: await this.#prepare(request),
-      output: this.outputs.get(request.name),
+      ...this.streams.get(request.name),
     }),
     adopt: async ({ name, content, signal }) => {
       this.#active.add(name);

@@ -18,8 +18,9 @@ import { IMAGE_KINDS } from "./records.js";
 import { Replicator } from "./replicator.js";
 import { ImageResolver } from "./resolver.js";
 import { ImageGate } from "./rollout-gate.js";
-import { attacher } from "./routes/attach.js";
+import { Attachments } from "./routes/attach.js";
 import { containerRoutes } from "./routes/container-routes.js";
+import { controlRoutes } from "./routes/control-routes.js";
 import { imageReadRoutes, imageWriteRoutes } from "./routes/image-routes.js";
 import { askLeaderToPull, imagePeerRoutes, machineRunner } from "./routes/peer-routes.js";
 import { runRoute } from "./routes/run-route.js";
@@ -129,12 +130,18 @@ async function openImages(context: FeatureContext, { secrets }: Needs): Promise<
       cluster: () => trustFindings(view, verifier),
       ...(engine && { machine: (cancel) => engine.findings(context.config.name, cancel) }),
     },
-    start({ router, units: { supervisor } }) {
+    start({ router, resolvers, units: { supervisor } }) {
       const sweep = async (): Promise<void> => {
         await containers.sweep(() => supervisor.list().map(({ name }) => name));
         void engine?.prune();
       };
-      const attach = attacher({ supervisor, containers, machineId, directory: commands });
+      const attachments = new Attachments({
+        supervisor,
+        containers,
+        machineId,
+        directory: commands,
+      });
+      const { attach } = attachments;
       const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
       const peer = { ...parts, handlers: machineHandlers(parts) };
       const runOn = machineRunner(peer);
@@ -143,8 +150,9 @@ async function openImages(context: FeatureContext, { secrets }: Needs): Promise<
       imageReadRoutes(router, { ...parts, cluster });
       imageWriteRoutes(router, { ...parts, cluster });
       containerRoutes(router, { ...parts, cluster });
+      controlRoutes(router, { ...base, supervisor, attachments, inEngine });
       trustRoutes(router, parts);
-      runRoute(router, { ...parts, cluster, runOn, resolver });
+      runRoute(router, { ...parts, cluster, runOn, resolvers });
       startUpkeep({ ...parts, replicator: new Replicator(parts) });
       markStarted();
     },

@@ -1,4 +1,10 @@
-import type { CredentialsByRegistry, PostBuild, PostCommit, RunResult } from "@flotilla/client";
+import type {
+  CredentialsByRegistry,
+  PostBuild,
+  PostCommit,
+  PostRun,
+  RunResult,
+} from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Catalog } from "./catalog.js";
 import type { Containers } from "./containers.js";
@@ -15,7 +21,7 @@ export interface MachineJobs {
   build: { takes: PostBuild; gives: BuildResult };
   commit: { takes: PostCommit & { unit: string }; gives: ImageSummary };
   /** Streams the output of a loaded unit's next run, and returns how it ended. */
-  attach: { takes: { unit: string }; gives: RunResult };
+  attach: { takes: Pick<PostRun, "interactive" | "terminal"> & { unit: string }; gives: RunResult };
   /** Deletes the images that the cluster no longer has, and returns the bytes freed. */
   collect: { takes: { prune?: { buildCache: boolean } }; gives: number };
 }

@@ -38,6 +38,7 @@ export function runUnitFile(image: string, run: PostRun): string {
   ];
   if (run.network !== undefined) lines.push(`Network=${plain("network", run.network)}`);
   for (const port of run.publish ?? []) lines.push(`PublishPort=${plain("port", port)}`);
+  for (const volume of run.volumes ?? []) lines.push(`Volume=${plain("volume", volume)}`);
   if (entrypoint !== undefined) {
     const json = JSON.stringify(entrypoint === "" ? [] : [entrypoint]);
     lines.push(`Entrypoint=${json.replaceAll(/[%$]/g, "$&$&")}`);
@@ -52,6 +53,9 @@ export function runUnitFile(image: string, run: PostRun): string {
   if (user !== undefined) lines.push(`User=${plain("user", user)}`);
   if (workingDirectory !== undefined) {
     lines.push(`WorkingDir=${plain("working directory", workingDirectory)}`);
+  }
+  if (run.machine !== undefined) {
+    lines.push("", "[X-Fleet]", `MachineID=${plain("machine", run.machine)}`);
   }
   // RemainAfterExit= keeps it on its machine, with its writable layer, once it is done.
   return [...lines, "", "[Service]", "Type=oneshot", "RemainAfterExit=yes", ""].join("\n");

@@ -78,7 +78,8 @@ function networkHook(network: MachineNetwork): PreparationHook {
   return {
     name: "network",
     applies: (model) => (attachmentOf(model)?.networks.length ?? 0) > 0,
-    async prepare({ name, model, signal, progress }) {
+    async prepare({ name, model, signal, progress, filesOnly }) {
+      if (filesOnly) return undefined;
       return { network: await network.attach({ ...attachmentOf(model)!, name, signal, progress }) };
     },
     adopt: async ({ name }) => ({ network: await network.adopt(name) }),
@@ -91,7 +92,8 @@ function podAddressHook(network: MachineNetwork): PreparationHook {
   return {
     name: "pod-address",
     applies: ({ container }) => container?.pod !== undefined,
-    prepare: async ({ model }) => ({ network: await network.find(model.container!.pod!.unit) }),
+    prepare: async ({ model, filesOnly }) =>
+      filesOnly ? undefined : { network: await network.find(model.container!.pod!.unit) },
   };
 }
 

@@ -20,6 +20,7 @@ export interface ImageAction {
 /** The options of `up` that concern images. */
 export interface ImageOptions {
   readonly build?: boolean;
+  readonly quiet?: boolean;
   readonly pull?: "always" | "missing" | "never";
 }
 
@@ -80,7 +81,7 @@ export async function fetchImage(
   const { context, environment } = invocation;
   const { build, platform } = sourceOf(services.filter(({ service }) => names.includes(service)));
   await context.output.say(`${action === "build" ? "Building" : "Pulling"} ${reference}\n`);
-  using progress = new TransferProgress(process.stderr);
+  using progress = new TransferProgress(process.stderr, options);
   if (action === "build" && build !== undefined) {
     const pull = build.pull || options.pull === "always";
     await buildImage(invocation, { ...build, pull }, platform, progress);

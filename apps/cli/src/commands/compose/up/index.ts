@@ -7,6 +7,7 @@ import { hostNames } from "../../../output/machine-names.js";
 import { spanOption } from "../../../span-option.js";
 import { autoscalersOf } from "../../autoscale/lookup.js";
 import { deployedFiles } from "../conversion.js";
+import { createStopped } from "../create.js";
 import { deployedServices, isInOthersPod } from "../deployed.js";
 import { removeServices } from "../down.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
@@ -30,6 +31,8 @@ import { printSummary } from "./summary.js";
 export interface UpOptions extends ImageOptions {
   readonly dryRun?: boolean;
   readonly deps: boolean;
+  /** If false, new and changed containers are left stopped. */
+  readonly start?: boolean;
   readonly forceRecreate?: boolean;
   readonly removeOrphans?: boolean;
   readonly scale?: readonly string[];
@@ -152,6 +155,10 @@ export async function up(
   await submitNew(api, deployments, plan.services);
   for (const bind of plan.binds.filter(({ isNew, hasContent }) => isNew && hasContent)) {
     await seedVolume(context, bind);
+  }
+  if (options.start === false) {
+    await createStopped(context, deployments, plan.services, poller);
+    return output.show(plan, () => "");
   }
   await applyPlans(deployments, plan.services, {
     ...{ context, poller, initial, machineName: hostNames(context) },

@@ -1,16 +1,19 @@
-import { chmod } from "node:fs/promises";
+import { chmod, constants as flags, open } from "node:fs/promises";
 import { constants } from "node:os";
-import type { RunResult } from "@flotilla/client";
-import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
+import type { Readable } from "node:stream";
+import type { ExecInput, RunResult } from "@flotilla/client";
+import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import { shellExitCode } from "@flotilla/supervisor";
-import { OutputPipe } from "../../../pipes.js";
+import { feed } from "../../../api/exec/run-here.js";
+import { type CommandStreams, openStreams } from "../../../api/exec/streams.js";
+import { sleep } from "../../../sleep.js";
 import type { Containers } from "../containers.js";
 import type { MachineHandlers } from "../machine-jobs.js";
 
 /** The parts that a one-off container's machine needs. */
 export interface AttachOptions {
-  readonly supervisor: Pick<Supervisor, "onChange" | "journal">;
-  readonly containers: Pick<Containers, "outputs">;
+  readonly supervisor: Pick<LocalSupervisor, "onChange" | "journal" | "control" | "peek">;
+  readonly containers: Pick<Containers, "streams">;
   readonly machineId: string;
   /** Holds the pipes. Only the daemon's user can enter it. */
   readonly directory: string;
@@ -18,39 +21,87 @@ export interface AttachOptions {
 
 /** Docker's exit code for a container that could not be started. */
 const NOT_STARTED = 125;
+const POLL_MS = 20;
 
-/**
- * Returns the handler that streams a unit's next run. The output passes through pipes, because the
- * journal keeps only lines of text and drops floods. A slow reader slows the container down.
- */
-export function attacher(options: AttachOptions): MachineHandlers["attach"] {
-  const { supervisor, containers, machineId, directory } = options;
-  return async ({ unit }, { signal, onProgress }) => {
-    using stdout = await OutputPipe.create(directory);
-    using stderr = await OutputPipe.create(directory);
+/** Connects callers to the one-off containers of this machine. */
+export class Attachments {
+  readonly #options: AttachOptions;
+  /** The interactive runs that have not been given their input yet. */
+  readonly #waiting = new Map<string, { streams: CommandStreams; ended: AbortSignal }>();
+
+  constructor(options: AttachOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Streams a unit's next run. The output passes through pipes, because the journal keeps only lines
+   * of text and drops floods. A slow reader slows the container down.
+   */
+  readonly attach: MachineHandlers["attach"] = async (request, { signal, onProgress }) => {
+    const { supervisor, containers, machineId, directory } = this.#options;
+    const { unit, interactive = false } = request;
+    using streams = await openStreams(request, interactive, directory, this.#sender(unit));
+    const { stdout = "/dev/null", stderr = "/dev/null", ...input } = streams.given;
     // The container's user may open /dev/stdout again.
-    for (const { path } of [stdout, stderr]) await chmod(path, 0o666);
+    for (const path of input.terminal ? [] : [stdout, stderr, input.stdin]) {
+      if (path !== undefined) await chmod(path, 0o666);
+    }
     const sinceMs = Date.now();
-    const forward = async (stream: "stdout" | "stderr", pipe: OutputPipe): Promise<void> => {
-      for await (const chunk of pipe.stream as AsyncIterable<Buffer>) {
+    const forward = async (stream: "stdout" | "stderr", from?: Readable): Promise<void> => {
+      for await (const chunk of (from ?? []) as AsyncIterable<Buffer>) {
         await onProgress?.({ type: "data", stream, data: chunk.toString("base64") });
       }
     };
-    const forwarded = Promise.allSettled([forward("stdout", stdout), forward("stderr", stderr)]);
-    containers.outputs.set(unit, { stdout: stdout.path, stderr: stderr.path });
+    const { outputs } = streams;
+    const forwarded = Promise.allSettled([
+      forward("stdout", outputs.stdout),
+      forward("stderr", outputs.stderr),
+    ]);
+    const ended = new AbortController();
+    containers.streams.set(unit, { output: { stdout, stderr }, input });
+    if (interactive) this.#waiting.set(unit, { streams, ended: ended.signal });
     try {
       const [status] = await Promise.all([
         untilEnded(supervisor, unit, signal),
         onProgress?.({ type: "attached", machine: machineId }),
       ]);
-      stdout.release();
-      stderr.release();
+      ended.abort();
+      streams.release();
+      // The output of a terminal ends when its last user closes it, and it may never have had one.
+      if (input.terminal && outputs.stdout?.readable) await touchTerminal(input.terminal.path);
       await forwarded;
       return await resultOf(status, supervisor, sinceMs);
     } finally {
-      containers.outputs.delete(unit);
+      ended.abort();
+      containers.streams.delete(unit);
+      this.#waiting.delete(unit);
     }
   };
+
+  /** Passes input to an interactive run until either ends. Does nothing if the run is over. */
+  async feed(unit: string, input: AsyncIterable<ExecInput>): Promise<void> {
+    const waiting = this.#waiting.get(unit);
+    if (waiting === undefined) return;
+    this.#waiting.delete(unit);
+    const { streams, ended } = waiting;
+    // A FIFO that has lost its writer would block the process that opens it.
+    while (!ended.aborted && !this.#options.supervisor.peek?.(unit)?.mainPid) {
+      await sleep(POLL_MS, ended);
+    }
+    await feed(input, streams, this.#sender(unit), ended).catch((error: unknown) => {
+      if (!ended.aborted) throw error;
+    });
+  }
+
+  #sender(unit: string): (signal: string) => void {
+    return (signal) => void this.#options.supervisor.control?.(unit)?.signal(signal);
+  }
+}
+
+/** The terminal is gone already if the container has used and closed it. */
+async function touchTerminal(path: string): Promise<void> {
+  const terminal = await open(path, flags.O_WRONLY | flags.O_NOCTTY).catch(() => undefined);
+  await terminal?.close();
 }
 
 function untilEnded(

@@ -51,10 +51,11 @@ export function containerRoutes(router: Router, options: ContainerRoutesOptions)
     });
 }
 
-function machineOf(
+/** Returns the machine of a container unit. A global one needs `chosen`. */
+export function machineOf(
   name: string,
   chosen: string | undefined,
-  { view, models }: ContainerRoutesOptions,
+  { view, models }: Pick<ContainerRoutesOptions, "view" | "models">,
 ): string {
   const unit = view.units.get(name)?.value;
   if (unit === undefined) throw unknownUnit(name);

@@ -11,14 +11,14 @@ import { sleep } from "../../../sleep.js";
 import type { ClusterPlanner } from "../../../state/cluster-planner.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { Registry } from "../../../state/registry.js";
-import { resolveUnit } from "../../../state/unit-resolver.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import { resolveUnit, type UnitResolver } from "../../../state/unit-resolver.js";
 import type { Catalog } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import type { ClusterImages } from "../cluster-images.js";
 import type { JobOptions } from "../jobs.js";
 import type { RunOnMachine } from "../machine-jobs.js";
 import { mayBeDiscovered, mayBeInRegistry, parseReference } from "../references.js";
-import type { ImageResolver } from "../resolver.js";
 import { runUnitFile } from "../run-unit.js";
 import type { Verifier } from "../trust/verifier.js";
 import { respondWithJob } from "./image-routes.js";
@@ -32,7 +32,7 @@ export interface RunRouteOptions {
   readonly catalog: Catalog;
   readonly writer: CatalogWriter;
   readonly cluster: ClusterImages;
-  readonly resolver: ImageResolver;
+  readonly resolvers: readonly UnitResolver[];
   readonly runOn: RunOnMachine;
   readonly verifier: Pick<Verifier, "hasKeys">;
   readonly log: Logger;
@@ -55,20 +55,25 @@ async function run(
   job: JobOptions & { readonly signal: AbortSignal },
   options: RunRouteOptions,
 ): Promise<RunResult> {
-  const { view, registry, resolver, log } = options;
+  const { view, registry, resolvers, log } = options;
   const given = body.name ?? `run-${randomBytes(4).toString("hex")}`;
   const file = /\.(service|container)$/.test(given) ? given : `${given}.service`;
   const name = unitName({ name: serviceNameOf(file) });
   const unit = name.name;
   refuseRunningTemplate(name, "launched");
-  const source = runUnitFile(await findOrPull(body, job, options), body);
+  const image = await findOrPull(body, job, options);
+  const source = body.content ?? runUnitFile(image, body);
+  if (body.content !== undefined) checkOneOff(unit, source);
   checkUnit(name, source);
   const oneOff = { credentials: body.credentials };
-  const content = await resolveUnit(
-    [(request) => resolver.resolve({ ...request, oneOff })],
-    unit,
-    source,
+  const asOneOff = resolvers.map(
+    (resolve): UnitResolver =>
+      (request) => {
+        const marked = { ...request, oneOff };
+        return resolve(marked);
+      },
   );
+  const content = await resolveUnit(asOneOff, unit, source);
   job.signal.throwIfAborted();
   const isNew =
     !view.units.has(unit) &&
@@ -83,7 +88,7 @@ async function run(
     await job.onProgress?.({ type: "created", unit });
     const machine = await untilLoaded(unit, job.signal, options);
     hasStarted = true;
-    return await follow(unit, machine, job, options);
+    return await follow(unit, machine, body, job, options);
   } finally {
     const keeps = hasStarted && !body.remove;
     await (keeps ? registry.setDesired(unit, "loaded") : registry.destroy(unit)).catch((error) => {
@@ -91,6 +96,13 @@ async function run(
         log.warn({ unit, reason: messageOf(error) }, "cannot end a one-off");
     });
   }
+}
+
+/** Any other unit would never be seen to finish. */
+function checkOneOff(unit: string, content: string): void {
+  const { model } = parseUnit(unit, content);
+  if (model === undefined || (model.container && model.service?.type === "oneshot")) return;
+  throw new NodeError("bad-request", "content: expected a [Container] unit with Type=oneshot");
 }
 
 /** Returns the value of Image=. */
@@ -148,6 +160,7 @@ async function untilLoaded(
 async function follow(
   unit: string,
   machine: string,
+  { interactive, terminal, held }: PostRun,
   { signal, onProgress }: JobOptions & { readonly signal: AbortSignal },
   { view, registry, catalog, runOn }: RunRouteOptions,
 ): Promise<RunResult> {
@@ -162,11 +175,11 @@ async function follow(
     return await runOn(
       machine,
       "attach",
-      { unit },
+      { unit, ...(interactive && { interactive }), ...(terminal && { terminal }) },
       {
         signal: either,
         async onProgress(event) {
-          if (event.type === "attached") await registry.setDesired(unit, "launched");
+          if (event.type === "attached" && !held) await registry.setDesired(unit, "launched");
           await onProgress?.(event);
         },
       },

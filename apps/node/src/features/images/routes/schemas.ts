@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { TerminalSchema } from "../../../api/exec/asked.js";
 import { TAGS_MAX } from "../catalog-writer.js";
 
 const text = v.exactOptional(v.string());
@@ -38,6 +39,12 @@ export const BODIES = {
     workingDirectory: text,
     network: text,
     publish: v.exactOptional(v.array(v.string())),
+    volumes: v.exactOptional(v.array(v.string())),
+    machine: text,
+    content: text,
+    interactive: flag,
+    terminal: v.exactOptional(TerminalSchema),
+    held: flag,
     name: text,
     remove: flag,
     credentials,

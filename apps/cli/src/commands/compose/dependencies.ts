@@ -1,0 +1,43 @@
+import type { Client } from "@flotilla/client";
+import { parseUnitFile } from "@flotilla/units";
+import type { DeployedService } from "./deployed.js";
+
+/** The services that each service waits for. */
+export type Dependencies = ReadonlyMap<DeployedService, readonly DeployedService[]>;
+
+/** Reads `depends_on` from the deployed units, so that no Compose file is needed. */
+export async function readDependencies(
+  api: Client,
+  services: readonly DeployedService[],
+): Promise<Dependencies> {
+  const byUnit = new Map(
+    services.flatMap((service) =>
+      service.units.map(({ name }) => [name.replace(/@\d+\./, "@."), service] as const),
+    ),
+  );
+  const dependencies = new Map<DeployedService, readonly DeployedService[]>();
+  for (const service of services) {
+    const [first] = [...service.instances, ...service.units];
+    const { content = "" } = (await api.findUnit(first?.name ?? "")) ?? {};
+    const values = parseUnitFile(content).values("X-Flotilla", "WaitFor");
+    dependencies.set(
+      service,
+      values.flatMap((value) => byUnit.get(value.split(" ", 1)[0] ?? "") ?? []),
+    );
+  }
+  return dependencies;
+}
+
+/** Groups services so that each group needs only later ones. */
+export function inStopOrder(dependencies: Dependencies): DeployedService[][] {
+  const batches: DeployedService[][] = [];
+  for (let left = [...dependencies.keys()]; left.length > 0; ) {
+    const needed = new Set(left.flatMap((service) => dependencies.get(service) ?? []));
+    const free = left.filter((service) => !needed.has(service));
+    // Files from different runs of `up` can form a cycle.
+    const batch = free.length > 0 ? free : left;
+    batches.push(batch);
+    left = left.filter((service) => !batch.includes(service));
+  }
+  return batches;
+}

@@ -1,0 +1,116 @@
+import { type Mount, type Project, parsePort, type Service, splitCommand } from "@flotilla/compose";
+import type { Environment } from "../../global-options.js";
+import type { MountPlan } from "../images/run-mounts.js";
+import { assignments } from "../images/shared.js";
+import { oneOffDescription } from "./containers.js";
+
+/** The options of `run` that change the service's definition. */
+export interface Overrides {
+  readonly entrypoint?: string;
+  readonly env?: readonly string[];
+  readonly user?: string;
+  readonly workdir?: string;
+  readonly publish?: readonly string[];
+  readonly servicePorts?: boolean;
+  readonly useAliases?: boolean;
+  readonly label?: readonly string[];
+  readonly capAdd?: readonly string[];
+  readonly capDrop?: readonly string[];
+}
+
+/** The changes to one service for a run. */
+export interface OneOff {
+  readonly service: string;
+  readonly command: readonly string[];
+  readonly options: Overrides;
+  readonly environment: Environment;
+  /** Mounts to add, and the targets whose mounts are replaced. */
+  readonly mounts: readonly Mount[];
+  readonly targets: readonly string[];
+}
+
+/** Returns the project with the service as its one-off container needs it. No service is in a pod. */
+export function withOneOff(project: Project, oneOff: OneOff): Project {
+  const services = Object.entries(project.services).map(([name, given]) => {
+    const service = outsidePod(project, given);
+    return [name, name === oneOff.service ? overridden(service, oneOff) : service];
+  });
+  return { ...project, services: Object.fromEntries(services) };
+}
+
+/** Replaces `network_mode: service:NAME` with the networks of that service. */
+function outsidePod({ services }: Project, service: Service): Service {
+  const owner = services[/^service:(.+)/.exec(service.network_mode ?? "")?.[1] ?? ""];
+  if (owner === undefined) return service;
+  const { network_mode: _mode, ipc: _ipc, ...rest } = service;
+  const { network_mode: mode, networks } = owner;
+  const isShared = mode?.startsWith("service:") ?? true;
+  return {
+    ...rest,
+    ...(networks && { networks }),
+    ...(mode && !isShared && { network_mode: mode }),
+  };
+}
+
+function overridden(service: Service, oneOff: OneOff): Service {
+  const { command, options, environment, mounts, targets } = oneOff;
+  const { entrypoint, user, workdir, publish = [], capAdd = [], capDrop = [] } = options;
+  const { restart: _restart, depends_on: _needs, scale: _scale, deploy, ...kept } = service;
+  const { machine, metadata, sticky } = (service["x-flotilla"] ?? {}) as Record<string, unknown>;
+  const networks = Object.entries(service.networks ?? {}).map(([name, settings]) => [
+    ...[name, options.useAliases ? settings : null],
+  ]);
+  return {
+    ...kept,
+    ...(deploy && { deploy: { resources: deploy.resources, placement: deploy.placement } }),
+    ...(entrypoint !== undefined && { entrypoint: splitCommand(entrypoint).words }),
+    // As in Docker, another entrypoint does not get the service's command.
+    ...((command.length > 0 || entrypoint !== undefined) && { command }),
+    ...(user !== undefined && { user }),
+    ...(workdir !== undefined && { working_dir: workdir }),
+    environment: { ...service.environment, ...assignments(options.env, environment) },
+    labels: { ...service.labels, ...assignments(options.label?.map(withValue)) },
+    cap_add: [...(service.cap_add ?? []).filter((one) => !capDrop.includes(one)), ...capAdd],
+    cap_drop: [...(service.cap_drop ?? []).filter((one) => !capAdd.includes(one)), ...capDrop],
+    ports: [...((options.servicePorts && service.ports) || []), ...publish.flatMap(parsePort)],
+    networks: Object.fromEntries(networks),
+    volumes: [
+      ...(service.volumes ?? []).filter(({ target }) => !targets.includes(target)),
+      ...mounts,
+    ],
+    healthcheck: { disable: true },
+    tty: false,
+    stdin_open: false,
+    "x-flotilla": { machine, metadata, sticky },
+  } as Service;
+}
+
+function withValue(label: string): string {
+  return label.includes("=") ? label : `${label}=`;
+}
+
+/** Keys that tie a unit to its service, or to the service's other replicas. */
+const OF_SERVICE = /^(Description|Type|Conflicts|Spread|Sticky|Project|Service)=/;
+
+/** Turns the unit file of a service from {@link withOneOff} into one that runs once. */
+export function oneOffUnit(
+  content: string,
+  { project, service }: { readonly project: string; readonly service: string },
+  { volumes, machine }: MountPlan,
+  { useAliases = false }: Overrides,
+): string {
+  const kept = content
+    .split("\n")
+    .filter((line) => !OF_SERVICE.test(line) && (useAliases || !line.startsWith("NetworkAlias=")));
+  return [
+    ...kept,
+    ...["[Unit]", `Description=${oneOffDescription(project, service)}`],
+    // The daemon keeps the image's VOLUME paths of such a container in its writable layer.
+    ...["[Container]", "Label=flotilla.one-off=yes"],
+    ...volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
+    // RemainAfterExit= keeps it on its machine, with its files, once it is done.
+    ...["[Service]", "Type=oneshot", "RemainAfterExit=yes"],
+    ...(machine === undefined ? [] : ["[X-Fleet]", `MachineID=${machine}`]),
+    "",
+  ].join("\n");
+}

@@ -1,0 +1,97 @@
+import { createInterface } from "node:readline";
+import { printable } from "../../output/printable.js";
+import { removeAnonymousVolumes } from "../images/one-off.js";
+import {
+  type Container,
+  containersOf,
+  isStopped,
+  oneOffsOf,
+  readTargets,
+  type Targets,
+} from "./containers.js";
+import { readDependencies } from "./dependencies.js";
+import { selectDeployed } from "./deployed.js";
+import { destroyAndWait } from "./down.js";
+import type { Invocation } from "./invocation.js";
+import { stop } from "./stop.js";
+import { removeUnusedFiles } from "./stored-files.js";
+import { ClusterPoller } from "./up/cluster-poller.js";
+
+/** Options of `flotilla compose rm`. */
+export interface RmOptions {
+  readonly force?: boolean;
+  readonly stop?: boolean;
+  readonly volumes?: boolean;
+}
+
+/** `flotilla compose rm`. */
+export async function rm(
+  invocation: Invocation,
+  names: readonly string[],
+  options: RmOptions,
+): Promise<void> {
+  const { api, output, warn } = invocation.context;
+  if (options.stop) await stop(invocation, names, {});
+  const targets = await readTargets(invocation, names);
+  const containers = await removable(invocation, targets, names);
+  if (containers.length === 0) return warn("No stopped containers");
+  const shown = [...new Set(containers.map(({ name }) => printable(name)))];
+  await output.say(`Going to remove ${shown.join(", ")}\n`);
+  if (!options.force && !(await confirm())) return;
+  const units = new Set(containers.map(({ unit }) => unit.pod ?? unit.name));
+  const templates = targets.services
+    .filter(({ instances }) => instances.length > 0)
+    .filter(({ instances }) => instances.every(({ name, pod }) => units.has(pod ?? name)))
+    .flatMap((one) => one.units.filter(({ name, pod }) => name.includes("@.") && !pod));
+  const all = [...units, ...templates.map(({ name }) => name)];
+  await destroyAndWait(api, all, new ClusterPoller(api));
+  if (options.volumes) {
+    await removeAnonymousVolumes(
+      api,
+      containers.map(({ unit }) => unit.name),
+    );
+  }
+  await removeUnusedFiles(api, targets.project);
+  for (const name of shown) await output.say(`  ${name}: removed\n`);
+}
+
+/** Returns the stopped containers that nothing else needs. */
+async function removable(
+  { context: { api, warn } }: Invocation,
+  targets: Targets,
+  names: readonly string[],
+): Promise<Container[]> {
+  const { project, snapshot, services } = targets;
+  const deployed = selectDeployed(snapshot.units, project, []);
+  const dependencies = await readDependencies(api, deployed);
+  const stopped = containersOf(services, snapshot).filter(isStopped);
+  const staying = containersOf(deployed, snapshot).filter(
+    (one) => !isStopped(one) || !services.some(({ service }) => service === one.service),
+  );
+  const needs = (one: Container, job: string): boolean =>
+    [...dependencies].some(
+      ([{ service }, others]) =>
+        service === one.service && others.some((each) => each.service === job),
+    );
+  const free = stopped.filter(({ name, service, unit, status }) => {
+    const mate = staying.find((one) => (one.unit.pod ?? one.unit.name) === (unit.pod ?? unit.name));
+    const dependant = status === "completed" && staying.find((one) => needs(one, service));
+    if (mate) warn(printable(`warning: ${name} is kept: it is removed only with ${mate.name}`));
+    else if (dependant)
+      warn(printable(`warning: ${name} is kept: ${dependant.name} needs it to start`));
+    return !mate && !dependant;
+  });
+  return [...free, ...oneOffsOf(targets, names).filter(isStopped)];
+}
+
+/** As in Docker, the answer may come from a pipe, and none means no. */
+async function confirm(): Promise<boolean> {
+  process.stderr.write("Are you sure? [y/N] ");
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  try {
+    for await (const line of lines) return /^y(es)?$/i.test(line.trim());
+    return false;
+  } finally {
+    lines.close();
+  }
+}

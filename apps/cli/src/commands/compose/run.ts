@@ -1,0 +1,128 @@
+import { randomBytes } from "node:crypto";
+import type { Mount, Project } from "@flotilla/compose";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { CliError } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+import { runOneOff } from "../images/one-off.js";
+import { type MountPlan, parseRunMount, planMounts, type RunMount } from "../images/run-mounts.js";
+import { credentialsFor } from "../images/shared.js";
+import { containersOf, readTargets } from "./containers.js";
+import { type Invocation, loadWithSelection } from "./invocation.js";
+import { type Overrides, oneOffUnit, withOneOff } from "./one-off-unit.js";
+import { ownMachine } from "./own-machine.js";
+import { provideService } from "./provide.js";
+import type { ImageOptions } from "./up/images.js";
+import { up } from "./up/index.js";
+
+/** Options of `flotilla compose run`. */
+export interface RunInServiceOptions extends Overrides, ImageOptions {
+  readonly rm?: boolean;
+  readonly detach?: boolean;
+  readonly name?: string;
+  readonly volume?: readonly string[];
+  readonly deps: boolean;
+  readonly removeOrphans?: boolean;
+  readonly tty?: boolean;
+}
+
+/** `flotilla compose run`. Only the container writes to standard output. */
+export async function runInService(
+  given: Invocation,
+  [service = "", ...command]: readonly string[],
+  options: RunInServiceOptions,
+): Promise<void> {
+  const { context, environment } = given;
+  const output = context.output.writingBy(async (text) => void process.stderr.write(text));
+  const invocation = { ...given, context: { ...context, output } };
+  const { project } = await loadWithSelection(invocation, [service]);
+  const all = (options.volume ?? []).map((text) => parseRunMount(text, project.directory));
+  const { depends_on: needs = {}, network_mode: mode } = project.services[service] ?? {};
+  if (mode?.startsWith("service:")) {
+    context.warn(printable(`warning: it joins the networks of ${mode}, but has its own localhost`));
+  }
+  const { build, pull, removeOrphans } = options;
+  const images = { ...(build && { build }), ...(pull && { pull }) };
+  const dependencies = Object.keys(needs).filter((name) => Object.hasOwn(project.services, name));
+  if (options.deps && dependencies.length > 0) {
+    await up(invocation, dependencies, {
+      ...images,
+      deps: true,
+      ...(removeOrphans && { removeOrphans }),
+    });
+  }
+  const mounts = all.flatMap((mount) => asProjectMount(project, mount) ?? []);
+  const others = all.filter((mount) => asProjectMount(project, mount) === undefined);
+  const targets = all.map(({ target }) => target);
+  const changed = withOneOff(project, { service, command, options, environment, mounts, targets });
+  // The service's own data must end up where the one-off writes it.
+  const pin = (): Promise<void> => up(invocation, [service], { deps: false, start: false });
+  const converted = await provideService(invocation, changed, service, images, pin);
+  const plan = await place(invocation, changed, converted, others);
+  const content = oneOffUnit(converted.content, { project: project.name, service }, plan, options);
+  const name = options.name ?? `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
+  if (options.detach) return detach(given, `${name}.service`, content, plan, options);
+  const image = converted.image.reference;
+  const credentials = await credentialsFor([image], environment, context);
+  const body = { image, credentials, content, name, remove: options.rm === true };
+  const tty =
+    options.tty !== false && process.stdin.isTTY === true && process.stdout.isTTY === true;
+  await runOneOff(context, body, { interactive: true, tty, copies: plan.copies });
+}
+
+/** A volume or a path that the project itself mounts must be the same one as in its services. */
+function asProjectMount(project: Project, mount: RunMount): Mount | undefined {
+  const { kind, source, target, readOnly: read_only } = mount;
+  if (source === undefined) return undefined;
+  if (kind === "volume") {
+    const isDeclared = Object.hasOwn(project.volumes, source);
+    return isDeclared ? { type: "volume", source, target, read_only } : undefined;
+  }
+  const isMounted = Object.values(project.services).some(({ volumes = [] }) =>
+    volumes.some((one) => one.type === "bind" && !one.read_only && one.source === source),
+  );
+  return isMounted ? { type: "bind", source, target, read_only } : undefined;
+}
+
+/** Named volumes keep the container on their machine. Other ties are those of the first replica. */
+async function place(
+  invocation: Invocation,
+  project: Project,
+  { service, content, volumes, externals }: ConvertedService,
+  mounts: readonly RunMount[],
+): Promise<MountPlan> {
+  const { context } = invocation;
+  let required: string | undefined;
+  if (/^(Sticky|Machine|MachineMetadata)=/m.test(content)) {
+    const { services, snapshot } = await readTargets(invocation, [service]);
+    const [first] = containersOf(services, snapshot);
+    required = first?.state?.machine ?? first?.unit.target;
+  }
+  if (mounts.length === 0) return { volumes: [], copies: [], machine: required };
+  const names = [
+    ...volumes,
+    ...externals.flatMap((one) => (one.kind === "volume" ? one.name : [])),
+  ];
+  required ??= (await context.api.volumes.list()).find(
+    ({ name, state }) => names.includes(name) && (state === "ready" || state === "pending"),
+  )?.machine;
+  const targets = (project.services[service]?.volumes ?? []).map(({ target }) => target);
+  return planMounts(context, mounts, { own: await ownMachine(context), required, targets });
+}
+
+async function detach(
+  { context: { api, output, warn } }: Invocation,
+  unit: string,
+  content: string,
+  { copies }: MountPlan,
+  { rm }: RunInServiceOptions,
+): Promise<void> {
+  if (copies.length > 0) {
+    throw new CliError(`cannot copy ${copies[0]?.source} back from a detached container`, {
+      hint: "leave out -d, or mount a named volume",
+    });
+  }
+  if (await api.findUnit(unit)) throw new CliError(`unit ${unit} exists already`);
+  await api.put(unit, { content, desired: "launched" });
+  if (rm) warn("warning: a detached container stays until flotilla compose rm or down");
+  await output.write(`${unit}\n`);
+}

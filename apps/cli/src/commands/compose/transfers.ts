@@ -1,0 +1,162 @@
+import type { Project } from "@flotilla/compose";
+import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
+import { tryParseReference } from "@flotilla/image/reference";
+import { CliError, Exit, errorText } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+import { transfer } from "../images/manage.js";
+import { assignments, toCliError } from "../images/shared.js";
+import type { Invocation } from "./invocation.js";
+import { localFiles } from "./local-files.js";
+import { loadComposeProject } from "./project.js";
+import { digestOf, fetchImage } from "./up/images.js";
+
+/** The options that `pull`, `build` and `push` share. */
+interface TransferOptions {
+  readonly includeDeps?: boolean | undefined;
+  readonly quiet?: boolean | undefined;
+}
+
+/** Options of `flotilla compose pull`. */
+export interface PullOptions extends TransferOptions {
+  readonly ignoreBuildable?: boolean;
+  readonly ignorePullFailures?: boolean;
+  readonly policy?: "always" | "missing";
+}
+
+/** Options of `flotilla compose build`. */
+export interface BuildOptions extends TransferOptions {
+  readonly buildArg?: readonly string[];
+  readonly cache: boolean;
+  readonly pull?: boolean;
+  readonly push?: boolean;
+  readonly withDependencies?: boolean;
+}
+
+/** `flotilla compose pull`. A failure does not stop the other pulls. */
+export async function pull(
+  invocation: Invocation,
+  names: readonly string[],
+  options: PullOptions,
+): Promise<void> {
+  const { context, environment } = invocation;
+  const { project, services } = await selectImages(invocation, names, options);
+  const known = await context.api.images.list();
+  const done = new Set<string>();
+  let hasFailed = false;
+  for (const { service, image } of services) {
+    const { reference, platform, build } = image;
+    const policy = options.policy ?? project.services[service]?.pull_policy;
+    const isPresent =
+      digestOf(reference, known) !== undefined && !/(^[^:]*|:latest)$/.test(reference);
+    const skip =
+      (isLocal(reference) && "no registry has its image") ||
+      ((policy === "never" || policy === "build") && `its pull_policy is ${policy}`) ||
+      (/^(missing|if_not_present)$/.test(policy ?? "") &&
+        isPresent &&
+        "the cluster has its image") ||
+      (build !== undefined && options.ignoreBuildable && "its image can be built");
+    if (skip && !options.quiet) context.warn(printable(`Skipped ${service}: ${skip}`));
+    if (skip || done.has(reference)) continue;
+    done.add(reference);
+    const settings = { quiet: options.quiet === true, ...(platform && { platform }) };
+    await transfer(
+      muted(invocation, options).context,
+      environment,
+      "pull",
+      reference,
+      settings,
+    ).catch((error: unknown) => {
+      context.warn(errorText(toCliError(error)));
+      const builder = services.find((one) => one.image.reference === reference && one.image.build);
+      if (builder) context.warn(`warning: build it with flotilla compose build ${builder.service}`);
+      else hasFailed = true;
+    });
+  }
+  if (hasFailed && !options.ignorePullFailures) throw new Exit(1);
+}
+
+/** `flotilla compose build`. */
+export async function build(
+  invocation: Invocation,
+  names: readonly string[],
+  options: BuildOptions,
+): Promise<void> {
+  const selection = { includeDeps: options.withDependencies, quiet: options.quiet };
+  const { services } = await selectImages(invocation, names, selection);
+  const args = assignments(options.buildArg, invocation.environment);
+  const done = new Set<string>();
+  for (const service of services) {
+    const { build: given, reference } = service.image;
+    if (given === undefined || done.has(reference)) continue;
+    done.add(reference);
+    const noCache = given.noCache || !options.cache;
+    const image = {
+      ...service.image,
+      build: { ...given, noCache, args: { ...given.args, ...args } },
+    };
+    const action = { action: "build", reference, services: [service.service] } as const;
+    await fetchImage(muted(invocation, options), action, [{ ...service, image }], {
+      ...(options.pull && { pull: "always" }),
+      ...(options.quiet && { quiet: true }),
+    });
+  }
+  if (done.size === 0) invocation.context.warn("warning: no services to build");
+  if (options.push) await push(invocation, names, selection);
+}
+
+/** `flotilla compose push`. */
+export async function push(
+  invocation: Invocation,
+  names: readonly string[],
+  options: TransferOptions & { readonly ignorePushFailures?: boolean },
+): Promise<void> {
+  const { context, environment } = muted(invocation, options);
+  const { services } = await selectImages(invocation, names, options);
+  const tags = new Set<string>();
+  for (const { service, image } of services) {
+    const own = (image.build?.tags ?? []).filter((tag) => !isLocal(tag));
+    if (own.length === 0 && !options.quiet) {
+      context.warn(
+        printable(`Skipped ${service}: it needs both build and the image of a registry`),
+      );
+    }
+    for (const tag of own) tags.add(tag);
+  }
+  for (const tag of tags) {
+    await transfer(context, environment, "push", tag, { quiet: options.quiet === true }).catch(
+      (error: unknown) => {
+        if (!options.ignorePushFailures) throw error;
+        context.warn(errorText(toCliError(error)));
+      },
+    );
+  }
+}
+
+function isLocal(reference: string): boolean {
+  return tryParseReference(reference)?.registry === "localhost";
+}
+
+/** With `--quiet`, nothing goes to standard output. */
+function muted(invocation: Invocation, { quiet }: TransferOptions): Invocation {
+  if (!quiet) return invocation;
+  const output = invocation.context.output.writingBy(async () => undefined);
+  return { ...invocation, context: { ...invocation.context, output } };
+}
+
+/** Converts only the keys that describe images, so that a missing secret or mount stops no pull. */
+async function selectImages(
+  { command, environment }: Invocation,
+  names: readonly string[],
+  { includeDeps }: TransferOptions,
+): Promise<{ readonly project: Project; readonly services: readonly ConvertedService[] }> {
+  const project = await loadComposeProject(command, environment, { services: names });
+  const selected = Object.entries(project.services)
+    .filter(([name]) => includeDeps || names.length === 0 || names.includes(name))
+    .map(([name, { image, build, platform, pull_policy }]) => [
+      ...[name, { ...(image && { image }), ...(build && { build }), platform, pull_policy }],
+    ]);
+  if (selected.length === 0) throw new CliError("no service selected", { exitCode: 1 });
+  const { "x-flotilla": _, ...rest } = project;
+  const reduced = { ...rest, networks: {}, volumes: {}, services: Object.fromEntries(selected) };
+  return { project, services: (await convertProject(reduced, { files: localFiles })).services };
+}

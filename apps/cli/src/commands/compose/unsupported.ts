@@ -1,0 +1,98 @@
+import { type Command, Option } from "commander";
+import { CliError } from "../../errors.js";
+import { refuseDockerOptions } from "../images/docker-options.js";
+
+/** The verbs of Docker Compose that Flotilla lacks, and their replacements. */
+const VERBS: Readonly<Record<string, string>> = {
+  attach: "flotilla compose logs -f SERVICE, or flotilla compose exec SERVICE sh",
+  bridge: "flotilla compose convert prints the project as units",
+  commit: "flotilla commit UNIT IMAGE; flotilla compose ps -q SERVICE prints the unit",
+  events: "flotilla events",
+  export: "flotilla compose cp SERVICE:/ - writes the container's files as a tar archive",
+  pause: "flotilla compose stop, or flotilla compose kill -s STOP for the main process",
+  publish: "flotilla compose push publishes the images; distribute the Compose file yourself",
+  scale: "flotilla compose up --scale SERVICE=N",
+  stats: "flotilla top",
+  unpause: "flotilla compose start, or flotilla compose kill -s CONT",
+  volumes: "flotilla volume ls",
+  watch: "run flotilla compose up --build after a change",
+};
+
+const FOREGROUND = "up always detaches; then use flotilla compose logs -f, or wait SERVICE";
+const NO_ATTESTATIONS = "sign the image with flotilla trust sign";
+const ONLY_NAMED = "name the services that may change, and add --no-deps";
+
+/** The same for options, by verb. An option that a verb defines itself takes precedence. */
+const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  up: {
+    "--abort-on-container-exit": FOREGROUND,
+    "--abort-on-container-failure": FOREGROUND,
+    "--attach <service>": FOREGROUND,
+    "--attach-dependencies": FOREGROUND,
+    "--no-attach <service>": FOREGROUND,
+    "--exit-code-from <service>": "flotilla compose run --rm SERVICE exits with its code",
+    "--always-recreate-deps": "name the dependencies too, and add --force-recreate",
+    "--no-recreate": ONLY_NAMED,
+    "-V, --renew-anon-volumes": "run flotilla compose rm -sfv SERVICE first",
+    "-t, --timeout <seconds>": "set stop_grace_period in the Compose file",
+    "-w, --watch": VERBS["watch"] ?? "",
+  },
+  create: { "--no-recreate": "name only the services that do not exist yet" },
+  down: { "--rmi <type>": "afterwards, flotilla image prune -a removes unused images" },
+  build: {
+    "--builder <name>": "the cluster builds with its own builder",
+    "--check": "flotilla compose config checks the Compose file",
+    "--print": "flotilla compose config prints the build settings",
+    "--provenance <value>": NO_ATTESTATIONS,
+    "--sbom <value>": NO_ATTESTATIONS,
+    "--ssh <agent>": "pass the key in build.secrets, for RUN --mount=type=secret",
+    "-m, --memory <bytes>": "leave it out; BuildKit ignores it too",
+  },
+  run: { "--env-from-file <file>": "use -e NAME=VALUE, or env_file in the Compose file" },
+  exec: {
+    "-d, --detach": "use flotilla compose run -d, or sh -c 'COMMAND >/dev/null 2>&1 &'",
+    "--privileged": "use -u root, or cap_add in the Compose file",
+  },
+  cp: { "--all": "mount the path in a one-off container: flotilla compose run -v PATH:TARGET" },
+  logs: {
+    "--index <number>": "flotilla journal UNIT; flotilla compose ps -q SERVICE prints the units",
+    "--until <time>": "use --since and --timestamps",
+  },
+};
+
+const NO_DRY_RUN = {
+  "--dry-run": "only flotilla compose up, create and down have it, after the verb",
+};
+
+/** Options that only change how Docker draws its output, or that answer questions never asked. */
+const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
+  compose: ["--ansi <when>", "--progress <type>", "--parallel <count>", "--compatibility"],
+  up: ["--quiet-pull", "--quiet-build", "--no-color", "--no-log-prefix", "-y, --yes"],
+  create: ["--quiet-pull", "-y, --yes"],
+  run: ["--quiet-pull", "--quiet-build", "-q, --quiet"],
+  build: ["--force-rm", "--no-rm", "--compress"],
+  pull: ["--no-parallel"],
+  kill: ["--remove-orphans"],
+  ps: ["--no-trunc", "--orphans"],
+  logs: ["--no-color"],
+};
+
+/** Makes `compose` explain the verbs and options of Docker Compose that it lacks. Call it last. */
+export function addUnsupported(compose: Command): void {
+  for (const command of [compose, ...compose.commands]) {
+    for (const flags of WITHOUT_EFFECT[command.name()] ?? []) {
+      const option = new Option(flags).hideHelp();
+      if (!command.options.some(({ long }) => long === option.long)) command.addOption(option);
+    }
+    if (command === compose) continue;
+    refuseDockerOptions(command, { ...OPTIONS[command.name()], ...NO_DRY_RUN });
+  }
+  for (const [verb, hint] of Object.entries(VERBS)) {
+    compose
+      .command(`${verb} [arguments...]`, { hidden: true })
+      .allowUnknownOption()
+      .action(() => {
+        throw new CliError(`compose ${verb} is not supported`, { hint, exitCode: 2 });
+      });
+  }
+}

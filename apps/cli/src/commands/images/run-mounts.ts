@@ -1,0 +1,116 @@
+import { mkdir, realpath, stat } from "node:fs/promises";
+import { isAbsolute, posix, resolve } from "node:path";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+
+/** A value of `run -v`. */
+export interface RunMount {
+  /** `local` is a relative path, or one in the project's or the current directory. */
+  readonly kind: "volume" | "local" | "host";
+  /** A volume's name or an absolute path. An anonymous volume has none. */
+  readonly source: string | undefined;
+  readonly target: string;
+  readonly readOnly: boolean;
+}
+
+/** A local path that is copied to a one-off container on another computer, and back. */
+export interface CopiedPath {
+  readonly source: string;
+  readonly target: string;
+  readonly readOnly: boolean;
+  readonly isDirectory: boolean;
+}
+
+/** The mounts of a one-off container. */
+export interface MountPlan {
+  /** Values of `Volume=`. */
+  readonly volumes: readonly string[];
+  readonly copies: readonly CopiedPath[];
+  /** The ID of the machine that it must run on. */
+  readonly machine: string | undefined;
+}
+
+const OPTION = /^(ro|rw|z|Z|cached|delegated|consistent)$/;
+
+/** Parses `[SOURCE:]TARGET[:OPTIONS]`. Paths in `directory` count as local. */
+export function parseRunMount(text: string, directory: string): RunMount {
+  const parts = text.split(":");
+  const [source, target = "", flags] = parts.length === 1 ? [undefined, ...parts] : parts;
+  const options = flags?.split(",") ?? [];
+  const isPath = /^[./]/.test(source ?? "");
+  const isValid =
+    parts.length <= 3 &&
+    !/\p{Cc}|[\s\\]$/u.test(text) &&
+    /^\/+[^/]/.test(target) &&
+    options.every((option) => OPTION.test(option)) &&
+    (source === undefined || isPath || /^\w[\w.-]*$/.test(source));
+  if (!isValid) {
+    const hint = "write [VOLUME|PATH:]/TARGET[:ro]; a relative path starts with ./";
+    throw new CliError(`invalid volume ${JSON.stringify(text)}`, { hint, exitCode: 2 });
+  }
+  const mount = { target: posix.resolve(target), readOnly: options.includes("ro") };
+  if (source === undefined || !isPath) return { ...mount, kind: "volume", source };
+  const path = resolve(source);
+  const isInside = (parent: string): boolean => `${path}/`.startsWith(`${parent}/`);
+  const isLocal = !isAbsolute(source) || [directory, process.cwd()].some(isInside);
+  return { ...mount, kind: isLocal ? "local" : "host", source: path };
+}
+
+/** The facts that decide where a one-off container runs. */
+export interface MountPlacement {
+  /** The machine that this command runs on, if it is one of the cluster. */
+  readonly own: string | undefined;
+  /** The machine that the container's other data keeps it on. */
+  readonly required: string | undefined;
+  /** The targets of its other mounts. */
+  readonly targets?: readonly string[];
+}
+
+/**
+ * Paths are mounted directly if the container can run on this computer. Otherwise local paths are
+ * copied, and other paths are those of the container's machine.
+ */
+export async function planMounts(
+  { api, warn }: Context,
+  mounts: readonly RunMount[],
+  { own, required, targets = [] }: MountPlacement,
+): Promise<MountPlan> {
+  const names = mounts.flatMap(({ kind, source }) => (kind === "volume" && source) || []);
+  const homes = names.length === 0 ? [] : await api.volumes.list();
+  const home = homes.find(({ name, state }) => names.includes(name) && state === "ready");
+  const hasPaths = mounts.some(({ kind }) => kind !== "volume");
+  const isDirect = hasPaths && own !== undefined && own === (required ?? home?.machine ?? own);
+  const volumes: string[] = [];
+  const copies: CopiedPath[] = [];
+  for (const { kind, source, target, readOnly } of mounts) {
+    const path = kind === "local" || (kind === "host" && isDirect) ? source : undefined;
+    // As in Docker, a missing path becomes a directory.
+    const stats = path && (await stat(path).catch(() => createDirectory(path)));
+    if (!path || !stats || isDirect) {
+      volumes.push([source, target, source && readOnly && "ro"].filter(Boolean).join(":"));
+      if (kind === "host" && !isDirect) {
+        warn(printable(`warning: ${source} is a path of the container's machine, not of this one`));
+      }
+      continue;
+    }
+    const isDirectory = stats.isDirectory();
+    const above = [...targets, ...mounts.map((one) => one.target)].find((other) =>
+      target.startsWith(`${other}/`),
+    );
+    if (!isDirectory && (above !== undefined || !stats.isFile())) {
+      const reason = above === undefined ? "it is no ordinary file" : `${target} is in a mount`;
+      throw new CliError(`cannot copy ${source} to the container's machine: ${reason}`, {
+        hint: "mount its directory, or run this command on that machine",
+      });
+    }
+    if (isDirectory) volumes.push(`:${target}:nocopy`);
+    copies.push({ source: await realpath(path), target, readOnly, isDirectory });
+  }
+  return { volumes, copies, machine: isDirect ? own : required };
+}
+
+async function createDirectory(path: string): ReturnType<typeof stat> {
+  await mkdir(path, { recursive: true });
+  return stat(path);
+}

@@ -1,0 +1,47 @@
+import { execFile } from "node:child_process";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { FLOTILLA } from "../../src/index.js";
+import { writeFiles } from "../images/support.js";
+import type { NetworkCluster } from "../network/cluster.js";
+
+/** A project directory on the first machine, in which shell scripts run as a guide has them. */
+export function shellProject(
+  cluster: NetworkCluster,
+  name: string,
+  model: object,
+  files: Record<string, string> = {},
+) {
+  const directory = writeFiles(cluster.root, files);
+  const [first] = cluster.machines;
+  const write = (content: object) =>
+    writeFileSync(
+      join(directory, "compose.yaml"),
+      JSON.stringify({ name, ...content }).replaceAll("$", "$$$$"),
+    );
+  write(model);
+  const env = { ...process.env, ...first.env, FLOTILLA_ENDPOINT: `unix://${first.data}/api.sock` };
+  const command = (script: string) => [
+    ...[...first.host.enter, "sh", "-ec"],
+    `flotilla() { "${process.execPath}" "${FLOTILLA}" "$@"; }; ${script}`,
+  ];
+  const run = (script: string) =>
+    new Promise<{ code: number; stdout: string; stderr: string }>((resolve) => {
+      const [program, ...args] = command(script);
+      const child = execFile(program, args, { cwd: directory, env }, (_, stdout, stderr) =>
+        resolve({ code: child.exitCode ?? -1, stdout, stderr }),
+      );
+      child.stdin?.end();
+    });
+  return {
+    ...{ directory, env, write, command, run },
+    read: (path: string) => readFileSync(join(directory, path), "utf8"),
+    /** The script must succeed. Returns its standard output. */
+    async ok(script: string) {
+      const { code, stdout, stderr } = await run(script);
+      expect(code, `${script}\n${stdout}${stderr}`).toBe(0);
+      return stdout;
+    },
+  };
+}

@@ -1,0 +1,62 @@
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import {
+  BUSYBOX,
+  canRunNetworkCluster,
+  type NetworkCluster,
+  startNetworkCluster,
+} from "../network/cluster.js";
+import { shellProject } from "./project.js";
+
+let cluster: NetworkCluster;
+
+const IDLE = { image: BUSYBOX, command: ["sleep", "1000"], healthcheck: { test: "true" } };
+
+describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla compose", () => {
+  beforeAll(async () => {
+    cluster = await startNetworkCluster({ machines: 1 });
+    await cluster.buildBusybox();
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  it("run has the service's volumes, secrets and networks, and its own input and status", async () => {
+    const db = { ...IDLE, command: "httpd -f -h /etc" };
+    const app = { ...IDLE, depends_on: ["db"], secrets: ["key"], volumes: ["data:/data"] };
+    const { ok, run } = shellProject(
+      cluster,
+      "once",
+      { services: { app, db }, secrets: { key: { file: "key" } }, volumes: { data: {} } },
+      { key: "secret\n" },
+    );
+    const script =
+      "cat - /run/secrets/key; wget -qO- db/motd; id -u; pwd; echo $A; ls -d /data; exit 3";
+    const flags = "--rm -e 'A=1 %i $B' -u 7 -w /etc --entrypoint 'sh -c'";
+    expect(await run(`echo input | flotilla compose run ${flags} app '${script}'`)).toMatchObject({
+      code: 3,
+      stdout: "input\nsecret\nkept\n7\n/etc\n1 %i $B\n/data\n",
+    });
+    expect(await ok("flotilla compose ps -a --format '{{.Name}} {{.State}}'")).toBe(
+      "once-db-1 running\n",
+    );
+  });
+
+  it("stop, cp and start keep the data", async () => {
+    const web = { ...IDLE, restart: "always", volumes: ["data:/data"], labels: { tier: "front" } };
+    const { ok, read } = shellProject(
+      cluster,
+      "keep",
+      { services: { web }, volumes: { data: {} } },
+      { "in/new": "new\n" },
+    );
+    const output = await ok(`flotilla compose up -d >&2
+      flotilla compose exec -w /data -e A=a web sh -c 'echo $A >volume'
+      flotilla compose stop >&2
+      flotilla compose ps -q
+      flotilla compose cp web:/data out
+      flotilla compose cp in web:/data
+      flotilla compose start >&2
+      flotilla compose exec -u 7:8 web sh -c 'id -g; cat /data/in/new'
+      flotilla compose ps --format '{{.Service}} {{.Label "tier"}}'`);
+    expect(output).toBe("8\nnew\nweb front\n");
+    expect(read("out/volume")).toBe("a\n");
+  });
+});
