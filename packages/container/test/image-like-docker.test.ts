@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, statSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { busyboxLayer, IMAGE_RUNTIMES, isolatedHost, layerOf, observeImage } from "./images.js";
@@ -95,6 +95,14 @@ describe.each(IMAGE_RUNTIMES)("a container on %s", (oci) => {
     expect(await text(script, { process: { oomScoreAdjust: 700 } })).toBe("700\n");
     await start();
     expect(await enter(`${script} /proc/1/oom_score_adj`)).toBe("500\n500\n");
+  });
+
+  test("has Docker's marker files, which are not among its changes", async () => {
+    const { text, root } = await observeImage({ oci });
+    expect(await text("ls /.dockerenv; readlink /etc/mtab", { dockerFiles: true })).toBe(
+      "/.dockerenv\n/proc/mounts\n",
+    );
+    expect(readdirSync(root.upper)).toEqual([]);
   });
 
   test("syncs a durable root, and continues with its files", async () => {

@@ -66,6 +66,8 @@ export interface ContainerSpec {
   readonly terminal?: boolean;
   /** Standard input stays open and empty, so that a read waits. */
   readonly openStdin?: boolean;
+  /** Adds `/.dockerenv` and the link `/etc/mtab` if the image lacks them, as Docker does. */
+  readonly dockerFiles?: boolean;
   /** Namespaced kernel parameters, such as `net.core.somaxconn`. `net.*` needs a private network. */
   readonly sysctls?: Readonly<Record<string, string>>;
   /** Additional entries of /etc/hosts. */

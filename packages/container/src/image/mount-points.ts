@@ -1,4 +1,4 @@
-import { chmod, lstat, mkdir, readlink, rm, writeFile } from "node:fs/promises";
+import { chmod, lstat, mkdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
 const LINKS_MAX = 40;
@@ -50,6 +50,17 @@ export async function createInRoot(
 /** Replaces whatever the image has at /dev, /proc and /sys, so that no link redirects those mounts. */
 export async function createKernelDirectories(root: string): Promise<void> {
   await Promise.all(KERNEL_DIRECTORIES.map((name) => replace(join(root, name), "directory")));
+}
+
+/** Creates the files that programs expect of a Docker container, unless something has their place. */
+export async function createDockerFiles(root: string): Promise<void> {
+  const unlessPresent = (error: NodeJS.ErrnoException): void => {
+    if (error.code !== "EEXIST") throw error;
+  };
+  await create(join(root, ".dockerenv"), "file").catch(unlessPresent);
+  // A link could lead out of the root.
+  if (!(await lstat(join(root, "etc")).catch(() => undefined))?.isDirectory()) return;
+  await symlink("/proc/mounts", join(root, "etc/mtab")).catch(unlessPresent);
 }
 
 /** Makes sure that a host path is a real file or directory. Its parent must be resolved. */

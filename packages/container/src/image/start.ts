@@ -20,7 +20,7 @@ import { hostId, idMap } from "./id-ranges.js";
 import { checkProgram } from "./interpreter.js";
 import { lowPortsProgram } from "./low-ports.js";
 import { MountPlan } from "./mount-plan.js";
-import { createInRoot, createKernelDirectories } from "./mount-points.js";
+import { createDockerFiles, createInRoot, createKernelDirectories } from "./mount-points.js";
 import { joinSteps, preparedNetwork, warnOfIdleCapabilities } from "./network.js";
 import { overlaySteps } from "./overlay.js";
 import { podSteps } from "./pod.js";
@@ -190,6 +190,9 @@ async function planMounts(
   await plan
     .addGenerated(files)
     .catch(failing("cannot create /etc/hosts, hostname and resolv.conf"));
+  if (container.dockerFiles) {
+    await createDockerFiles(view.root).catch(failing("cannot create /.dockerenv and /etc/mtab"));
+  }
   if (!plan.covers(CGROUP_MOUNT)) addCgroups(plan, start);
   if (container.network !== "none" && !plan.covers("/sys")) plan.addHostSysfs();
   if (sandbox.notify !== undefined) plan.addHostPath(sandbox.notify, NOTIFY_SOCKET, "");

@@ -62,6 +62,7 @@ export async function containerProcess(
         [...volumes.map(volumeMount), ...mounts],
         network,
       ),
+      dockerFiles: settings.keys("X-Compose").size > 0,
       // An attached client brings its own streams.
       ...(output === undefined && {
         terminal: settings.written("X-Compose", "Tty").includes("true"),

@@ -22,7 +22,7 @@ export function containerSpec(
       layers: image.lowerDirectories.toReversed(),
       upper: join(image.writableDirectory, "upper"),
       work: join(image.writableDirectory, "work"),
-      ...(image.isKept && { durable: true }),
+      ...(image.isDurable && { durable: true }),
       ...(image.engineImage && { engineImage: image.engineImage }),
     },
     ...(container.pod && { pod: container.pod.unit }),

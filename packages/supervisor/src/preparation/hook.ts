@@ -45,10 +45,10 @@ export interface PreparedImage {
   readonly digest: string;
   /** The unpacked layers, topmost first, as in overlayfs's `lowerdir`. */
   readonly lowerDirectories: readonly string[];
-  /** The runtime makes `upper` and `work` in it. It is empty unless `isKept` is set. */
+  /** The runtime makes `upper` and `work` in it. It may hold the changes of an earlier run. */
   readonly writableDirectory: string;
-  /** The changes outlast this run, and may be those of an earlier one. */
-  readonly isKept?: boolean | undefined;
+  /** The changes must survive a crash of the machine, at the cost of a sync when the run ends. */
+  readonly isDurable?: boolean | undefined;
   readonly config: ImageRunConfig;
   /** The image's own restrictions. A setting of the unit takes precedence. */
   readonly isolation?: ImageIsolation | undefined;

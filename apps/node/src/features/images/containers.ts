@@ -16,6 +16,7 @@ import type { ImageSummary, JobOptions, LayerOwner } from "./jobs.js";
 import type { LocalImages } from "./local-images.js";
 import { pinnedImages } from "./pins.js";
 import { displayName, mayBeInRegistry, parseReference } from "./references.js";
+import { ONE_OFF_LABEL } from "./run-unit.js";
 import type { Verifier } from "./trust/verifier.js";
 
 /** The parts that a machine's containers depend on. */
@@ -43,10 +44,13 @@ const idOf = (unit: string): string => createHash("sha256").update(unit).digest(
 
 const isCompose = (content: string): boolean => /^\[X-Compose\]$/m.test(content);
 
+const isOneOff = ({ container }: PreparationRequest["model"]): boolean =>
+  container?.labels[ONE_OFF_LABEL] !== undefined;
+
 /**
  * The images and writable layers of this machine's containers. A layer is replaced at each start,
- * but that of a Compose container only if its unit has changed or was created again. After a stop
- * it stays until the unit leaves the machine.
+ * but that of a Compose or one-off container only if its unit has changed or was created again.
+ * After a stop it stays until the unit leaves the machine.
  */
 export class Containers {
   readonly #options: ContainersOptions;
@@ -67,9 +71,10 @@ export class Containers {
       image: await this.#prepare(request),
       ...this.streams.get(request.name),
     }),
-    adopt: async ({ name, content, signal }) => {
+    adopt: async (request) => {
+      const { name, signal } = request;
       this.#active.add(name);
-      const layer = { container: idOf(name), owner: this.#ownerOf(name, content) };
+      const layer = { container: idOf(name), owner: this.#ownerOf(request) };
       return { image: await this.#options.service.run("adopt", layer, { signal }) };
     },
     release: async (name) => void this.#active.delete(name),
@@ -122,11 +127,11 @@ export class Containers {
   }
 
   /** Undefined for a container that starts with a fresh layer each time. */
-  #ownerOf(unit: string, content: string): LayerOwner | undefined {
+  #ownerOf({ name, model, content }: PreparationRequest): LayerOwner | undefined {
     const { view, inEngine } = this.#options;
-    if (inEngine || !isCompose(content)) return undefined;
+    if (inEngine || !(isCompose(content) || isOneOff(model))) return undefined;
     const file = createHash("sha256").update(content).digest("hex");
-    return { file, created: view.units.get(unit)?.createRevision };
+    return { file, created: view.units.get(name)?.createRevision };
   }
 
   #checkOwnLayers(verb: string): void {
@@ -163,8 +168,14 @@ export class Containers {
     local.announce(digest).catch(() => undefined);
     await this.#discarding;
     this.#layers?.add(idOf(name));
-    const owner = this.#ownerOf(name, content);
-    return service.run("prepare", { container: idOf(name), digest, owner }, { signal });
+    const owner = this.#ownerOf(request);
+    const image = await service.run(
+      "prepare",
+      { container: idOf(name), digest, owner },
+      { signal },
+    );
+    // A sync would slow down every one-off command.
+    return { ...image, isDurable: owner !== undefined && !isOneOff(model) };
   }
 
   async #fetch(digest: string, reference: string, request: PreparationRequest): Promise<void> {

@@ -72,7 +72,7 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
           if (!isSameImage) await store.pin(pinOf(container), [digest]);
           if (owner) await recordOwner(directory, owner);
         }
-        return { ...(await describe(container, context)), isKept: owner !== undefined };
+        return describe(container, context);
       }),
     adopt: ({ container, owner }, context) =>
       inTurn(container, async () => {
