@@ -1,5 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import {
+  type BuildSettings,
   type ContainerChange,
   type DiffQuery,
   IMAGE_SILENCE_MS,
@@ -95,6 +96,16 @@ export class ImageClient {
     options?: ProgressOptions,
   ): Promise<ImageInfo[]> {
     return this.#follow("POST /flotilla/v1/images/build", { body, upload: context }, options);
+  }
+
+  /** Returns the cluster's defaults for builds. */
+  buildSettings(options?: CallOptions): Promise<BuildSettings> {
+    return call(this.#connection, "GET /flotilla/v1/build-settings", options);
+  }
+
+  /** Replaces the cluster's defaults for builds. */
+  async setBuildSettings(body: BuildSettings, options?: CallOptions): Promise<void> {
+    await call(this.#connection, "PUT /flotilla/v1/build-settings", { ...options, body });
   }
 
   /** Imports an OCI layout archive or a Docker archive. */

@@ -30,6 +30,8 @@ export interface Container {
   readonly networks: readonly string[];
   /** The container can reach nothing outside its networks. */
   readonly internal?: boolean | undefined;
+  /** The container can reach DNS, but no machine, published port or link-local address. */
+  readonly outsideOnly?: boolean | undefined;
   /** Ignored unless the container is local and not internal. */
   readonly ports?: readonly PublishedPorts[] | undefined;
   /** Its machine does not answer. A service that drops it also drops its established connections. */

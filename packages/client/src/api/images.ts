@@ -92,6 +92,12 @@ export interface PostPush {
   readonly credentials?: CredentialsByRegistry;
 }
 
+/** The cluster's defaults for builds. */
+export interface BuildSettings {
+  /** The network of RUN instructions. `private` reaches only DNS and hosts outside the cluster. */
+  readonly network: "host" | "private" | "none";
+}
+
 /** Options of a build. */
 export interface PostBuild {
   /** Path of the Dockerfile in the context. Default: `Dockerfile` or `Containerfile`. */
@@ -106,8 +112,13 @@ export interface PostBuild {
   readonly platform?: string;
   /** Ask the registry for newer versions of base images that came from it. */
   readonly pull?: boolean;
-  /** The network of RUN instructions. Default: `host`. */
-  readonly network?: "host" | "none";
+  /** The network of RUN instructions. Default: that of the cluster's build settings. */
+  readonly network?: BuildSettings["network"];
+  /**
+   * Further contexts by name. The value is `docker-image://REFERENCE`, or `upload` for a directory
+   * that `packContext` of `@flotilla/image` has put into the tar.
+   */
+  readonly contexts?: Readonly<Record<string, string>>;
   /** Base64 values by ID, for `RUN --mount=type=secret`. */
   readonly secrets?: Readonly<Record<string, string>>;
   readonly credentials?: CredentialsByRegistry;
@@ -297,6 +308,10 @@ export interface ImageRoutes {
     gives: ImageEvent;
     stream: "application/x-ndjson";
   };
+  /** The cluster's defaults for builds. */
+  "GET /flotilla/v1/build-settings": { role: "read"; gives: BuildSettings };
+  /** Replaces the cluster's defaults for builds. */
+  "PUT /flotilla/v1/build-settings": { role: "admin"; takes: BuildSettings; gives: null };
   /** Imports the body, an OCI layout archive or a Docker archive. */
   "POST /flotilla/v1/images/load": {
     role: "deploy";

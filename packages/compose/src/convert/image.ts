@@ -5,10 +5,8 @@ import type { BuildPlan, ImagePlan } from "./types.js";
 
 /** Converts `image`, `pull_policy` and `build`. */
 export async function writeImage(context: ServiceContext): Promise<ImagePlan> {
-  const { project, name, service, unit } = context;
-  // No registry is ever asked for a name under localhost/.
-  const generated = `${project.name}-${name}`.toLowerCase().replace(/[._-]{2,}/g, "-");
-  const reference = service.image ?? `localhost/${generated.replace(/[._-]$/, "")}`;
+  const { name, service, unit } = context;
+  const reference = service.image ?? generatedReference(context, name);
   unit.plain("Container.Image", reference, ["image"]);
   // `up` fetches the image first, with the user's logins and a progress display.
   unit.raw("Container.Pull", "missing");
@@ -16,8 +14,14 @@ export async function writeImage(context: ServiceContext): Promise<ImagePlan> {
     reference,
     policy: policyOf(context),
     platform: service.platform,
-    build: service.build && (await buildPlan(context, service.build, reference)),
+    build: service.build && (await buildPlan(context, service.build, reference, [name])),
   };
+}
+
+/** No registry is ever asked for a name under localhost/. */
+function generatedReference({ project }: ServiceContext, service: string): string {
+  const name = `${project.name}-${service}`.toLowerCase().replace(/[._-]{2,}/g, "-");
+  return `localhost/${name.replace(/[._-]$/, "")}`;
 }
 
 function policyOf({ service: { pull_policy: policy }, unit }: ServiceContext): ImagePlan["policy"] {
@@ -27,11 +31,45 @@ function policyOf({ service: { pull_policy: policy }, unit }: ServiceContext): I
   return "always";
 }
 
+/** Converts `additional_contexts`. `chain` has the services whose builds wait for this one. */
+async function namedContexts(
+  scope: ServiceContext,
+  build: Build,
+  chain: readonly string[],
+): Promise<Pick<BuildPlan, "contexts" | "prerequisites">> {
+  if (build.additional_contexts === undefined) return {};
+  const contexts = new Map<string, string>();
+  const prerequisites: BuildPlan[] = [];
+  for (const [name, value] of Object.entries(build.additional_contexts)) {
+    const refuse = (problem: string, hint: string): void =>
+      void scope.unit.refuse(["build", "additional_contexts", name], problem, hint);
+    const [, other] = /^service:(.*)/.exec(value) ?? [];
+    const service = other === undefined ? undefined : scope.project.services[other];
+    if (other === undefined) {
+      if (isAbsolute(value) || value.startsWith("docker-image://")) contexts.set(name, value);
+      else refuse("a remote context is not supported", "use a local clone");
+    } else if (service?.build === undefined) {
+      refuse(`the service ${other} is not enabled`, "enable its profile, or use scale: 0 instead");
+    } else if (chain.includes(other)) {
+      refuse(`the builds ${[...chain, other].join(" -> ")} form a cycle`, "remove one context");
+    } else {
+      const reference = service.image ?? generatedReference(scope, other);
+      const plan = await buildPlan(scope, service.build, reference, [...chain, other]);
+      // With no_cache, each user would get another image than the service itself.
+      prerequisites.push({ ...plan, noCache: false });
+      contexts.set(name, `docker-image://${reference}`);
+    }
+  }
+  return { contexts: Object.fromEntries(contexts), prerequisites };
+}
+
 async function buildPlan(
-  { unit, uploads }: ServiceContext,
+  scope: ServiceContext,
   build: Build,
   reference: string,
+  chain: readonly string[],
 ): Promise<BuildPlan> {
+  const { unit, uploads } = scope;
   const { context, dockerfile = "Dockerfile", dockerfile_inline: content, network } = build;
   if (!isAbsolute(context)) {
     unit.refuse(["build", "context"], "a remote context is not supported", "use a local clone");
@@ -52,7 +90,9 @@ async function buildPlan(
     args: build.args ?? {},
     labels: build.labels ?? {},
     target: build.target,
-    network: network === "host" || network === "none" ? network : undefined,
+    network:
+      network === "host" || network === "private" || network === "none" ? network : undefined,
+    ...(await namedContexts(scope, build, chain)),
     noCache: build.no_cache === true || (build.no_cache_filter ?? []).length > 0,
     pull: build.pull ?? false,
     secrets: Object.fromEntries(secrets),

@@ -68,10 +68,11 @@ const BUILD: Rules<Build> = {
   ...all({ ignored: "builds create no attestations" }, "provenance", "sbom"),
   ...all({ ignored: "build steps have the builder's limits" }, "shm_size", "ulimits"),
   isolation: WINDOWS,
-  network: { refused: "use host or none", except: /^(default|host|none)$/ },
+  network: { refused: "use host, private or none", except: /^(default|host|private|none)$/ },
+  additional_contexts: "converted",
   ...all(
     { refused: "build the image elsewhere, and name it in image" },
-    ...(["additional_contexts", "entitlements", "extra_hosts", "privileged", "ssh"] as const),
+    ...(["entitlements", "extra_hosts", "privileged", "ssh"] as const),
   ),
 };
 

@@ -118,7 +118,11 @@ export interface BuildPlan {
   readonly args: Mapping;
   readonly labels: Mapping;
   readonly target?: string | undefined;
-  readonly network?: "host" | "none" | undefined;
+  readonly network?: "host" | "private" | "none" | undefined;
+  /** `additional_contexts`: absolute directories or `docker-image://REFERENCE`, by name. */
+  readonly contexts?: Mapping;
+  /** The builds of the services that `contexts` name. They come first. */
+  readonly prerequisites?: readonly BuildPlan[];
   readonly noCache: boolean;
   readonly pull: boolean;
   readonly secrets: Mapping<Uint8Array>;

@@ -254,3 +254,32 @@ describe("keys that are not converted", () => {
     ]);
   });
 });
+
+describe("additional_contexts", () => {
+  it("become named contexts, and a service among them is built first", async () => {
+    const { services } = await convert(`
+services:
+  base: { build: ./base, image: localhost/base }
+  web:
+    build:
+      context: .
+      additional_contexts: { lib: /lib, os: "docker-image://localhost/os", base: "service:base" }
+`);
+    expect(services.find(({ service }) => service === "web")?.image.build).toMatchObject({
+      contexts: {
+        lib: "/lib",
+        os: "docker-image://localhost/os",
+        base: "docker-image://localhost/base",
+      },
+      prerequisites: [{ tags: ["localhost/base"] }],
+    });
+  });
+
+  it.each([
+    ["service:web", "the builds web -> web form a cycle"],
+    ["https://git.invalid/a.git", "a remote context is not supported"],
+  ])("refuse %s", async (value, message) => {
+    const file = `services: { web: { build: { additional_contexts: { a: "${value}" } } } }`;
+    await expect(convert(file)).rejects.toThrow(message);
+  });
+});

@@ -20,6 +20,8 @@ interface Facts extends HostState {
   readonly local: readonly Container[];
   /** The addresses of the local internal containers. */
   readonly internal: readonly string[];
+  /** The addresses of the local containers that reach only the outside. */
+  readonly outsideOnly: readonly string[];
 }
 
 /**
@@ -32,7 +34,9 @@ export function planFirewall(state: HostState): string {
   checkState(state);
   const local = localContainers(state);
   const internal = local.filter((container) => container.internal).map(({ address }) => address);
-  const facts: Facts = { ...state, gateway: gatewayAddress(state.subnet), local, internal };
+  const outsideOnly = local.filter((each) => each.outsideOnly).map(({ address }) => address);
+  const gateway = gatewayAddress(state.subnet);
+  const facts: Facts = { ...state, gateway, local, internal, outsideOnly };
   const chains = [
     chain("refuse", ["meta l4proto tcp reject with tcp reset", "reject"]),
     chain("services", serviceRules(facts)),
@@ -142,12 +146,24 @@ function publishRules({ address, ports = [], internal }: Container): string[] {
   });
 }
 
+/** Every machine has a protected endpoint. A cloud's metadata service is link-local. */
+function outsideOnlyRules({ outsideOnly, protectedEndpoints }: Facts): string[] {
+  const machines = protectedEndpoints.map(({ address }) => address);
+  const targets = [
+    "ct status dnat",
+    "ip daddr 169.254.0.0/16",
+    ...ifAny(machines, (set) => `ip daddr ${set}`),
+  ];
+  return targets.flatMap((to) => ifAny(outsideOnly, (set) => `ip saddr ${set} ${to} goto refuse`));
+}
+
 function fromContainerRules(facts: Facts): string[] {
   const { range, local, containers, internal, protectedEndpoints } = facts;
   const listeners = protectedEndpoints.map(({ address, port }) => `${address} . ${port}`);
   return [
     ...sharedNetworkRules(local, containers),
     ...ifAny(internal, (set) => `ip saddr ${set} goto refuse`),
+    ...outsideOnlyRules(facts),
     // A port that this host publishes is open to all, whichever networks its container is on.
     `ct status dnat ct original ip daddr != ${range} accept`,
     `ip daddr ${range} goto refuse`,
@@ -174,7 +190,7 @@ function fromTunnelRules({ local, containers }: Facts): string[] {
   ];
 }
 
-function toHostRules({ gateway, internal, protectedPorts }: Facts): string[] {
+function toHostRules({ gateway, internal, outsideOnly, protectedPorts }: Facts): string[] {
   const tunnels = setOf(Object.values(TUNNEL_PORTS).map(String));
   return [
     `udp dport ${tunnels} ct direction original goto refuse`,
@@ -185,7 +201,7 @@ function toHostRules({ gateway, internal, protectedPorts }: Facts): string[] {
     `iifname ${TUNNEL} drop`,
     `ip daddr ${gateway} meta l4proto { tcp, udp } th dport ${DNS_PORT} accept`,
     ...ifAny(protectedPorts.map(String), (set) => `tcp dport ${set} goto refuse`),
-    ...ifAny(internal, (set) => `ip saddr ${set} goto refuse`),
+    ...ifAny([...internal, ...outsideOnly], (set) => `ip saddr ${set} goto refuse`),
   ];
 }
 

@@ -1,8 +1,10 @@
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
+import type { BuildSettings } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError, messageOf } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
+import { implicitBuildArgs, sentContexts } from "./build-inputs.js";
 import { TransferProgress } from "./progress.js";
 import { assignments, credentialsFor, showImages } from "./shared.js";
 
@@ -11,11 +13,12 @@ export interface BuildOptions {
   readonly tag?: readonly string[];
   readonly file?: string;
   readonly buildArg?: readonly string[];
+  readonly buildContext?: readonly string[];
   readonly label?: readonly string[];
   readonly secret?: readonly string[];
   readonly target?: string;
   readonly platform?: string;
-  readonly network?: "host" | "none";
+  readonly network?: BuildSettings["network"];
   readonly cache: boolean;
   readonly pull?: boolean;
   readonly quiet?: boolean;
@@ -32,19 +35,20 @@ export async function build(
   options: BuildOptions,
 ): Promise<void> {
   const { tag: tags = [], file, target, platform, network, pull, quiet = false } = options;
-  const { SOURCE_DATE_EPOCH } = environment;
   const buildArgs = {
-    ...(SOURCE_DATE_EPOCH && { SOURCE_DATE_EPOCH }),
+    ...(await implicitBuildArgs(context, environment)),
     ...assignments(options.buildArg, environment),
   };
+  const contexts = parseContexts(options.buildContext);
   const secrets = await Promise.all((options.secret ?? []).map((s) => readSecret(s, environment)));
-  const source = await openContext(directory, { file, target, buildArgs });
+  const source = await openContext(directory, { file, target, buildArgs, contexts });
   const body = {
     tags,
     buildArgs,
     labels: assignments(options.label?.map((label) => (label.includes("=") ? label : `${label}=`))),
     secrets: Object.fromEntries(secrets),
     noCache: !options.cache,
+    ...sentContexts(contexts),
     credentials: await credentialsFor(source.images, environment, context),
     ...(directory === "-" && file !== undefined && { dockerfile: file }),
     ...(target !== undefined && { target }),
@@ -57,6 +61,23 @@ export async function build(
   await showImages(context, "Built", await context.api.images.build(body, upload, progress), quiet);
 }
 
+/** `flotilla image build-settings`. */
+export async function buildSettings(
+  { api, output }: Context,
+  { network }: Partial<BuildSettings>,
+): Promise<void> {
+  if (network !== undefined) await api.images.setBuildSettings({ network });
+  const settings = await api.images.buildSettings();
+  await output.show(settings, () => `network: ${settings.network}\n`);
+}
+
+function parseContexts(options: readonly string[] = []): Record<string, string> {
+  const invalid = options.find((option) => !/^[^=]+=./.test(option));
+  if (invalid === undefined) return assignments(options);
+  const hint = "write NAME=DIRECTORY or NAME=docker-image://IMAGE";
+  throw new CliError(`--build-context ${invalid}: expected NAME=VALUE`, { hint, exitCode: 2 });
+}
+
 /** Returns the context as a tar, and the images that its Dockerfile names. `-` is a tar on stdin. */
 async function openContext(
   directory: string,
@@ -64,9 +85,10 @@ async function openContext(
     readonly file: string | undefined;
     readonly target: string | undefined;
     readonly buildArgs: Record<string, string>;
+    readonly contexts: Record<string, string>;
   },
 ): Promise<{ readonly tar: AsyncIterable<Uint8Array>; readonly images: readonly string[] }> {
-  const { file, target, buildArgs } = options;
+  const { file, target, buildArgs, contexts } = options;
   if (directory === "-") {
     if (file !== "-") return { tar: process.stdin, images: [] };
     throw new CliError("cannot read both the context and the Dockerfile from stdin", {
@@ -75,8 +97,8 @@ async function openContext(
   }
   const { contextImages, packContext } = await import("@flotilla/image/build/context");
   const dockerfile = file === "-" ? { content: await text(process.stdin) } : file;
-  const images = await contextImages({ directory, dockerfile, target, buildArgs });
-  return { images, tar: await packContext({ directory, dockerfile }) };
+  const images = await contextImages({ directory, dockerfile, target, buildArgs, contexts });
+  return { images, tar: await packContext({ directory, dockerfile, contexts }) };
 }
 
 /** Reads `id=ID[,src=FILE|,env=NAME]`, and returns the ID and the value in base64. */

@@ -3,7 +3,7 @@ import type { Context, ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
 import { tells } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
-import { build } from "./build.js";
+import { build, buildSettings } from "./build.js";
 import { commit, diff } from "./containers.js";
 import { RUN_REPLACEMENTS, refuseDockerOptions } from "./docker-options.js";
 import { inspectImages, listImages, showHistory } from "./list.js";
@@ -30,7 +30,7 @@ const formatOption = (): Option =>
     "aci",
   ]);
 const networkOption = (help: string): Option =>
-  new Option("--network <mode>", help).choices(["host", "none"]);
+  new Option("--network <mode>", help).choices(["host", "private", "none"]);
 
 /** Commands for container images. */
 export function addImages(program: Command, contextOf: ContextOf, environment: Environment): void {
@@ -50,6 +50,11 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
     .option("-t, --tag <name>", "name of the image; may be repeated", collect)
     .option("-f, --file <path>", "the Dockerfile, or - for standard input")
     .option("--build-arg <name[=value]>", "value of an ARG; may be repeated", collect)
+    .option(
+      "--build-context <name=value>",
+      "further context: a directory or docker-image://IMAGE; may be repeated",
+      collect,
+    )
     .option("--label <name=value>", "label of the image; may be repeated", collect)
     .option(
       "--secret <id=ID,src=FILE>",
@@ -58,13 +63,19 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
     )
     .option("--target <stage>", "stage to build")
     .option("--platform <os/arch>", "build on a machine of this platform")
-    .addOption(networkOption("network of RUN instructions (default: host)"))
+    .addOption(networkOption("network of RUN instructions (default: see build-settings)"))
     .option("--no-cache", "run every instruction again")
     .option("--pull", "check registries for newer base images")
     .option(...QUIET)
     .action(
       act((context, path: string, options: never) => build(context, environment, path, options)),
     );
+  tells(image.command("build-settings"))
+    .description("show or change the cluster's defaults for builds")
+    .addOption(
+      networkOption("network of RUN instructions; private reaches only DNS and the outside"),
+    )
+    .action(act(buildSettings));
   tells(image.command("pull <name>"))
     .description("copy an image from a registry, or aci://NAME[:VERSION], to the cluster")
     .option("--platform <os/arch>", "pull only this platform")

@@ -56,7 +56,7 @@ export class CatalogWriter {
       throw new NodeError("bad-request", `cannot add more than ${TAGS_MAX} tags at once`);
     }
     const { keys, view } = this.#options;
-    const { digest, platforms, size, createdAt, origin, resolvedBy } = image;
+    const { digest, platforms, size, createdAt, origin, resolvedBy, buildKey } = image;
     const record = {
       ...view.records.image.get(digest)?.value,
       platforms: [...platforms],
@@ -64,6 +64,7 @@ export class CatalogWriter {
       ...(createdAt === undefined ? {} : { createdAt }),
       ...(origin === undefined ? {} : { origin }),
       ...(resolvedBy === undefined ? {} : { resolvedBy }),
+      ...(buildKey === undefined ? {} : { buildKey }),
     };
     const put = putOp(keys.of("image", digest), encodeRecord("image", record));
     await this.#write(

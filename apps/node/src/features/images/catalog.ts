@@ -119,6 +119,22 @@ export class Catalog {
     ]);
   }
 
+  /**
+   * Returns the digests of the built images that have a live copy, by build key. Uncached builds can
+   * share a key: an image with one of `tags` is preferred, and then the newest.
+   */
+  built(tags: readonly string[]): Record<string, string> {
+    const { image, imageTag } = this.#view.records;
+    const byAge = [...image].sort(([, a], [, b]) => a.createRevision - b.createRevision);
+    const tagged = tags.flatMap((tag) => imageTag.get(tag)?.value.digest ?? []);
+    return Object.fromEntries(
+      [...byAge.map(([digest]) => digest), ...tagged].flatMap((digest) => {
+        const key = image.get(digest)?.value.buildKey;
+        return key === undefined || this.holders(digest).length === 0 ? [] : [[key, digest]];
+      }),
+    );
+  }
+
   /** Decides which machines should add a copy. */
   replicas(digest: string): ReturnType<typeof planReplicas> {
     return planReplicas({

@@ -1,4 +1,5 @@
 import type {
+  BuildSettings,
   ImageInfo,
   ImageRemoval,
   PostAci,
@@ -10,6 +11,7 @@ import type {
 import { messageOf, NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { aciImport } from "./aci-import.js";
+import { chooseBuilder } from "./builds/choose-builder.js";
 import type { Catalog } from "./catalog.js";
 import type { CatalogWriter, Removed } from "./catalog-writer.js";
 import type { ImageService } from "./image-service.js";
@@ -18,7 +20,6 @@ import type { LocalImages } from "./local-images.js";
 import type { Logins } from "./logins.js";
 import type { MachineJobs, RunOnMachine } from "./machine-jobs.js";
 import { canonical, canonicalTag, displayName, parseReference } from "./references.js";
-import { canRun } from "./replicas.js";
 import { checkPlatform } from "./resolver.js";
 import type { SignatureStore } from "./trust/signature-store.js";
 import type { Signing } from "./trust/signing.js";
@@ -34,6 +35,7 @@ export interface ClusterImagesOptions {
   readonly local: LocalImages;
   readonly logins: Logins;
   readonly runOn: RunOnMachine;
+  readonly buildSettings: () => Promise<BuildSettings>;
   readonly signatures: Pick<SignatureStore, "sweep" | "catchUp" | "of" | "addVerified">;
   readonly signing: Pick<Signing, "afterPush">;
   readonly verifier: Pick<Verifier, "afterPull" | "check">;
@@ -125,11 +127,13 @@ export class ClusterImages {
     );
   }
 
-  async build(body: PostBuild, options: JobOptions): Promise<ImageInfo[]> {
-    const { catalog, writer, runOn } = this.#options;
-    const tags = (body.tags ?? []).map(canonicalTag);
+  async build(request: PostBuild, options: JobOptions): Promise<ImageInfo[]> {
+    const { view, machineId, catalog, writer, runOn, buildSettings } = this.#options;
+    const tags = (request.tags ?? []).map(canonicalTag);
+    const body = { ...request, tags, network: request.network ?? (await buildSettings()).network };
     await writer.catchUp();
-    const machine = this.#chooseBuilder(body.platform);
+    const machines = [...view.machines.values()].map(({ value }) => value);
+    const machine = chooseBuilder(machines, machineId, body);
     await options.onProgress?.({ type: "status", text: `Building on ${catalog.nameOf(machine)}` });
     const { image, bases } = await runOn(machine, "build", body, options);
     for (const base of bases) {
@@ -184,15 +188,6 @@ export class ClusterImages {
       .check({ reference: tags[0] ?? "", digest })
       .catch((error: unknown) => options.onProgress?.({ type: "warning", text: messageOf(error) }));
     return [info];
-  }
-
-  /** This machine builds if it can, so that its layer cache stays useful. */
-  #chooseBuilder(platform: string | undefined): string {
-    const { view, machineId } = this.#options;
-    const able = [...view.machines.values()]
-      .filter(({ value }) => canRun(value, platform === undefined ? [] : [platform]))
-      .map(({ value }) => value.id);
-    return able.includes(machineId) ? machineId : (able.sort()[0] ?? machineId);
   }
 
   /** Records an image that `machine` has just stored, and waits for its second copy. */

@@ -3,7 +3,11 @@ import { checkContainerSupport, openDockerEngine } from "@flotilla/container";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
 import { DOCKER_ENGINE } from "../../state/docker-engine.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { type Names, namesFeature } from "../names/index.js";
+import { type Network, networkFeature } from "../network/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
+import { BUILD_OPTIONS } from "./builds/choose-builder.js";
+import { buildSettingsRoutes, readBuildSettings } from "./builds/settings.js";
 import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
 import { ClusterImages } from "./cluster-images.js";
@@ -45,6 +49,8 @@ export interface Images extends Feature {
 
 interface Needs {
   readonly secrets: Secrets;
+  readonly network: Network;
+  readonly names: Names;
 }
 
 /** Container images, builds and trust. */
@@ -52,11 +58,14 @@ export const imagesFeature: FeatureDefinition<Images, Needs> = {
   name: "images",
   kinds: { ...IMAGE_KINDS, ...TRUST_KINDS },
   constraint: signatureConstraint,
-  needs: { secrets: secretsFeature },
+  needs: { secrets: secretsFeature, network: networkFeature, names: namesFeature },
   open: openImages,
 };
 
-async function openImages(context: FeatureContext, { secrets }: Needs): Promise<Images> {
+async function openImages(
+  context: FeatureContext,
+  { secrets, network, names }: Needs,
+): Promise<Images> {
   const { view, machineId, member } = context;
   const { commands } = context.directory;
   const log = context.log.child({ part: "images" });
@@ -122,7 +131,13 @@ async function openImages(context: FeatureContext, { secrets }: Needs): Promise<
     },
     rolloutGate: new ImageGate(context),
     capabilities: available
-      ? ["images", "containers", "trust", ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"])]
+      ? [
+          "images",
+          "containers",
+          "trust",
+          BUILD_OPTIONS,
+          ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"]),
+        ]
       : ["images"],
     hooks: [engine?.around(containers.hook) ?? containers.hook],
     resolver: (request) => resolver.resolve(request),
@@ -143,9 +158,11 @@ async function openImages(context: FeatureContext, { secrets }: Needs): Promise<
       });
       const { attach } = attachments;
       const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
-      const peer = { ...parts, handlers: machineHandlers(parts) };
+      const peer = { ...parts, handlers: machineHandlers({ ...parts, network, names }) };
       const runOn = machineRunner(peer);
-      cluster = new ClusterImages({ ...parts, runOn });
+      const buildSettings = () => readBuildSettings(context);
+      cluster = new ClusterImages({ ...parts, runOn, buildSettings });
+      buildSettingsRoutes(router, context);
       imagePeerRoutes(router, peer);
       imageReadRoutes(router, { ...parts, cluster });
       imageWriteRoutes(router, { ...parts, cluster });

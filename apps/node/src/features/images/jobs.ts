@@ -8,6 +8,7 @@ import type {
   RunProgress,
   TrustedKey,
 } from "@flotilla/client";
+import type { PrivateNetwork } from "@flotilla/image/build";
 import type { FoundSignatures, Signature } from "@flotilla/image/signature";
 import type { PreparedImage } from "@flotilla/supervisor";
 import type { BuildTrust } from "./trust/base-images.js";
@@ -39,6 +40,8 @@ export interface ImageSummary {
   readonly origin?: string;
   /** The machine that has cached its manifests. */
   readonly resolvedBy?: string;
+  /** A hash of the inputs of the build that made it. */
+  readonly buildKey?: string;
 }
 
 /** An image with the tags that it is to get. */
@@ -155,7 +158,14 @@ export interface Jobs {
   /** Reads the context from the upload. `known` has the cluster's images by tag and by digest. */
   build: {
     takes: Omit<PostBuild, "credentials"> &
-      WithCredentials & { known: Readonly<Record<string, ImageLocation>>; trust: BuildTrust };
+      WithCredentials & {
+        known: Readonly<Record<string, ImageLocation>>;
+        /** The digests of earlier builds, by build key. */
+        built: Readonly<Record<string, string>>;
+        trust: BuildTrust;
+        /** Required if `network` is `private`. */
+        privateNetwork?: PrivateNetwork | undefined;
+      };
     gives: BuildResult;
   };
   /** Unpacks a stored image for a container. Discards the container's earlier changes. */

@@ -6,6 +6,9 @@ import type {
   RunResult,
 } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
+import type { Names } from "../names/index.js";
+import type { Network } from "../network/index.js";
+import { withPrivateNetwork } from "./builds/private-network.js";
 import type { Catalog } from "./catalog.js";
 import type { Containers } from "./containers.js";
 import type { ImageService } from "./image-service.js";
@@ -50,6 +53,8 @@ export interface MachineParts {
   readonly local: LocalImages;
   readonly containers: Containers;
   readonly logins: Logins;
+  readonly network: Network;
+  readonly names: Names;
   readonly attach: MachineHandlers["attach"];
   /** Deletes the writable layers of units that have left this machine. */
   readonly sweep: () => Promise<void>;
@@ -66,8 +71,18 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
     },
     async build(body, options) {
       const credentials = await logins.all(body.credentials);
-      const cluster = { known: catalog.locateAll(), trust: buildTrust(view) };
-      return service.run("build", { ...body, credentials, ...cluster }, options);
+      const built = catalog.built(body.tags ?? []);
+      const job = {
+        ...body,
+        credentials,
+        built,
+        known: catalog.locateAll(),
+        trust: buildTrust(view),
+      };
+      if (body.network !== "private") return service.run("build", job, options);
+      return withPrivateNetwork(parts, options.signal, (privateNetwork) =>
+        service.run("build", { ...job, privateNetwork }, options),
+      );
     },
     commit: ({ unit, ...body }, options) => containers.commit(unit, body, options),
     async collect({ prune }) {

@@ -12,7 +12,14 @@ const image = fields({
   origin: v.exactOptional(v.string()),
   /** The machine that read its manifests for a deployment. Others ask it before the registry. */
   resolvedBy: v.exactOptional(v.string()),
+  /** A hash of the inputs of the last build that gave this image. */
+  buildKey: v.exactOptional(v.string()),
 });
+
+/** The networks that RUN instructions can have. */
+export const BUILD_NETWORKS = ["host", "private", "none"] as const;
+
+const buildSettings = fields({ network: v.picklist(BUILD_NETWORKS) });
 
 const imageTag = fields({
   digest: v.string(),
@@ -40,6 +47,8 @@ export const IMAGE_KINDS = {
   imageCopy: { folder: "image-copies", schema: imageCopy, writer: "machine" },
   /** By registry host. Unlike a login it is public, so workers read it too. */
   registryCa: { folder: "registry-cas", schema: registryCa, writer: "manager" },
+  /** One record, named `cluster`. */
+  buildSettings: { folder: "build-settings", schema: buildSettings, writer: "manager" },
 } as const;
 
 declare module "../../state/records.js" {

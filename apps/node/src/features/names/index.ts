@@ -19,16 +19,22 @@ interface Needs {
   readonly network: Network;
 }
 
+/** The services that container DNS offers to other features. */
+export interface Names extends Feature {
+  /** Resolves once the name server answers every current attachment, or has failed. */
+  flush(): Promise<void>;
+}
+
 /** DNS for containers. It also puts healthy containers behind their service addresses. */
-export const namesFeature: FeatureDefinition<Feature, Needs> = {
+export const namesFeature: FeatureDefinition<Names, Needs> = {
   name: "names",
   needs: { network: networkFeature },
   open: openContainerNames,
 };
 
-async function openContainerNames(context: FeatureContext, needs: Needs): Promise<Feature> {
+async function openContainerNames(context: FeatureContext, needs: Needs): Promise<Names> {
   const network = needs.network.machine;
-  if (network === undefined) return {};
+  if (network === undefined) return { flush: async () => undefined };
   const { config, directory, view, store } = context;
   const log = context.log.child({ part: "names" });
   const domain = config.domain.toLowerCase();
@@ -67,6 +73,7 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
   };
 
   return {
+    flush: async () => service?.flush(),
     hooks: [hook],
     checks: {
       machine() {

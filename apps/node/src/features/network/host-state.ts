@@ -52,6 +52,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
       address: attachment.address,
       networks: attachment.networks.map(({ name }) => name),
       internal: isInternal(attachment),
+      outsideOnly: attachment.outsideOnly,
       ports: attachment.machine === machineId ? attachment.ports : undefined,
       unreachable: unreachable.has(attachment.machine),
     }),

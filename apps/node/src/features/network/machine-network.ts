@@ -40,6 +40,8 @@ export interface AttachRequest
   extends Partial<Pick<ContainerSection, "publishedPorts" | "links" | "instanceNames">> {
   readonly name: string;
   readonly networks: ContainerSection["networks"];
+  /** For a build, which is no unit: it reaches only DNS and hosts outside the cluster. */
+  readonly outsideOnly?: boolean;
   readonly signal?: AbortSignal;
   readonly progress?: (text: string) => void;
 }
@@ -80,6 +82,7 @@ export class MachineNetwork {
   #reserving: Promise<unknown> = Promise.resolve();
   #startFailure: unknown;
   #wasFailing = false;
+  #needsSubnet = false;
   #isUp: (unit: string) => boolean = () => true;
 
   constructor(options: MachineNetworkOptions) {
@@ -152,6 +155,10 @@ export class MachineNetwork {
     const { name } = request;
     const { host, kernel } = await this.#started;
     if (this.#attachments.all.has(name)) await this.detach(name);
+    if (request.outsideOnly && this.applied === undefined) {
+      this.#needsSubnet = true;
+      this.#wake();
+    }
     await this.#untilReady(kernel, request);
     this.#claimed.add(name);
     const reserved = this.#reserving.then(() => this.#reserve(request, kernel.applied!));
@@ -285,8 +292,10 @@ export class MachineNetwork {
 
   async #publish(): Promise<void> {
     const { signal } = this.#abort;
+    const peer = { ...this.#peer!, ...(this.#needsSubnet && { needsSubnet: true }) };
+    const ofUnits = new Map([...this.#attachments.all].filter(([, each]) => !each.outsideOnly));
     try {
-      await publishRecords(this.#options, this.#peer!, this.#attachments.all, signal);
+      await publishRecords(this.#options, peer, ofUnits, signal);
     } catch (error) {
       if (signal.aborted) return;
       this.#options.log.warn({ reason: messageOf(error) }, "cannot publish network records");
@@ -342,7 +351,8 @@ export class MachineNetwork {
     }
     const names = [...(request.instanceNames ?? [])];
     const links = [...(request.links ?? [])];
-    const record = { address, networks, names, links, ports, healthy: false };
+    const reach = request.outsideOnly && { outsideOnly: true };
+    const record = { address, networks, names, links, ports, healthy: false, ...reach };
     this.#attachments.lastAddress = address;
     this.#save(request.name, record);
     return record;

@@ -37,6 +37,8 @@ const networkPeer = fields({
   controlPorts: v.pipe(v.array(port), v.maxLength(16)),
   /** The networks that the host already has routes to. */
   routes: v.array(cidr),
+  /** The machine needs a subnet even if no unit joins a network. */
+  needsSubnet: v.exactOptional(v.boolean()),
 });
 
 const attachment = fields({
@@ -60,6 +62,8 @@ const attachment = fields({
   ),
   /** The container is active, passes its health checks and is not about to stop. */
   healthy: v.boolean(),
+  /** It reaches only DNS and hosts outside the cluster. Such an attachment is not published. */
+  outsideOnly: v.exactOptional(v.boolean()),
 });
 
 /** The value of an `attachment` record. */

@@ -20,14 +20,15 @@ export function parseId(text: string): number {
   throw syntaxError(`invalid user or group ID ${quote(text)}`);
 }
 
-function lookUp(tree: Tree, kind: "user" | "group", name: string, orRoot: boolean): string[] {
+function lookUp(tree: Tree, kind: "user" | "group", name: string, unknownId?: string): string[] {
   if (/^\d+$/.test(name)) return [name, "", name, name];
   const file = kind === "user" ? "/etc/passwd" : "/etc/group";
   const entry = tree.get(resolvePath(tree, file));
   const text = entry?.type === "file" ? readSmall(entry, file, DATABASE_BYTES_MAX).toString() : "";
   const line = text.split("\n").find((candidate) => candidate.startsWith(`${name}:`));
   if (line !== undefined) return line.trim().split(":");
-  if (name === "root" || orRoot) return [name, "", "0", "0"];
+  const id = name === "root" ? "0" : unknownId;
+  if (id !== undefined) return [name, "", id, id];
   throw new ImageError("build-failed", `the ${kind} ${quote(name)} is not in the image's ${file}`, {
     hint: `create the ${kind} in an earlier step, or use a numeric ID`,
   });
@@ -35,12 +36,14 @@ function lookUp(tree: Tree, kind: "user" | "group", name: string, orRoot: boolea
 
 /**
  * Resolves `USER[:GROUP]` in an image. The default group is the user's own, or a numeric user's ID.
- * An unknown name is an error, or with `orRoot` the ID 0.
+ * An unknown name is an error. With `orRoot`, such a user is root and such a group is left out.
  */
 export function resolveOwner(tree: Tree, text: string, { orRoot = false } = {}): Owner {
   const [user, group] = text.split(":");
-  const [, , uid = "", primary = ""] = lookUp(tree, "user", user || "0", orRoot);
-  const gid = group ? (lookUp(tree, "group", group, orRoot)[2] ?? "") : primary;
+  const [, , uid = "", primary = ""] = lookUp(tree, "user", user || "0", orRoot ? "0" : undefined);
+  const gid = group
+    ? (lookUp(tree, "group", group, orRoot ? primary : undefined)[2] ?? "")
+    : primary;
   return { uid: parseId(uid), gid: parseId(gid) };
 }
 

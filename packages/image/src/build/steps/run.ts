@@ -60,6 +60,16 @@ function networkOf({ options }: StepContext, { flags }: Run): BuildNetwork {
   return value === "none" ? "none" : network;
 }
 
+/** As in BuildKit, each proxy argument sets both spellings, and overrides ENV. */
+function proxyVariables({ buildArgs }: StepContext): Record<string, string> {
+  const given = [...buildArgs].filter(([name, value]) => PROXY_ARGUMENT.test(name) && value !== "");
+  const spellings = given.flatMap(([name, value]) => [
+    [name.toUpperCase(), value],
+    [name.toLowerCase(), value],
+  ]);
+  return Object.fromEntries([...spellings, ...given]);
+}
+
 async function execute(
   step: StepContext,
   instruction: Run,
@@ -96,8 +106,8 @@ async function runAndDiff(
     work: join(scratch, "work"),
   };
   const environment = {
-    ...Object.fromEntries([...step.buildArgs].filter(([name]) => PROXY_ARGUMENT.test(name))),
     ...command.environment,
+    ...proxyVariables(step),
     ...Object.fromEntries(planned.flatMap(({ variable }) => (variable ? [variable] : []))),
   };
   try {

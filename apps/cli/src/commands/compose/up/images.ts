@@ -4,6 +4,7 @@ import { contextImages, packContext } from "@flotilla/image/build/context";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { implicitBuildArgs, sentContexts } from "../../images/build-inputs.js";
 import { TransferProgress } from "../../images/progress.js";
 import { credentialsFor } from "../../images/shared.js";
 import type { Invocation } from "../invocation.js";
@@ -116,25 +117,31 @@ function sourceOf(users: readonly ConvertedService[]): Partial<ImagePlan> {
 }
 
 async function buildImage(
-  { context, environment }: Invocation,
+  invocation: Invocation,
   build: BuildPlan,
   platform: string | undefined,
   progress: TransferProgress,
 ): Promise<void> {
   const { context: directory, dockerfile, tags, labels, target, network, noCache, pull } = build;
-  const { SOURCE_DATE_EPOCH } = environment;
-  const buildArgs = { ...(SOURCE_DATE_EPOCH && { SOURCE_DATE_EPOCH }), ...build.args };
-  const bases = await contextImages({ directory, dockerfile, target, buildArgs });
+  const { context, environment } = invocation;
+  const { contexts, prerequisites = [] } = build;
+  for (const other of prerequisites) await buildImage(invocation, other, platform, progress);
+  const buildArgs = { ...(await implicitBuildArgs(context, environment)), ...build.args };
+  const bases = await contextImages({ directory, dockerfile, target, buildArgs, contexts });
   const secrets = Object.entries(build.secrets).map(([id, value]) => [
     ...[id, Buffer.from(value).toString("base64")],
   ]);
   const body = {
     ...{ tags, buildArgs, labels, noCache, pull, secrets: Object.fromEntries(secrets) },
     credentials: await credentialsFor(bases, environment, context),
+    ...sentContexts(contexts),
     ...(target !== undefined && { target }),
     ...(platform !== undefined && { platform }),
     ...(network !== undefined && { network }),
   };
-  const tar = progress.count("sending the context", await packContext({ directory, dockerfile }));
+  const tar = progress.count(
+    "sending the context",
+    await packContext({ directory, dockerfile, contexts }),
+  );
   await context.api.images.build(body, tar, progress);
 }

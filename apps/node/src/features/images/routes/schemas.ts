@@ -1,11 +1,12 @@
 import * as v from "valibot";
 import { TerminalSchema } from "../../../api/exec/asked.js";
 import { TAGS_MAX } from "../catalog-writer.js";
+import { BUILD_NETWORKS } from "../records.js";
 
 const text = v.exactOptional(v.string());
 const flag = v.exactOptional(v.boolean());
 const strings = v.exactOptional(v.record(v.string(), v.string()));
-const network = v.exactOptional(v.picklist(["host", "none"]));
+const network = v.exactOptional(v.picklist(BUILD_NETWORKS));
 
 const login = v.union(
   [
@@ -54,6 +55,7 @@ export const BODIES = {
     tags: v.exactOptional(v.pipe(v.array(v.string()), v.maxLength(TAGS_MAX))),
     buildArgs: strings,
     labels: strings,
+    contexts: strings,
     target: text,
     noCache: flag,
     platform: text,

@@ -2,6 +2,7 @@ import type { ImageProgress } from "@flotilla/client";
 import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
 import type { BuildEvent } from "@flotilla/image/build";
+import { messageOf } from "../../../errors.js";
 import { workloadOomScore } from "../../../oom-score.js";
 import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
 import { mayBeInRegistry, parseReference } from "../references.js";
@@ -41,14 +42,17 @@ export class Builds {
   }
 
   async #build(body: Jobs["build"]["takes"], context: JobContext): Promise<BuildResult> {
-    const { dockerfile, target, buildArgs, labels, noCache, network, platform } = body;
+    const { dockerfile, target, buildArgs, labels, noCache, contexts, platform } = body;
+    const network = body.network === "private" ? (body.privateNetwork ?? "none") : body.network;
     const { upload, lease, signal, report } = context;
     const secrets = Object.entries(body.secrets ?? {});
     const { buildImage, createRuntimeExecutor } = await import("@flotilla/image/build");
     const bases: NamedImage[] = [];
-    const { image } = await buildImage({
+    const { image, key } = await buildImage({
       ...{ dockerfile, target, buildArgs, labels, noCache, network, platform, lease, signal },
       store: this.#store,
+      contexts,
+      findBuilt: (wanted) => this.#fetchBuilt(wanted, body, context),
       context: upload,
       secrets: Object.fromEntries(secrets.map(([id, data]) => [id, Buffer.from(data, "base64")])),
       transport: this.#transfers.transport,
@@ -62,11 +66,30 @@ export class Builds {
       },
     });
     await hold(this.#store, image.digest);
-    return { image: summarize(image), bases };
+    return { image: { ...summarize(image), ...(key && { buildKey: key }) }, bases };
   }
 
   async close(): Promise<void> {
     await (await this.#runtime)?.[Symbol.asyncDispose]();
+  }
+
+  /** Fetches the image that any machine has built from the same inputs. */
+  async #fetchBuilt(
+    key: string,
+    { built, known, credentials }: Jobs["build"]["takes"],
+    context: JobContext,
+  ): Promise<string | undefined> {
+    const image = known[built[key] ?? ""];
+    if (image === undefined) return undefined;
+    try {
+      await this.#transfers.fetch({ image, credentials }, context);
+      return image.digest;
+    } catch (error) {
+      context.signal.throwIfAborted();
+      const text = `cannot reuse the last build, so the digest may change: ${messageOf(error)}`;
+      await context.report({ type: "warning", text });
+      return undefined;
+    }
   }
 
   /** Fetches a base image from the cluster, or else from its registry. Adds pulled ones to `bases`. */

@@ -79,7 +79,10 @@ export class NetworkController implements LeaderDuty {
       subnets: valuesOf(records.subnet, ({ subnet }) => subnet),
       services: valuesOf(records.serviceAddress, ({ address }) => address),
     };
-    if (current.settings === undefined && this.#servicesOf.size === 0) return [];
+    const isNeeded =
+      this.#servicesOf.size > 0 ||
+      [...records.networkPeer.values()].some(({ value }) => value.needsSubnet);
+    if (current.settings === undefined && !isNeeded) return [];
     const attachments = liveAttachments(view);
     const peers = [...records.networkPeer]
       .filter(([id]) => !this.#isRemoved(id))

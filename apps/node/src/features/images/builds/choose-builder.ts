@@ -1,0 +1,29 @@
+import type { PostBuild } from "@flotilla/client";
+import { NodeError } from "../../../errors.js";
+import type { Records } from "../../../state/records.js";
+import { canRun } from "../replicas.js";
+
+/** The machine knows named contexts and private networks. Older ones would ignore both. */
+export const BUILD_OPTIONS = "build-options";
+
+/** Returns the ID of the machine to build on. `self` builds if it can, so that its cache stays useful. */
+export function chooseBuilder(
+  machines: readonly Records["machine"][],
+  self: string,
+  { platform, network, contexts = {} }: PostBuild,
+): string {
+  const isPrivate = network === "private";
+  const needed = isPrivate || Object.keys(contexts).length > 0 ? [BUILD_OPTIONS] : [];
+  if (isPrivate) needed.push("network");
+  const fitting = machines.filter(({ capabilities = [] }) =>
+    needed.every((name) => capabilities.includes(name)),
+  );
+  const able = fitting
+    .filter((machine) => canRun(machine, platform === undefined ? [] : [platform]))
+    .map(({ id }) => id);
+  const chosen = able.includes(self) ? self : able.sort()[0];
+  if (chosen !== undefined || !isPrivate) return chosen ?? self;
+  throw new NodeError("failed", "cannot build on a private network: no machine offers one", {
+    hint: "flotilla doctor shows why a machine has no container network; or pass --network host or none",
+  });
+}
