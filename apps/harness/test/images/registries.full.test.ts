@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { createHash, generateKeyPairSync } from "node:crypto";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -186,5 +186,17 @@ describe.skipIf(!canRunImages)("registries, from a manager and a worker", () => 
     await pull(host);
     await manager.ok("image", "logout", host);
     await expect(pull(host)).rejects.toThrow("certificate is not trusted");
+  });
+
+  // This comes last, because another test's registry could get the port that the key covers.
+  it("does not fetch the index again to look for its signatures", async () => {
+    const { host, requests } = await front();
+    const { publicKey } = generateKeyPairSync("ec", { namedCurve: "P-256" });
+    const key = publicKey.export({ type: "spki", format: "pem" }).toString();
+    await manager.api.trust.addKey({ prefix: `${host}/web`, key });
+    await publish("signed");
+    await manager.api.images.pull({ reference: `${host}/web:signed` });
+    const gets = requests().filter((request) => request.startsWith("GET"));
+    expect(gets).toEqual(["GET tag", "GET digest", "GET signature", "GET signature"]);
   });
 });

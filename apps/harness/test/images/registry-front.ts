@@ -35,7 +35,8 @@ export async function startFront(registry: Registry, tls?: { cert: string; key: 
       return void response.writeHead(401, { "www-authenticate": 'Basic realm="test"' }).end();
     }
     if (url.includes("/manifests/")) {
-      manifestRequests.push(`${method} ${url.includes("sha256:") ? "digest" : "tag"}`);
+      const kind = url.includes("sha256:") ? "digest" : "tag";
+      manifestRequests.push(`${method} ${url.includes("sha256-") ? "signature" : kind}`);
       const { failure } = state;
       if (failure) return void response.writeHead(failure, { "retry-after": "30" }).end();
     }
