@@ -11,6 +11,7 @@ export {
 export { NetworkError, type NetworkErrorCode, type NetworkErrorOptions } from "./errors.js";
 export { commandRunner, type Run } from "./host/commands.js";
 export { HostNetwork, type HostNetworkOptions } from "./host/host-network.js";
+export type { ConnectOptions } from "./host/namespace.js";
 export { observeHost } from "./host/observe.js";
 export { tablesBlockingInput } from "./host/other-firewalls.js";
 export { probePeer } from "./host/probe.js";

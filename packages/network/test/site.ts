@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { canCreateNetworks, type TestHost, TestNetwork } from "@flotilla/test-support";
 import {
   type Backend,
+  type ConnectOptions,
   type Container,
   commandRunner,
   contains,
@@ -131,10 +132,10 @@ export class Site implements AsyncDisposable {
   }
 
   /** Connects a container that serves ports 80 and 81. It needs an {@link apply}. */
-  async add(name: string, container: Container): Promise<Place> {
+  async add(name: string, container: Container, options?: ConnectOptions): Promise<Place> {
     const machine = this.machines.find(({ subnet }) => contains(subnet, container.address))!;
     this.containers.push(container);
-    const path = await machine.network.connect(container);
+    const path = await machine.network.connect(container, options);
     const place = { enter: [...machine.enter, "nsenter", `--net=${path}`] };
     await this.serve(place, name, 80, 81);
     return place;

@@ -1,4 +1,4 @@
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readlinkSync } from "node:fs";
 import { waitFor } from "@flotilla/test-support";
@@ -35,12 +35,16 @@ describe.skipIf(!canRun)("containers on two machines", () => {
       { ip: "127.0.0.1", host: 8081, container: 80, count: 1, protocol: "tcp" },
     ] as const;
     web = await site.add("web", { address: "10.210.0.2", networks: ["front", "back"], ports });
-    other = await site.add("other", { address: "10.210.0.3", networks: ["other"] });
-    hidden = await site.add("hidden", {
-      address: "10.210.0.4",
-      networks: ["back"],
-      internal: true,
-    });
+    other = await site.add(
+      "other",
+      { address: "10.210.0.3", networks: ["other"] },
+      { delegate: true, sysctls: ["net.ipv6.route.gc_thresh"] },
+    );
+    hidden = await site.add(
+      "hidden",
+      { address: "10.210.0.4", networks: ["back"], internal: true },
+      { delegate: true, sysctls: ["net.ipv4.conf.eth0.rp_filter", "kernel.msgmax", "net.'; exit"] },
+    );
     db = await site.add("db", { address: "10.210.1.2", networks: ["back"] });
     await site.add("far", { address: "10.210.1.3", networks: ["other"] });
     for (const host of [n1, n2, site.client]) await site.serve(host, "host", 7000, STORE_PORT);
@@ -151,11 +155,13 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     expect(String((await received)[0])).toBe("10.210.0.4");
   });
 
-  it("have a network namespace that the host's user namespace does not own", async () => {
+  it("have a user namespace own their network, unless that hides a sysctl that they set", async () => {
     const owner = `open($n, "<", "/proc/self/ns/net"); print readlink "/proc/self/fd/" . (0 + ioctl $n, 0xb701, 0)`;
-    const found = await commandRunner(web.enter)(["perl", "-e", owner]);
-    expect(found).toMatch(/^user:/);
-    expect(found).not.toBe(readlinkSync("/proc/self/ns/user"));
+    const isHosts = async ({ enter }: Place) =>
+      (await commandRunner(enter)(["perl", "-e", owner])) === readlinkSync("/proc/self/ns/user");
+    const hidesCore = spawnSync("unshare", ["-Un", "test", "-e", "/proc/sys/net/core/somaxconn"]);
+    expect(await isHosts(hidden)).toBe(hidesCore.status !== 0);
+    expect([await isHosts(web), await isHosts(other)]).toEqual([true, true]);
   });
 
   it("cannot flood the DNS server", async () => {

@@ -7,6 +7,7 @@ import { findClash, overlayMtu, planLinks, planWireguard, reachablePeers } from 
 import { planResolver } from "../plan/resolver.js";
 import { type Container, type HostState, localContainers } from "../state.js";
 import { commandRunner, type Run, runScript, withInput } from "./commands.js";
+import { type ConnectOptions, createNamespace } from "./namespace.js";
 import { observeHost } from "./observe.js";
 import { allowForwarding } from "./other-firewalls.js";
 
@@ -89,10 +90,10 @@ export class HostNetwork {
 
   /**
    * Creates a container's network namespace, with `eth0`, a default route and DNS at 127.0.0.11,
-   * and returns its path. The firewall drops its packets until an applied state lists it. The first later state that
-   * does not list it removes it, also after a failure here.
+   * and returns its path. The firewall drops its packets until an applied state lists it. The first
+   * later state that does not list it removes it, also after a failure here.
    */
-  async connect({ address, ports = [] }: Container): Promise<string> {
+  async connect({ address, ports = [] }: Container, options: ConnectOptions = {}): Promise<string> {
     if (this.#linked === undefined || !contains(this.#linked.state.subnet, address)) {
       throw new NetworkError("invalid-argument", `${address} is not in an applied subnet`);
     }
@@ -103,7 +104,7 @@ export class HostNetwork {
     const namespace = this.#namespaceName(address);
     const path = this.namespacePath(address);
     await runScript(this.#run, [
-      ...createNamespace(namespace),
+      ...createNamespace(namespace, options),
       ...withInput("ip -batch -", [
         `link add name ${link} mtu ${mtu} type veth peer name eth0 mtu ${mtu} netns ${namespace}`,
         `address add ${gateway} peer ${address}/32 dev ${link}`,
@@ -180,22 +181,6 @@ export class HostNetwork {
     const configure = withInput(`wg syncconf ${link} /dev/stdin`, [planWireguard(state, key)]);
     return hasLink ? configure : [create, ...configure];
   }
-}
-
-/**
- * Returns the shell lines that create a network namespace inside a user namespace without ID
- * mappings. The container runtime maps and joins that, so that the container can open raw sockets.
- * If the kernel refuses user namespaces, the host's owns it.
- */
-function createNamespace(name: string): string[] {
-  const holder = "unshare --user --net sh -c 'echo $$; exec sleep 30' 2>/dev/null";
-  return [
-    `pid=$({ ${holder} & } | { read -r pid && echo "$pid"; }) || pid=`,
-    `if [ -z "$pid" ]; then ip netns add ${name}; else`,
-    `  ip netns attach ${name} "$pid" || { kill "$pid"; exit 1; }`,
-    '  kill "$pid"',
-    "fi",
-  ];
 }
 
 function topologyOf({ range, subnet, endpoint, backend, peers }: HostState): string {

@@ -80,7 +80,10 @@ function networkHook(network: MachineNetwork): PreparationHook {
     applies: (model) => (attachmentOf(model)?.networks.length ?? 0) > 0,
     async prepare({ name, model, signal, progress, filesOnly }) {
       if (filesOnly) return undefined;
-      return { network: await network.attach({ ...attachmentOf(model)!, name, signal, progress }) };
+      const members = model.pod?.containers.map((each) => each.model) ?? [model];
+      const sysctlNames = members.flatMap(({ container }) => Object.keys(container?.sysctls ?? {}));
+      const request = { ...attachmentOf(model)!, name, sysctlNames, signal, progress };
+      return { network: await network.attach(request) };
     },
     adopt: async ({ name }) => ({ network: await network.adopt(name) }),
     release: (name) => network.detach(name),

@@ -42,6 +42,9 @@ export interface AttachRequest
   readonly networks: ContainerSection["networks"];
   /** For a build, which is no unit: it reaches only DNS and hosts outside the cluster. */
   readonly outsideOnly?: boolean;
+  readonly userNamespace?: ContainerSection["userNamespace"];
+  /** The names of the kernel parameters that its containers set. */
+  readonly sysctlNames?: readonly string[];
   readonly signal?: AbortSignal;
   readonly progress?: (text: string) => void;
 }
@@ -166,7 +169,8 @@ export class MachineNetwork {
     try {
       const record = await reserved;
       // Creating the namespace takes longest, so it starts first.
-      const steps = [host.connect({ ...record, networks: [] }), kernel.sync()];
+      const owner = { delegate: request.userNamespace !== "host", sysctls: request.sysctlNames };
+      const steps = [host.connect({ ...record, networks: [] }, owner), kernel.sync()];
       this.#wake();
       await Promise.allSettled(steps);
       await Promise.all(steps);
