@@ -18,7 +18,7 @@ export interface OpenPgpKey {
   readonly users: readonly string[];
 }
 
-/** Loads the optional peer dependency. Throws `unsupported` if it is not installed. */
+/** Loads the optional dependency. Throws `unsupported` if it is not installed. */
 async function loadOpenPgp(): Promise<typeof import("openpgp")> {
   try {
     return await import("openpgp");
