@@ -38,12 +38,13 @@ export class Names {
   addresses(client: Client, asked: string): readonly string[] | undefined {
     const name = client.links.find(({ alias }) => alias === asked)?.service ?? asked;
     for (const network of client.networks) {
-      const found = this.#on(network.name, name);
+      const found = this.#on(client, network, name);
       if (found !== undefined) return found;
     }
     for (const network of client.networks) {
       const suffix = `.${network.name.toLowerCase()}`;
-      const found = name.endsWith(suffix) && this.#on(network.name, name.slice(0, -suffix.length));
+      const found =
+        name.endsWith(suffix) && this.#on(client, network, name.slice(0, -suffix.length));
       if (found) return found;
     }
     return undefined;
@@ -62,8 +63,17 @@ export class Names {
     return this.#range.check(address);
   }
 
-  #on(network: string, name: string): readonly string[] | undefined {
+  #on(
+    client: Client,
+    { name: network, aliases }: Client["networks"][number],
+    name: string,
+  ): readonly string[] | undefined {
     const key = `${network}/${name}`;
+    // A server may bind its service's name, and a service address is not a local one.
+    if (aliases.includes(name)) {
+      const others = (this.#instancesOf(key) ?? []).map(({ address }) => address);
+      return [...new Set([client.address, ...others])];
+    }
     const service = this.#services.get(key);
     if (service !== undefined) return [service];
     // A new alias has no service address until the leader has assigned one.

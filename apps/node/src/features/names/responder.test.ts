@@ -64,6 +64,13 @@ async function start(table = TABLE) {
   return { from, port };
 }
 
+it("gives a container its own address and its peers' for the name of its service", async () => {
+  const clients = [{ ...TABLE.clients[0], networks: [on("Front", "web"), on("back")] }];
+  const ask = (await start({ ...TABLE, clients })).from("127.0.0.2");
+  expect(await ask("web")).toEqual(["10.210.1.2", "127.0.0.2"]);
+  expect(await ask("web.back")).toEqual(["10.210.250.2"]);
+});
+
 it("answers from the networks of the container that asks", async () => {
   const { from } = await start();
   const [ask, other] = [from("127.0.0.2"), from("127.0.0.3")];

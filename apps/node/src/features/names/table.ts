@@ -1,4 +1,5 @@
 import type { CachedRecord } from "@flotilla/discovery/dns";
+import { containerHostName, isValidUnitName, parseUnitName } from "@flotilla/units";
 import { type Attachment, liveAttachments, type NetworkView } from "../network/index.js";
 
 /** A container of this machine. Its address identifies it as the source of a query. */
@@ -36,6 +37,12 @@ export interface TableSource {
   readonly resolversOf: (unit: string) => readonly string[];
 }
 
+/** Returns `web-1` for `web@1.service` and its pod. As in Docker, a host name does not replace it. */
+function defaultName(unit: string): string[] {
+  if (!isValidUnitName(unit)) return [];
+  return [containerHostName(parseUnitName(unit.replace("-pod@", "@")), {}).toLowerCase()];
+}
+
 /** Selects the part of the cluster's state that this machine's name server needs. */
 export function nameTable({ view, machineId, local, resolversOf }: TableSource): NameTable {
   const localUnits = new Set(local.map(({ unit }) => unit));
@@ -52,7 +59,10 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
     })),
     instances: all
       .filter(({ networks }) => networks.some(({ name }) => used.has(name)))
-      .map(({ address, networks, names, healthy }) => ({ address, networks, names, healthy })),
+      .map(({ unit, address, networks, names, healthy }) => ({
+        ...{ address, networks, healthy },
+        names: [...new Set([...names, ...defaultName(unit)])],
+      })),
     services: [...view.records.serviceAddress]
       .filter(([key]) => used.has(key.slice(0, key.indexOf("/"))))
       .map(([key, { value }]) => [key, value.address]),
