@@ -1,12 +1,5 @@
-import { execFileSync } from "node:child_process";
-import { symlinkSync } from "node:fs";
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
-import { REPOSITORY } from "../../src/cluster/executables.js";
 import { canRunNetworkCluster } from "../network/cluster.js";
-import { run } from "../run.js";
-import { temporaryDirectory } from "../support.js";
 import { npmStart } from "./npm-start.js";
 
 it.runIf(canRunNetworkCluster)(
@@ -20,4 +13,3 @@ it.runIf(canRunNetworkCluster)(
     );
   },
 );
-

@@ -4,10 +4,8 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, it } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
-import { canRunNetworkCluster } from "../network/cluster.js";
 import { run } from "../run.js";
 import { temporaryDirectory } from "../support.js";
-import { npmStart } from "./npm-start.js";
 
 it("the demo runs processes and says what is missing if containers cannot run", async () => {
   const PATH = temporaryDirectory();
@@ -23,4 +21,3 @@ it("the demo runs processes and says what is missing if containers cannot run", 
   expect(stdout).toMatch(/Containers cannot run here.*apt-get install busybox-static/s);
   expect(stdout).toMatch(/web@1\.service moved from n\d to n\d and answers again: [\d.]+ s/);
 });
-

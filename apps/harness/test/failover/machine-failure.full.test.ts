@@ -2,13 +2,10 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { unitNameOfPath } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
-import { failoverRun } from "../../src/failover/failover-run.js";
-import type { FencedService } from "../../src/failover/fenced-service.js";
 import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
-import { doctorNames } from "../operations/support.js";
 import { has, temporaryDirectory, untilFinished } from "../support.js";
 import { killAndWait, restartAndCheck } from "./machine-failure.js";
-import { activeOn, FLAGS, startFenced, UNIT } from "./support.js";
+import { activeOn, FLAGS, startFenced } from "./support.js";
 
 describe("a machine's death", () => {
   it.skipIf(process.getuid?.() !== 0)("has its mount made elsewhere", async () => {
@@ -41,5 +38,4 @@ describe("a machine's death", () => {
     const moved = await killAndWait(cluster);
     await restartAndCheck(moved, service);
   });
-
 });

@@ -1,14 +1,8 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { unitNameOfPath } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { failoverRun } from "../../src/failover/failover-run.js";
-import type { FencedService } from "../../src/failover/fenced-service.js";
-import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
-import { doctorNames } from "../operations/support.js";
-import { has, temporaryDirectory, untilFinished } from "../support.js";
+import { temporaryDirectory } from "../support.js";
 import { killAndWait, restartAndCheck } from "./machine-failure.js";
-import { activeOn, FLAGS, startFenced, UNIT } from "./support.js";
+import { FLAGS, startFenced } from "./support.js";
 
 describe("a machine's death", () => {
   it("moves its unit to another, and the machine that comes back does not run it too", async () => {
@@ -16,7 +10,6 @@ describe("a machine's death", () => {
     const moved = await killAndWait(cluster);
     await restartAndCheck(moved, service);
   });
-
 
   it("moves its units and no others, and none runs twice, whether it led the store or not", async () => {
     const directory = temporaryDirectory();
@@ -31,5 +24,4 @@ describe("a machine's death", () => {
       expect(disturbed).toEqual([]);
     }
   });
-
 });

@@ -1,13 +1,8 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
-import { unitNameOfPath } from "@flotilla/units";
-import { describe, expect, it } from "vitest";
-import { failoverRun } from "../../src/failover/failover-run.js";
+import { expect } from "vitest";
 import type { FencedService } from "../../src/failover/fenced-service.js";
-import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
+import { type FlotillaCluster, waitFor } from "../../src/index.js";
 import { doctorNames } from "../operations/support.js";
-import { has, temporaryDirectory, untilFinished } from "../support.js";
-import { activeOn, FLAGS, startFenced, UNIT } from "./support.js";
+import { activeOn, UNIT } from "./support.js";
 
 /** Kills the member that runs the unit; resolves to what happened once it runs elsewhere. */
 export async function killAndWait(cluster: FlotillaCluster, unit = UNIT) {
@@ -39,4 +34,3 @@ export async function restartAndCheck(
   expect(service.alive()).toHaveLength(1);
   expect(service.trespasses()).toEqual([]);
 }
-

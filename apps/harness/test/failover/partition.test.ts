@@ -64,5 +64,4 @@ describe("a machine that is cut off", () => {
     store.members[follower]!.process.resume();
     expect(await pid()).toBe(first);
   });
-
 });

@@ -1,13 +1,9 @@
-import { Resolver } from "node:dns/promises";
-import { rmSync } from "node:fs";
-import { join } from "node:path";
-import { connect } from "@flotilla/kv/client";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
+import { DEBIAN_ETCD, waitFor } from "../../src/index.js";
 import { run } from "../run.js";
-import { ETCDCTL, has, LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
+import { ETCDCTL, has, LONG_LEASES } from "../support.js";
 import { portsOf, SLEEP, startEtcd, startMachine, web } from "./external-etcd.js";
-import { activeState, doctorClears, doctorNames, storeOf } from "./support.js";
+import { activeState, doctorClears, doctorNames } from "./support.js";
 
 describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
   it("places units within lower limits, compacts, and reports NOSPACE", async () => {
@@ -101,5 +97,4 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
     expect((await doctorNames(api, "store-member-down")).what).toContain(leader.clientUrl);
     expect(await api.status("single.service")).toMatchObject([{ active: "active", mainPid }]);
   });
-
 });

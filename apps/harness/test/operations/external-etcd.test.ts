@@ -1,13 +1,12 @@
 import { Resolver } from "node:dns/promises";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@flotilla/kv/client";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
+import { describe, expect, it } from "vitest";
+import { DEBIAN_ETCD, waitFor } from "../../src/index.js";
 import { run } from "../run.js";
-import { ETCDCTL, has, LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
+import { ETCDCTL, has, LONG_LEASES, temporaryDirectory } from "../support.js";
 import { portsOf, SLEEP, startEtcd, startMachine, web } from "./external-etcd.js";
-import { activeState, doctorClears, doctorNames, storeOf } from "./support.js";
+import { activeState, doctorClears, doctorNames } from "./support.js";
 
 describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
   it("keeps the services of two clusters apart, reports a shared domain, and splits a rollout", async () => {
@@ -47,8 +46,6 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
     await waitFor("the rollout", async () => (await api.rollout("many@.service")).phase === "done");
   });
 
-
-
   it("notices a restore after which the revision has caught up", async () => {
     const { etcd, kv } = await startEtcd();
     const machine = await startMachine(etcd, "--machine-ttl=120");
@@ -86,5 +83,4 @@ describe.skipIf(!has(DEBIAN_ETCD) || !has(ETCDCTL))("on Debian's etcd", () => {
       return reports[0]?.units.length === 1;
     });
   });
-
 });

@@ -1,12 +1,7 @@
-import { Resolver } from "node:dns/promises";
-import { rmSync } from "node:fs";
-import { join } from "node:path";
 import { connect } from "@flotilla/kv/client";
-import { describe, expect, it, onTestFinished } from "vitest";
-import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
-import { run } from "../run.js";
-import { ETCDCTL, has, LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
-import { activeState, doctorClears, doctorNames, storeOf } from "./support.js";
+import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster } from "../../src/index.js";
+import { temporaryDirectory, untilFinished } from "../support.js";
+import { storeOf } from "./support.js";
 
 export const SLEEP = "[Service]\nExecStart=/bin/sleep 1000\n";
 export const web = (port: number) =>
@@ -23,5 +18,5 @@ export async function startMachine(etcd: EtcdCluster, ...flags: string[]) {
   return untilFinished(await FlotillaCluster.start(options)).members[0]!;
 }
 
-export const portsOf = async ({ api }) => (await api.service("web")).endpoints.map(({ port }) => port);
-
+export const portsOf = async ({ api }) =>
+  (await api.service("web")).endpoints.map(({ port }) => port);

@@ -1,23 +1,22 @@
-/**
- * Compares our unpacked Debian base with umoci's: `npm run test:debian`, as root. It runs
- * debootstrap, which takes minutes, unless ROOTFS names the result of an earlier run.
- */
-
-import { mkdirSync } from "node:fs";
+import { existsSync, mkdirSync } from "node:fs";
+import { DOCKER_ROOT, dockerUnavailable } from "@flotilla/test-support";
 import { expect, it } from "vitest";
-import { run } from "../support/host.js";
-import { useScratch } from "../support/stores.js";
-import { expectSameAsUmoci } from "../support/umoci.js";
+import { run } from "./support/host.js";
+import { useScratch } from "./support/stores.js";
+import { expectSameAsUmoci } from "./support/umoci.js";
 
 const scratch = useScratch();
 
-it("unpacks and repacks Debian as umoci does", { timeout: 1_800_000 }, async () => {
+const canRun = !dockerUnavailable() && existsSync("/usr/bin/umoci");
+/** The largest programs of the Debian tree that scripts/unpack-docker.sh makes. */
+const OMITTED = ["docker*", "containerd*", "ctr", "etcd*"].map((name) => `--exclude=${name}`);
+
+it.runIf(canRun)("unpacks and repacks Debian as umoci does", { timeout: 1_800_000 }, async () => {
   const work = scratch.path();
-  mkdirSync(work);
-  const rootfs = process.env["ROOTFS"] ?? `${work}/debian`;
-  if (process.env["ROOTFS"] === undefined) {
-    await run("unshare", ["-m", "debootstrap", "--variant=minbase", "bookworm", rootfs]);
-  }
+  const rootfs = `${work}/debian`;
+  mkdirSync(rootfs, { recursive: true });
+  const copy = 'tar --one-file-system --numeric-owner -c "$@" . | tar --numeric-owner -xp -C "$0"';
+  await run("sh", ["-ec", copy, rootfs, ...OMITTED], DOCKER_ROOT);
   // A minimal Debian has no extended attributes, so the second layer adds some.
   const script = `
     umoci init --layout layout; umoci new --image layout:latest
