@@ -6,8 +6,8 @@ import { clearReports, printSummary } from "./test-summary.mjs";
 
 /** Its tests start real clusters, which wait a lot, so everything else runs concurrently with them. */
 const HARNESS = "@flotilla/harness";
-/** These tests saturate the CPUs and measure latency, so nothing runs concurrently with them. */
-const EXCLUSIVE = "test/units/floods.full.test.ts";
+/** These tests saturate the CPUs or the disk and must lose no lease, so each runs alone. */
+const EXCLUSIVE = ["test/units/floods.full.test.ts", "test/images/large-pull.full.test.ts"];
 /** The lane that finishes first runs these tests of the harness, so that both lanes end at about the same time. */
 const SHARED = ["test/units/", "test/access/", "test/secrets/", "test/readme.test.ts"];
 const REPORTERS = ["default", "json", join(root, "scripts/failure-reporter.mjs")];
@@ -51,6 +51,9 @@ function testHarness(part, vitestArguments, env = {}) {
   );
 }
 
+/** Vitest arguments that exclude these files and folders. */
+const without = (paths) => paths.map((path) => `--exclude=${path.replace(/\/$/, "/**")}`);
+
 const buildDeclarations = () => step("declarations", turbo("build:types", "--concurrency=2"));
 
 /** These checks read the whole tree, so they finish before the packages' tests write temporary files into it. */
@@ -79,14 +82,11 @@ async function testAll() {
     return shared;
   };
   const clusterLane = async () => {
-    await testHarness(
-      "quick",
-      SHARED.map((path) => `--exclude=${path.replace(/\/$/, "/**")}`),
-    );
+    await testHarness("quick", without(SHARED));
     if (!isFull) return testShared();
     // More files share the CPUs, so leases and time limits are longer.
     const env = { PATIENCE: process.env.PATIENCE ?? "2" };
-    return testHarness("full", [".full.test.ts", `--exclude=${EXCLUSIVE}`, "--maxWorkers=3"], env);
+    return testHarness("full", [".full.test.ts", ...without(EXCLUSIVE), "--maxWorkers=3"], env);
   };
   const packageLane = async () => {
     await declarations;
@@ -95,7 +95,7 @@ async function testAll() {
     await testShared();
   };
   await Promise.all([clusterLane(), packageLane()]);
-  if (isFull) await testHarness("exclusive", [EXCLUSIVE]);
+  if (isFull) await testHarness("exclusive", [...EXCLUSIVE, "--maxWorkers=1"]);
 }
 
 async function testFiltered() {
