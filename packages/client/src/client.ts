@@ -12,6 +12,7 @@ import type {
 import type { NetworkInfo } from "./api/network.js";
 import type { PlanRequest, PlanResult } from "./api/plan.js";
 import type { Reports } from "./api/reports.js";
+import type { PutRollingRestart, RollingRestartInfo } from "./api/restarts.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
 import type { JournalQuery, RestartQuery, Route, Routes } from "./api/routes.js";
 import type { NewToken, PostToken, TokenInfo } from "./api/tokens.js";
@@ -275,6 +276,21 @@ export class Client {
   ): Promise<RolloutInfo> {
     const route = `POST /flotilla/v1/rollouts/:name/${how}` as const;
     return this.#call(route, { ...options, parameters: { name } });
+  }
+
+  /** Returns the latest rolling restart of a template or unit. */
+  rollingRestart(name: string, options?: CallOptions): Promise<RollingRestartInfo> {
+    return this.#call("GET /flotilla/v1/restarts/:name", { ...options, parameters: { name } });
+  }
+
+  /** Starts a rolling restart. Rejects with `unit-differs` while another is in progress. */
+  putRollingRestart(
+    name: string,
+    body: PutRollingRestart = {},
+    options?: CallOptions,
+  ): Promise<RollingRestartInfo> {
+    const route = "PUT /flotilla/v1/restarts/:name";
+    return this.#call(route, { ...options, parameters: { name }, body });
   }
 
   /** Lists the services that units declare. */

@@ -22,6 +22,7 @@ export type * from "./api/network.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult } from "./api/plan.js";
 export * from "./api/pools.js";
 export type { MachineReport, Reports, UnitUsage } from "./api/reports.js";
+export type { PutRollingRestart, RollingRestartInfo } from "./api/restarts.js";
 export type { PutRollout, RolloutFailure, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
 export {
   API_PREFIX,

@@ -104,7 +104,7 @@ async function take(
 }
 
 /** What reads units takes `web@` for all instances; what changes them, for the template itself. */
-export function instancesHint(verb: string, name: string): string | undefined {
+function instancesHint(verb: string, name: string): string | undefined {
   const [, prefix] = /^(.*@)\.\w+$/.exec(name) ?? [];
   return prefix && `it is a template: flotilla ${verb} '${prefix}*' selects its instances`;
 }

@@ -2,8 +2,8 @@ import type { Client, RestartResult, UnitInfo } from "@flotilla/client";
 import { CliError } from "../errors.js";
 import { Progress } from "../output/terminal.js";
 import { addressOf, attempt, placeText, type UnitContext } from "../units/outcome.js";
-import { shareBefore, timedOut, untilReached, type WaitOptions } from "../units/wait.js";
-import { instancesHint } from "./desire.js";
+import { beginRestart } from "../units/rolling-restart.js";
+import { poll, shareBefore, timedOut, untilReached, type WaitOptions } from "../units/wait.js";
 import { reportStarts } from "./report-starts.js";
 
 interface RestartOptions extends WaitOptions {
@@ -23,12 +23,53 @@ export async function restart(
   const started: UnitInfo[] = [];
   for (const [index, arg] of args.entries()) {
     const wait = { ...options, share: shareBefore(index, args) };
-    const unit = await attempt(context, arg, ({ name: { name } }) =>
-      restartOne(context, name, wait),
+    const unit = await attempt(context, arg, ({ name: { name, isTemplate } }) =>
+      isTemplate ? restartTemplate(context, name, wait) : restartOne(context, name, wait),
     );
     if (unit !== undefined) started.push(unit);
   }
   await reportStarts(context, started, options);
+}
+
+/** The cluster restarts a template's instances in turn, and waits until each is healthy. */
+async function restartTemplate(
+  context: UnitContext,
+  name: string,
+  { block = true, ...options }: RestartOptions,
+): Promise<undefined> {
+  const { api, outcomes } = context;
+  await beginRestart(api, name, {});
+  if (!block) {
+    await outcomes.add(
+      { unit: name, result: "triggered" },
+      `Triggered rolling restart of ${name}\n`,
+    );
+    return;
+  }
+  const { phase, reason } = await poll(
+    context,
+    `the restart of ${name}`,
+    { ...options, attempts: 0 },
+    async () => {
+      const now = await api.rollingRestart(name);
+      if (now.phase !== "running") return { value: now };
+      const count = now.units.filter(({ restarted }) => restarted).length;
+      return {
+        waiting: `${count} of ${now.units.length} restarted`,
+        share: count / now.units.length,
+      };
+    },
+  );
+  if (phase === "failed") {
+    throw new CliError(`cannot restart ${name}: ${reason}`, {
+      hint: "the remaining instances were left running; see flotilla status and flotilla journal",
+    });
+  }
+  const note = reason === "" ? "" : `; ${reason}`;
+  await outcomes.add(
+    { unit: name, result: "launched" },
+    `Restarted the instances of ${name}${note}\n`,
+  );
 }
 
 /** Gives the unit where it is to be looked at for a moment more. */
@@ -40,8 +81,7 @@ async function restartOne(
   const { api, warn, outcomes } = context;
   const { desired } = await api.unit(name);
   if (desired === "inactive") {
-    const hint = instancesHint("restart", name) ?? "start it with flotilla start";
-    warn(`WARNING: unit ${name} is inactive and was not restarted; ${hint}`);
+    warn(`WARNING: unit ${name} is inactive and was not restarted; start it with flotilla start`);
     await outcomes.add({ unit: name, result: "unchanged" });
     return undefined;
   }

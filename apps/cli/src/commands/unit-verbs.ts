@@ -54,7 +54,7 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
   );
   change(
     blocking(ofUnits(program, "restart")).description(
-      "restart units on their machines; start those that are only loaded",
+      "restart units, or a template's instances in turn; start units that are only loaded",
     ),
     (own, units, options) => restart(own, units, waitOptions(options)),
     ({ desired }) => desired !== "inactive",

@@ -15,6 +15,7 @@ import {
 } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import {
+  hasExited,
   hashOfLaunch,
   isBatch,
   isFinished,
@@ -404,7 +405,7 @@ export class Agent implements AsyncDisposable {
       if (model.fleet.global && !globals.has(name)) continue;
       const { hash, content } = file;
       const launch = launchOf(view, name, hash);
-      const finished = isBatch(model) && isFinished(view, name);
+      const finished = isBatch(model) ? isFinished(view, name) : hasExited(view, name);
       targets.set(name, { hash, content, launch, finished });
     }
     for (const [name, { loaded }] of this.#workers) {

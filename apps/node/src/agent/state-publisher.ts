@@ -251,7 +251,11 @@ export class StatePublisher implements AsyncDisposable {
 }
 
 function toRecord(status: UnitStatus, loaded: LoadedUnit): StateRecord {
-  const { load, active, sub, mainPid, restarts, stateChangedAt: changedAt } = status;
+  const { load, mainPid, restarts, stateChangedAt: changedAt } = status;
+  // A unit passes through `failed` before an automatic restart. Readers would take that as final.
+  const { active, sub } = status.willRestart
+    ? { active: "activating", sub: "auto-restart" }
+    : status;
   const { hash, launch } = loaded;
   const ended = endedLaunch(status, loaded);
   const notStarted = whyNotStarted(status, loaded);

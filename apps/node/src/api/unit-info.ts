@@ -1,7 +1,7 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
 import type { ClusterView } from "../state/cluster-view.js";
-import { hashOfLaunch, isFinished, launchOf } from "../state/launch.js";
+import { hasExited, hashOfLaunch, isFinished, launchOf } from "../state/launch.js";
 import type { UnitModels } from "../state/unit-models.js";
 
 /** What the API tells of units, out of the view. */
@@ -38,6 +38,7 @@ export class UnitReader {
       ...(target === undefined ? {} : { target }),
       ...(unplaced === undefined ? {} : { unplaced }),
       ...(isFinished(this.#view, name) && { finished: true }),
+      ...(hasExited(this.#view, name) && { exited: true }),
       ...(compose && { compose }),
       ...(model?.container?.pod && { pod: model.container.pod.unit }),
     };
@@ -102,6 +103,7 @@ export class UnitReader {
   /** fleet's current state: inactive until the target reports the unit, launched once started there. */
   #current(name: string, target: string | undefined): DesiredState {
     if (isFinished(this.#view, name) || this.timer(name) !== undefined) return "launched";
+    if (hasExited(this.#view, name)) return "launched";
     const state = target && this.#view.states.get(name)?.get(target)?.value;
     // What runs there may still be the content that this one replaced.
     if (!state || state.hash !== this.#view.units.get(name)?.value.hash) return "inactive";

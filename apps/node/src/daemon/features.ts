@@ -7,6 +7,7 @@ import { networkFeature } from "../features/network/index.js";
 import { operationsFeature } from "../features/operations/index.js";
 import { podsFeature } from "../features/pods/index.js";
 import { poolsFeature } from "../features/pools/index.js";
+import { restartsFeature } from "../features/restarts/index.js";
 import { scalingFeature } from "../features/scaling/index.js";
 import { secretsFeature } from "../features/secrets/index.js";
 import { updatesFeature } from "../features/updates/index.js";
@@ -28,6 +29,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   updatesFeature,
   poolsFeature,
   scalingFeature,
+  restartsFeature,
 ];
 
 /** The kinds of records that the features add. */

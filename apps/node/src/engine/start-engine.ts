@@ -1,6 +1,7 @@
 import type { UnitModels } from "../state/unit-models.js";
 import { DrainDuty } from "./drains/drain-duty.js";
 import { Engine, type EngineOptions } from "./engine.js";
+import { ExitDuty } from "./exits/exit-duty.js";
 import { RetryDuty } from "./retries/retry-duty.js";
 import type { RolloutGate } from "./rollouts/gate.js";
 import { RolloutDuty } from "./rollouts/rollout-duty.js";
@@ -25,6 +26,7 @@ export function startEngine(options: StartEngineOptions): Engine {
     new RolloutDuty({ ...known, gates, log: log.child({ part: "rollout" }) }),
   );
   engine.addDuty("retries", new RetryDuty({ ...known, log: log.child({ part: "retries" }) }));
+  engine.addDuty("exits", new ExitDuty({ ...known, log: log.child({ part: "exits" }) }));
   engine.addDuty("timers", new TimerDuty({ ...known, log: log.child({ part: "timers" }) }));
   engine.addDuty("roster", new RosterDuty(known));
   return engine;

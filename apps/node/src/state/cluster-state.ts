@@ -3,7 +3,7 @@ import { type ClusterState, type Machine, requestsOf, type UnitJob } from "@flot
 import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
 import { engineFacts, withEngineNeeds } from "./docker-engine.js";
-import { isBatch, isClusterTimer, isFinished, launchOf, triggeredBy } from "./launch.js";
+import { hasExited, isBatch, isClusterTimer, isFinished, launchOf, triggeredBy } from "./launch.js";
 import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
@@ -66,7 +66,8 @@ export function jobOf(name: string, view: ClusterView, models: UnitModels): Unit
   if (job === undefined) return undefined;
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
-  const finished = parsed.model !== undefined && isBatch(parsed.model) && isFinished(view, name);
+  const isJob = parsed.model !== undefined && isBatch(parsed.model);
+  const finished = isJob ? isFinished(view, name) : hasExited(view, name);
   const pod = parsed.model?.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;

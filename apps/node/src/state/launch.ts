@@ -42,6 +42,12 @@ export function isFinished(view: ClusterView, unit: string): boolean {
   return finished !== undefined && finished === launchOf(view, unit);
 }
 
+/** A Compose container that is no job has exited successfully. Only another launch starts it again. */
+export function hasExited(view: ClusterView, unit: string): boolean {
+  const exited = view.desired.get(unit)?.value.exited;
+  return exited !== undefined && exited === launchOf(view, unit);
+}
+
 /**
  * A machine is through with the run that is asked for, and the unit is down there: it failed, ended, or was
  * stopped with one that it needs. Work that is done does not count.
@@ -49,6 +55,7 @@ export function isFinished(view: ClusterView, unit: string): boolean {
 export function isDown(view: ClusterView, unit: string): boolean {
   const launch = launchOf(view, unit);
   if (launch === undefined || isFinished(view, unit)) return false;
+  if (hasExited(view, unit)) return true;
   const states = [...(view.states.get(unit)?.values() ?? [])];
   return states.some(({ value }) => value.ended === launch && value.done !== true);
 }

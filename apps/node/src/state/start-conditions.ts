@@ -1,6 +1,6 @@
 import type { StartCondition, UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
-import { isFinished, launchOf } from "./launch.js";
+import { hasExited, isFinished, launchOf } from "./launch.js";
 import type { StateRecord } from "./records.js";
 
 /**
@@ -40,7 +40,9 @@ function isMet(
     return launched.length > 0 && launched.every(isDone);
   }
   if (state === "healthy") return launched.some((name) => statesOf(name).some(isHealthy));
-  return launched.some((name) => isFinished(view, name) || statesOf(name).some(hasStarted));
+  return launched.some(
+    (name) => isFinished(view, name) || hasExited(view, name) || statesOf(name).some(hasStarted),
+  );
 }
 
 /** This runs at every change of the cluster while a unit waits, so it parses no names. */

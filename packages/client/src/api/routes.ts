@@ -17,6 +17,7 @@ import type { NetworkRoutes } from "./network.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
 import type { PoolRoutes } from "./pools.js";
 import type { Reports } from "./reports.js";
+import type { PutRollingRestart, RollingRestartInfo } from "./restarts.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
 import type { ScalingRoutes } from "./scaling.js";
 import type { SecretRoutes } from "./secrets.js";
@@ -118,6 +119,14 @@ export interface Routes
   "POST /flotilla/v1/rollouts/:name/promote": { role: "deploy"; gives: RolloutInfo };
   /** Restores the previous different version on all instances; 409 if there is none. */
   "POST /flotilla/v1/rollouts/:name/revert": { role: "deploy"; gives: RolloutInfo };
+  /** Returns the latest rolling restart of a template or unit. */
+  "GET /flotilla/v1/restarts/:name": { role: "read"; gives: RollingRestartInfo };
+  /** Starts a rolling restart. The cluster carries it out, whether or not the caller waits. */
+  "PUT /flotilla/v1/restarts/:name": {
+    role: "deploy";
+    takes: PutRollingRestart;
+    gives: RollingRestartInfo;
+  };
   /** Computes the effects of changes without applying them. */
   "POST /flotilla/v1/plan": { role: "read"; takes: PlanRequest; gives: PlanResult };
   /** Lists all units, sorted by name. */

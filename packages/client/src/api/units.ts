@@ -22,6 +22,8 @@ export interface UnitInfo {
   readonly unplaced?: string;
   /** Present if a batch unit has completed and will not run again. */
   readonly finished?: boolean;
+  /** A Compose container that is no job has exited successfully, and does not fail over. */
+  readonly exited?: boolean;
   /** The Compose project and service that the unit belongs to. */
   readonly compose?: { readonly project: string; readonly service: string };
   /** The pod that the unit is a container of, such as `web-pod@1.service`. */

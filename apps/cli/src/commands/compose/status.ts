@@ -19,6 +19,7 @@ export type Status =
 export function statusOf(unit: UnitInfo, state: UnitStateInfo | undefined): Status {
   if (unit.desired !== "launched") return state?.active === "deactivating" ? "stopping" : "stopped";
   if (unit.finished) return "completed";
+  if (unit.exited && state === undefined) return "exited";
   if (state === undefined) return unit.unplaced === undefined ? "pending" : "unplaced";
   const { active, sub, health, launched, notStarted } = state;
   if (active === "deactivating") return "stopping";

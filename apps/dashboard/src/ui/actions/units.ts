@@ -4,6 +4,7 @@ import { shortName, type Unit } from "../state/model.js";
 import type { Action } from "./action.js";
 
 const INSTANCES_MAX = 1_000;
+const POLL_MS = 500;
 
 async function inTurn<T>(items: readonly T[], run: (item: T) => Promise<unknown>): Promise<void> {
   for (const item of items) await run(item);
@@ -24,7 +25,11 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
   const stopped = units.filter(({ desired }) => desired !== "launched").map(({ name }) => name);
   const launched = units.filter((unit) => unit.desired === "launched" && !unit.finished);
   const started = launched.map(({ name }) => name);
-  const placed = launched.filter(({ states }) => states.length > 0).map(({ name }) => name);
+  // A pod restarts its containers, and a timer has no process.
+  const placed = launched.filter(
+    ({ name, pod, states }) =>
+      states.length > 0 && !name.endsWith(".timer") && !started.includes(pod ?? ""),
+  );
   const common = { subject, role: "deploy" } as const;
   const start: Action = {
     ...common,
@@ -35,9 +40,13 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
   const restart: Action = {
     ...common,
     verb: "Restart",
-    explanation: "The units are restarted on their machines, one after the other.",
+    explanation:
+      "Instances are restarted one after the other. Each must be healthy before the next is stopped.",
     isDisruptive: true,
-    prepare: async () => ({ plan: { restart: placed }, apply: () => inTurn(placed, restartUnit) }),
+    prepare: async () => ({
+      plan: { restart: placed.map(({ name }) => name) },
+      apply: () => restartAll(placed),
+    }),
   };
   const stop: Action = {
     ...common,
@@ -51,6 +60,31 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
     ...(placed.length > 0 ? [restart] : []),
     ...(started.length > 0 ? [stop] : []),
   ];
+}
+
+/** The cluster carries out each template's restart, even if the page is closed meanwhile. */
+async function restartAll(units: readonly Unit[]): Promise<void> {
+  const nameOf = ({ template, name }: Unit): string => template ?? name;
+  const restarts = [...new Set(units.map(nameOf))].map((name) => {
+    const own = units.filter((unit) => nameOf(unit) === name);
+    const [only, ...others] = own.flatMap(({ states }) => states);
+    if (only !== undefined && others.length === 0) return restartUnit(only.name);
+    return restartInTurn(
+      name,
+      own.map((unit) => unit.name),
+    );
+  });
+  await Promise.all(restarts);
+}
+
+async function restartInTurn(name: string, units: readonly string[]): Promise<void> {
+  const parameters = { name };
+  let info = await call("PUT /flotilla/v1/restarts/:name", { parameters, body: { units } });
+  while (info.phase === "running") {
+    await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+    info = await call("GET /flotilla/v1/restarts/:name", { parameters });
+  }
+  if (info.phase === "failed") throw new Error(`The restart was stopped: ${info.reason}.`);
 }
 
 async function restartUnit(name: string): Promise<void> {

@@ -75,6 +75,7 @@ export function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition 
 
 export function conditionOf(unit: UnitInfo, states: readonly UnitStateInfo[]): Condition {
   if (unit.finished) return { tone: "idle", label: "completed" };
+  if (unit.exited && states.length === 0) return { tone: "idle", label: "exited" };
   if (unit.unplaced !== undefined) return { tone: "bad", label: "unplaced", detail: unit.unplaced };
   const [worst] = states
     .map((state) => stateCondition(state, unit))

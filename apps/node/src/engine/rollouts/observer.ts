@@ -1,7 +1,7 @@
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { fileOn } from "../../state/file-on.js";
-import { isClusterTimer, isFinished, launchOf } from "../../state/launch.js";
+import { hasExited, isClusterTimer, isFinished, launchOf } from "../../state/launch.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { mustRecover, type UnitLook } from "./next-step.js";
@@ -125,9 +125,10 @@ export class Observer {
       const failure = { cause, unit, ...(machine && { machine }), ...(container && { container }) };
       return { hash, condition: "bad", serving, reason, failure };
     };
-    const hasExited =
-      !serving && current !== undefined && isExit(current, launchOf(view, unit, hash));
-    const problem = (current && problemOf(current, sight.restarts)) ?? (hasExited && "exited");
+    const isOver = !serving && current !== undefined && isExit(current, launchOf(view, unit, hash));
+    const problem =
+      (current && problemOf(current, sight.restarts)) ??
+      ((isOver || hasExited(view, unit)) && "exited");
     if (problem) {
       const culprit = this.#culprit(unit, file);
       const detail = culprit ? `: ${culprit.name} ${PROBLEMS[culprit.problem]}` : "";

@@ -9,12 +9,22 @@ export type Availability = v.InferOutput<typeof AvailabilitySchema>;
 
 const PhaseSchema = v.picklist(["running", "paused", "done", "failed", "reverting", "reverted"]);
 
+/** The failure that stopped a rollout or a rolling restart. */
+export const FailureSchema = fields({
+  cause: v.string(),
+  unit: v.exactOptional(v.string()),
+  container: v.exactOptional(v.string()),
+  machine: v.exactOptional(v.string()),
+});
+
 const schemas = {
   unit: fields({ content: v.string(), hash: v.string() }),
   desired: fields({
     state: DesiredSchema,
     /** Another one each time that the unit is to be launched: see `launchOf`. */
     run: v.exactOptional(v.string()),
+    /** The launch of a Compose container that has exited successfully: see `hasExited`. */
+    exited: v.exactOptional(v.string()),
   }),
   schedule: fields({ machine: v.string(), reason: v.string() }),
   machine: fields({
@@ -80,14 +90,7 @@ const schemas = {
     /** The extra instance, and the run that marks it as the rollout's own: see `surgeOf`. */
     surge: v.exactOptional(fields({ unit: v.string(), run: v.string() })),
     /** The failure that stopped the rollout. `reason` describes it for people. */
-    failure: v.exactOptional(
-      fields({
-        cause: v.string(),
-        unit: v.exactOptional(v.string()),
-        container: v.exactOptional(v.string()),
-        machine: v.exactOptional(v.string()),
-      }),
-    ),
+    failure: v.exactOptional(FailureSchema),
     /** Of a global unit, which gets its file machine by machine: see `fileOn`. */
     given: v.exactOptional(
       fields({

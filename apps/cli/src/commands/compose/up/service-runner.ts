@@ -2,7 +2,9 @@ import { ClientError, type RolloutInfo } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { beginRestart } from "../../../units/rolling-restart.js";
 import { containerName, destroyUnits, isTimer } from "../deployed.js";
+import { finishRestart } from "../finish-restart.js";
 import { statesOf, statusOf } from "../status.js";
 import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller.js";
 import { lastLines } from "./last-lines.js";
@@ -133,15 +135,26 @@ export class ServiceRunner {
   }
 
   async #restart(units: readonly string[]): Promise<void> {
-    for (const name of units) {
-      if (this.#service.mode === "job") {
-        // Launching a unit that is not launched starts another run.
-        await this.#api.put(name, { desired: "loaded" });
-        await this.#api.put(name, { desired: "launched" });
-      } else await this.#api.restart(name);
-      this.#printed.clear();
-      await this.#untilReady([name]);
+    const { service, unit, mode } = this.#service;
+    if (mode === "job") {
+      // Launching a unit that is not launched starts another run.
+      for (const name of units) await this.#api.put(name, { desired: "loaded" });
+      for (const name of units) await this.#api.put(name, { desired: "launched" });
+      return this.#printed.clear();
     }
+    const request = { units, deadlineMs: this.#deadlineMs, awaitLast: false };
+    const begun = await beginRestart(this.#api, unit, request).catch((error: unknown) => {
+      // Replicas that have no machine yet start afresh anyway.
+      if (ClientError.is(error) && error.code === "not-launched") return "nothing";
+      if (ClientError.is(error) && error.code === "not-found") return "earlier release";
+      throw error;
+    });
+    if (begun === "earlier release") {
+      for (const name of units) {
+        await this.#api.restart(name);
+        await this.#untilReady([name]);
+      }
+    } else if (begun !== "nothing") await finishRestart(this.#options.context, service, begun);
   }
 
   async #update(): Promise<void> {

@@ -1,0 +1,28 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { writeFiles } from "../images/support.js";
+import { BUSYBOX, type NetworkCluster } from "../network/cluster.js";
+
+/** A service that runs a shell script, and is updated and stopped without delay. */
+export const script = (text: string, more: object = {}) => ({
+  ...{ image: BUSYBOX, command: ["sh", "-c", text], stop_grace_period: "100ms" },
+  deploy: { update_config: { monitor: "0s", parallelism: 0 } },
+  ...more,
+});
+
+/** A project directory. `write` replaces its services; values are taken literally. */
+export function testProject(
+  cluster: NetworkCluster,
+  name: string,
+  files: Record<string, string> = {},
+) {
+  const file = join(writeFiles(cluster.root, files), "compose.yaml");
+  const args = ["compose", "-p", name, "-f", file];
+  return {
+    write(services: object, more: object = {}): void {
+      writeFileSync(file, JSON.stringify({ services, ...more }).replaceAll("$", "$$$$"));
+    },
+    ok: (...more: string[]) => cluster.ok(...args, ...more),
+    run: (...more: string[]) => cluster.flotilla(...args, ...more),
+  };
+}

@@ -1,0 +1,27 @@
+import { type RestartResult, readText } from "@flotilla/client";
+import type { FeatureDefinition } from "../feature.js";
+import { RestartController } from "./controller/restart-controller.js";
+import { RESTART_KINDS, RESTARTS_CAPABILITY } from "./records.js";
+import { restartRoutes } from "./routes.js";
+
+/** A machine answers once the unit has stopped and started. The restart outlasts a timeout. */
+const ANSWER_MS = 200_000;
+
+/** Rolling restarts: the leader restarts one unit after another, and waits for health in between. */
+export const restartsFeature: FeatureDefinition = {
+  name: "restarts",
+  kinds: RESTART_KINDS,
+  open: async (context) => ({
+    capabilities: context.member.isWorker ? [] : [RESTARTS_CAPABILITY],
+    start({ router, engine }) {
+      restartRoutes(router, context);
+      const restart = async (unit: string, machine: string): Promise<string> => {
+        const route = `POST /flotilla/v1/local/units/${encodeURIComponent(unit)}/restart` as const;
+        const response = await context.peers.open(machine, { route, timeoutMs: ANSWER_MS });
+        return (JSON.parse(await readText(response)) as RestartResult).result;
+      };
+      const log = context.log.child({ part: "restarts" });
+      engine?.addDuty("restarts", new RestartController({ ...context, restart, log }));
+    },
+  }),
+};
