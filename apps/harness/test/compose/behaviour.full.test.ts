@@ -140,7 +140,7 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
       async () => (await stateOf("once-server@1.service"))?.machine === manager.id,
     );
     expect((await cluster.api.unit("once-setup@1.service")).target).toBeUndefined();
-    expect(await app.ok("ps", "-a")).toMatch(/setup-1 .*exited/);
+    expect(await app.ok("ps", "-a")).toMatch(/setup-1\s+-\s+exited/);
     expect(await app.ok("up")).toContain("setup-1: exited on n1");
 
     await manager.restartDaemon("SIGTERM");

@@ -19,15 +19,18 @@ export async function createStopped(
   poller: ClusterPoller,
 ): Promise<void> {
   const created = new Map<string, string>();
-  for (const { service, unit, content, instances } of services) {
+  for (const { service, unit, content, instances, timer } of services) {
     const {
       action = "none",
       add = [],
       remove = [],
     } = plans.find((one) => one.service === service) ?? {};
-    const isKept = action === "none" || action === "start" || action === "scale";
+    const isKept = ["none", "start", "scale", "schedule"].includes(action);
     await destroyUnits(api, action === "restart" ? [...remove, ...instances] : remove);
     if (!isKept) await api.put(unit, { content, desired: "inactive", replace: true });
+    if (timer && action !== "none") {
+      await api.put(timer.unit, { content: timer.content, desired: "loaded", replace: true });
+    }
     for (const name of isKept ? add : instances) {
       // The stored file has the pins, so all replicas get the same image.
       const stored = (await api.unit(unit)).content;

@@ -62,6 +62,11 @@ export function isTimer(unit: string): boolean {
   return unit.endsWith(".timer");
 }
 
+/** Returns the timer of a scheduled service. */
+export function timerOf({ units }: DeployedService): UnitInfo | undefined {
+  return units.find(({ name }) => isTimer(name));
+}
+
 /** Returns the number of an instance. */
 export function replicaOf(unit: string): number | undefined {
   const digits = /@(\d+)\.service$/.exec(unit)?.[1];

@@ -29,6 +29,11 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--dry-run", "print what would be removed and change nothing")
     .addOption(new Option("--remove-orphans").hideHelp())
     .action(action(async () => (await import("./down.js")).down));
+  tells(compose.command("restart [services...]"))
+    .description("restart containers, one replica after another, and wait for health in between")
+    .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")
+    .option("--no-deps", "do not restart the services that depend on them with restart: true")
+    .action(action(async () => (await import("./restart.js")).restart));
   tells(compose.command("logs [services...]"))
     .description("print the output of services from all machines")
     .option("-f, --follow", "keep printing new lines")

@@ -10,7 +10,7 @@ import {
   type Targets,
 } from "./containers.js";
 import { readDependencies } from "./dependencies.js";
-import { selectDeployed } from "./deployed.js";
+import { isTimer, selectDeployed, timerOf } from "./deployed.js";
 import { destroyAndWait } from "./down.js";
 import type { Invocation } from "./invocation.js";
 import { stop } from "./stop.js";
@@ -42,7 +42,9 @@ export async function rm(
   const templates = targets.services
     .filter(({ instances }) => instances.length > 0)
     .filter(({ instances }) => instances.every(({ name, pod }) => units.has(pod ?? name)))
-    .flatMap((one) => one.units.filter(({ name, pod }) => name.includes("@.") && !pod));
+    .flatMap((one) =>
+      one.units.filter(({ name, pod }) => (name.includes("@.") || isTimer(name)) && !pod),
+    );
   const all = [...units, ...templates.map(({ name }) => name)];
   await destroyAndWait(api, all, new ClusterPoller(api));
   if (options.volumes) {
@@ -64,7 +66,9 @@ async function removable(
   const { project, snapshot, services } = targets;
   const deployed = selectDeployed(snapshot.units, project, []);
   const dependencies = await readDependencies(api, deployed);
-  const stopped = containersOf(services, snapshot).filter(isStopped);
+  // A scheduled job is between two runs, not stopped.
+  const unscheduled = services.filter((service) => timerOf(service)?.desired !== "launched");
+  const stopped = containersOf(unscheduled, snapshot).filter(isStopped);
   const staying = containersOf(deployed, snapshot).filter(
     (one) => !isStopped(one) || !services.some(({ service }) => service === one.service),
   );

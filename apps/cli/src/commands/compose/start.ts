@@ -10,8 +10,9 @@ import {
   readTargets,
 } from "./containers.js";
 import { inStopOrder, readDependencies } from "./dependencies.js";
-import { type DeployedService, selectDeployed } from "./deployed.js";
+import { type DeployedService, selectDeployed, timerOf } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
+import { setTimers } from "./timers.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
 import { lastLines } from "./up/last-lines.js";
 
@@ -42,7 +43,9 @@ export async function start(invocation: Invocation, names: readonly string[]): P
   for (const service of wanted)
     for (const other of dependencies.get(service) ?? []) wanted.add(other);
   for (const batch of inStopOrder(dependencies).toReversed()) {
-    const own = batch.filter((service) => wanted.has(service));
+    const chosen = batch.filter((service) => wanted.has(service));
+    await setTimers(context, chosen, "launched");
+    const own = chosen.filter((service) => timerOf(service) === undefined);
     const stopped = containersOf(own, snapshot).filter(
       (one) =>
         (isStopped(one) || one.status === "stopping") &&
@@ -52,7 +55,8 @@ export async function start(invocation: Invocation, names: readonly string[]): P
   }
 }
 
-async function startContainers(
+/** Launches stopped containers, and waits until each has a process or has run. */
+export async function startContainers(
   { api, output }: Context,
   services: readonly DeployedService[],
   stopped: readonly Container[],

@@ -14,6 +14,7 @@ import {
 } from "./containers.js";
 import { inStopOrder, readDependencies } from "./dependencies.js";
 import type { Invocation } from "./invocation.js";
+import { setTimers } from "./timers.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
 
 /** How long a stop may take beyond `--timeout`. */
@@ -34,6 +35,7 @@ export async function stop(
   const { context } = invocation;
   const timeoutMs = timeoutOption(timeout);
   const targets = await readTargets(invocation, names);
+  await setTimers(context, targets.services, "loaded");
   const oneOffs = oneOffsOf(targets, names);
   await stopContainers(context, oneOffs, timeoutMs);
   for (const batch of inStopOrder(await readDependencies(context.api, targets.services))) {
