@@ -39,7 +39,7 @@ const EMPTY_SNAPSHOT: Snapshot = Object.freeze({
 export class MemoryStorage implements Storage {
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
   #snapshot: Snapshot = EMPTY_SNAPSHOT;
-  /** Entries after `#compactedIndex`, whose term is kept for matching. */
+  /** The entries after the compaction point. `#compactedTerm` keeps its term for log matching. */
   readonly #entries: EntrySequence;
   #compactedTerm = 0;
 
@@ -52,7 +52,7 @@ export class MemoryStorage implements Storage {
     return { hardState: this.#hardState, confState: this.#snapshot.metadata.confState };
   }
 
-  /** Keeps the hard state of a Ready. */
+  /** Stores the hard state from a Ready. */
   setHardState(hardState: HardState): void {
     this.#hardState = hardState;
   }

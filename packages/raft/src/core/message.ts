@@ -8,12 +8,15 @@ import {
   type NodeId,
 } from "./types.js";
 
-/** A message that is still being written. */
+/** A mutable message under construction. */
 export type MessageDraft = { -readonly [K in keyof Message]: Message[K] };
 
 const NO_RESPONSES: readonly Message[] = Object.freeze([]);
 
-/** A message with every other field absent. All messages are made here, so that they share one shape. */
+/**
+ * Creates a message with default fields. All messages are created here, so they share one object
+ * shape.
+ */
 export function draft(type: MessageType, to: NodeId): MessageDraft {
   return {
     type,
@@ -67,7 +70,7 @@ export function isLocalMessage(type: MessageType): boolean {
   }
 }
 
-/** True for answers, which only a member that is tracked may give. */
+/** True for responses, which are accepted only from known members. */
 export function isResponseMessage(type: MessageType): boolean {
   switch (type) {
     case MessageType.AppResp:
@@ -84,7 +87,7 @@ export function isResponseMessage(type: MessageType): boolean {
   }
 }
 
-/** True for what the storage threads answer. */
+/** True for responses from the storage threads. */
 export function isStorageResponse(type: MessageType): boolean {
   return type === MessageType.StorageAppendResp || type === MessageType.StorageApplyResp;
 }

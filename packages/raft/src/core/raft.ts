@@ -24,8 +24,8 @@ import {
 const NEW_TERM: readonly Entry[] = [{ term: 0, index: 0, type: EntryType.Normal, data: NO_DATA }];
 
 /**
- * The state of one member and the transitions between its roles. What a message does to it stands
- * in `step/`, what time does in `step/tick.ts`; `RawNode` is its shell.
+ * One member's state and role transitions. Message handling is in `step/`, timers are in
+ * `step/tick.ts`, and `RawNode` is the public interface.
  */
 export class Raft {
   readonly id: NodeId;
@@ -37,13 +37,16 @@ export class Raft {
   vote: NodeId = NONE;
   role: Role = Role.Follower;
   lead: NodeId = NONE;
-  /** To whom leadership is being handed over. */
+  /** The target of the current leadership transfer, or `NONE`. */
   leadTransferee: NodeId = NONE;
   /** No configuration change may be proposed until this index is applied. */
   pendingConfIndex = 0;
-  /** Index of the last snapshot taken over: configuration changes up to it are in it. */
+  /** Index of the last restored snapshot, which includes all configuration changes up to it. */
   restoredIndex = 0;
-  /** Bytes of data that were appended in this leadership and not yet applied; may be too low, never too high. */
+  /**
+   * Data bytes appended by this leader and not yet applied. May underestimate, but never
+   * overestimates.
+   */
   uncommittedSize = 0;
 
   /** See `Config.priority`. */
@@ -54,15 +57,15 @@ export class Raft {
   randomizedElectionTimeout = 0;
 
   lease: Lease = new Lease();
-  /** With reads under a lease: ticks left in which this member elects nobody. */
+  /** With lease reads: the remaining ticks for which this member will not elect a new leader. */
   promisedTicks = 0;
   readOnly: ReadOnly = new ReadOnly();
-  /** Reads that came before the first commit of this term. */
+  /** Reads received before the first commit of this term. */
   pendingReads: Message[] = [];
   readStates: ReadState[] = [];
-  /** To be sent as soon as the application likes. */
+  /** Messages that can be sent immediately. */
   messages: Message[] = [];
-  /** To be sent, or delivered to this member, once all that is unstable now is durable. */
+  /** Messages to send, or deliver locally, once the current unstable state is durable. */
   messagesAfterAppend: Message[] = [];
 
   constructor(config: ResolvedConfig) {
@@ -79,20 +82,21 @@ export class Raft {
     this.promise();
   }
 
-  /** A leader is heard of: its lease may count on this member for an election timeout. */
+  /**
+   * Promises not to elect a new leader for one election timeout. The leader's lease relies on this.
+   */
   promise(): void {
     if (this.config.readOnly === "lease") this.promisedTicks = this.config.electionTick;
   }
 
-  /** True while reads need no round; see {@link Lease}. */
+  /** True while reads need no heartbeat round. See {@link Lease}. */
   get holdsLease(): boolean {
     if (this.role !== Role.Leader || this.config.readOnly !== "lease") return false;
     return this.lease.holds(this.config.electionTick);
   }
 
   #load({ term, vote, commit }: HardState): void {
-    // What is in a snapshot or was applied is committed, even when the crash came before the
-    // commit index was durable.
+    // Applied entries and those in a snapshot are committed, even if a crash lost the commit index.
     const known = Math.max(commit, this.log.committed, this.config.applied);
     if (known > this.log.lastIndex()) {
       const last = this.log.lastIndex();
@@ -112,7 +116,7 @@ export class Raft {
     return { lastIndex, maxInflightMsgs, maxInflightBytes };
   }
 
-  /** A voter with a complete log may stand for election. */
+  /** True if this member may campaign: it is a voter and is not restoring a snapshot. */
   get promotable(): boolean {
     const progress = this.tracker.get(this.id);
     return progress !== undefined && !progress.isLearner && !this.log.restoring;
@@ -123,8 +127,8 @@ export class Raft {
   }
 
   /**
-   * Queues a message. Votes and acknowledgements say what must not be forgotten, so they wait
-   * until the state they speak of is durable (dissertation, section 3.8); refusals wait as well.
+   * Queues a message. Vote and append responses, including rejections, are held until the state
+   * they report is durable (dissertation, section 3.8).
    */
   send(message: MessageDraft): void {
     const { type } = message;
@@ -135,11 +139,11 @@ export class Raft {
       type === MessageType.PreVote ||
       type === MessageType.PreVoteResp;
     if (isVote) {
-      // A member that knows of no term yet can refuse one.
+      // A member still at term 0 can reject a vote.
       if (message.term === 0 && !message.reject) fail("a vote was sent without its term");
     } else {
       if (message.term !== 0) fail(`message ${type} was given a term before it was sent`);
-      // Proposals and reads are forwarded like local messages: they belong to no term.
+      // Proposals and reads are forwarded without a term, like local messages.
       if (type !== MessageType.Prop && type !== MessageType.ReadIndex) message.term = this.term;
     }
     if (
@@ -155,8 +159,8 @@ export class Raft {
   }
 
   /**
-   * Appends entries to the leader's log; false when that would exceed the quota on uncommitted
-   * data. An empty tail takes an entry of any size, and empty entries always fit.
+   * Appends entries to the leader's log. Returns false if that would exceed `maxUncommittedSize`.
+   * Any size is accepted if no data is uncommitted, and empty entries are always accepted.
    */
   appendEntries(entries: readonly Entry[]): boolean {
     const size = payloadSize(entries);
@@ -179,7 +183,7 @@ export class Raft {
     return true;
   }
 
-  /** Advances the leader's commit index to what a quorum holds; true when it moved. */
+  /** Advances the leader's commit index to the quorum's match index. Returns true if it moved. */
   maybeCommit(): boolean {
     return this.log.maybeCommit(this.tracker.committed(), this.term);
   }
@@ -201,7 +205,7 @@ export class Raft {
     this.role = Role.Candidate;
   }
 
-  /** Neither term nor vote change: nothing happens to the group if the pre-vote is lost. */
+  /** Keeps the term and vote, so that a lost pre-vote does not disrupt the group. */
   becomePreCandidate(): void {
     if (this.role === Role.Leader) fail("a leader became pre-candidate");
     this.tracker.votes.clear();
@@ -218,8 +222,8 @@ export class Raft {
     if (own === undefined) fail("a member that is not in the configuration became leader");
     own.becomeReplicate();
     own.recentActive = true;
-    // Some entry of the tail may be a configuration change: none may be proposed before it is
-    // applied (errata of the dissertation's single-server changes).
+    // The log tail may contain a configuration change, so allow no new one until the tail is
+    // applied (see the dissertation's errata on single-server changes).
     this.pendingConfIndex = this.log.lastIndex();
     if (!this.appendEntries(NEW_TERM)) fail("the mark of a new term was refused");
   }

@@ -69,7 +69,7 @@ export class RawNode {
   #previousLead: NodeId;
   #previousRole: Role;
   #previousHardState: HardState;
-  /** What the last Ready promised to itself, in the order to be delivered. */
+  /** Messages to this member from the last Ready, which `advance` delivers in order. */
   #stepsOnAdvance: Message[] = [];
 
   /** Starts from the contents of storage. Throws `invalid-config`. */

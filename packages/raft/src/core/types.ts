@@ -1,7 +1,7 @@
 /**
- * The values that the consensus core takes and gives: entries, messages, configuration changes,
- * snapshots. Behaviour and names follow etcd-io/raft (`raftpb`); indexes, terms and member IDs
- * are numbers, asserted to be safe integers.
+ * The core's input and output types: entries, messages, configuration changes and snapshots.
+ * Behaviour and names follow etcd-io/raft (`raftpb`). Indexes, terms and member IDs are numbers,
+ * asserted to be safe integers.
  */
 
 /** A member ID: a safe integer ≥ 1, or {@link NONE}. */
@@ -177,7 +177,7 @@ export interface Ready {
   readonly snapshot: Snapshot | null;
   readonly committedEntries: readonly Entry[];
   readonly messages: readonly Message[];
-  /** True when `entries` or a term or vote change ask for an fsync. */
+  /** True if new entries, or a change of term or vote, require an fsync. */
   readonly mustSync: boolean;
 }
 

@@ -100,13 +100,13 @@ export interface SnapshotEvent {
 
 /** One change of membership among several that take effect together. */
 export type MemberChange =
-  /** A voting member more; start it with `join: true`. */
+  /** Adds a voter. Start it with `join: true`. */
   | { readonly type: "add"; readonly member: Omit<Member, "learner"> }
-  /** A member more that is sent everything and has no vote. */
+  /** Adds a member that receives the log but does not vote. */
   | { readonly type: "add-learner"; readonly member: Omit<Member, "learner"> }
-  /** Gives a learner a vote. */
+  /** Makes a learner a voter. */
   | { readonly type: "promote"; readonly id: NodeId }
-  /** Takes a voter's vote. */
+  /** Makes a voter a learner. */
   | { readonly type: "demote"; readonly id: NodeId }
   | { readonly type: "remove"; readonly id: NodeId };
 

@@ -8,7 +8,7 @@ function before(a: Event, b: Event): boolean {
   return a.time < b.time || (a.time === b.time && a.order < b.order);
 }
 
-/** Virtual time: events run one after the other, in the order of their times and then of their making. */
+/** A virtual-time scheduler. Events run in time order, with ties in insertion order. */
 export class EventQueue {
   /** Virtual milliseconds since the start. */
   now = 0;
@@ -22,7 +22,7 @@ export class EventQueue {
     this.#push({ time: this.now + Math.max(0, delay), order: this.#order++, run });
   }
 
-  /** Runs all events up to this virtual time, which it then is. */
+  /** Runs all events up to `time` and advances the clock to it. */
   runUntil(time: number): void {
     while (this.#heap.length > 0 && this.#heap[0]!.time <= time) {
       const event = this.#pop();

@@ -34,7 +34,7 @@ const NO_FAULTS: readonly (keyof FaultRates)[] = [
   "crashEvery",
 ];
 
-/** Each makes a scenario simpler, or leaves it as it is. */
+/** Candidate simplifications. Each may leave the scenario unchanged. */
 const SIMPLER: readonly ((scenario: Scenario) => Scenario)[] = [
   ...NO_FAULTS.map((kind) => (scenario: Scenario) => ({ ...scenario, [kind]: 0 })),
   (scenario) => ({ ...scenario, spares: 0 }),
@@ -107,7 +107,7 @@ class Shrinking {
     };
   }
 
-  /** Goes down with every step forward, so that a pass without one ends the search. */
+  /** A measure of progress. A pass that does not change it ends the search. */
   #size(): number {
     return JSON.stringify(this.#scenario).length + this.#seconds;
   }
@@ -119,7 +119,7 @@ class Shrinking {
     }
   }
 
-  /** Leaves out halves, then quarters… of the faults, down to single ones. */
+  /** Tries removing halves of the faults, then quarters, and so on down to single faults. */
   #dropFaults(): void {
     let faults = this.#faultsThatStrike();
     for (let size = Math.ceil(faults.length / 2); size >= 1; size = Math.floor(size / 2)) {
@@ -163,7 +163,7 @@ class Shrinking {
   }
 }
 
-/** Which invariant broke; of other errors, their text without its numbers. */
+/** Classifies a failure by its invariant, or by its message with the numbers masked. */
 function kindOf(error: unknown): string {
   if (error instanceof InvariantViolation) return error.invariant;
   return String(error).replace(/\d+/g, "#");

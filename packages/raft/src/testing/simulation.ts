@@ -52,11 +52,11 @@ export interface SimulationReport {
   readonly stuck: boolean;
 }
 
-/** Virtual seconds after which a healed group in which nobody gets on has failed. */
+/** Virtual seconds without progress after which a healed group has failed. */
 const CONVERGE_SECONDS = 120;
-/** However it gets on: a member that is far behind may take long with one entry a message. */
+/** The overall limit, even with progress. Catching up at one entry per message can be slow. */
 const CONVERGE_SECONDS_MAX = 3_600;
-/** Virtual seconds after which clients hold back: a slow group must get through what it has taken. */
+/** Virtual seconds after which clients slow down, so that a slow group can clear its backlog. */
 const HOLD_BACK_SECONDS = 5;
 const HELD_BACK_EVERY_MS = 1_000;
 
@@ -102,8 +102,8 @@ export function scenarioOf(seed: number): Scenario {
 }
 
 /**
- * Waits until clients are served and every member of the configuration is as far as the leader was
- * a moment before. False when the group is stuck as `SimulationReport.stuck` says.
+ * Waits until clients are served and every configured member has applied the recent commits.
+ * Returns false if the group is stuck as described at `SimulationReport.stuck`.
  */
 function converge(group: SimulatedGroup, faults: FaultSchedule): boolean {
   const { queue, clients } = group;
@@ -118,7 +118,7 @@ function converge(group: SimulatedGroup, faults: FaultSchedule): boolean {
   ) {
     const { lastCommitted } = group.invariants;
     queue.runUntil(queue.now + 1000);
-    // The configuration may still change: a change that was under way gets committed.
+    // Heal again, because a pending configuration change may have been committed.
     faults.heal();
     if (clients.completed > completed && caughtUp(group, lastCommitted)) return true;
     if (queue.now >= began + HOLD_BACK_SECONDS * 1000) clients.start(HELD_BACK_EVERY_MS);
@@ -137,7 +137,7 @@ function converge(group: SimulatedGroup, faults: FaultSchedule): boolean {
   violated("a healed group serves", describeMembers(group));
 }
 
-/** How far the member is that is the furthest behind. */
+/** Returns a measure of the slowest member's progress. */
 function slowest({ confState, members }: SimulatedGroup): number {
   const reached = everybody(confState).map((id) => {
     const { storage, appliedIndex } = members.get(id)!;
@@ -147,8 +147,8 @@ function slowest({ confState, members }: SimulatedGroup): number {
 }
 
 /**
- * Without `preVote` and `checkQuorum` a learner of a higher term ignores its leader, and nobody
- * tells the leader: it takes another election.
+ * Restarts the leader to force an election. Without `preVote` and `checkQuorum`, a learner with a
+ * higher term silently ignores its leader until then.
  */
 function nudge(group: SimulatedGroup): void {
   const { preVote, checkQuorum } = group.config;
@@ -166,7 +166,7 @@ function someoneMissedTheLastChange({ confState, confIndex, members }: Simulated
   });
 }
 
-/** See `nudge`: the next election did not bring the leader past the learner's term either. */
+/** True if a learner's term is still above the leader's, even after `nudge`. */
 function someLearnerIsDeaf(group: SimulatedGroup): boolean {
   const { preVote, checkQuorum } = group.config;
   const term = group.leader()?.node?.basicStatus().term;

@@ -10,7 +10,7 @@ export interface Configuration {
   readonly progress: ReadonlyMap<NodeId, Progress>;
 }
 
-/** What a new member's progress starts with. */
+/** Initial values for a new member's progress. */
 export interface ProgressDefaults {
   readonly lastIndex: number;
   readonly maxInflightMsgs: number;
@@ -80,8 +80,9 @@ export function simple(
 }
 
 /**
- * From (1 2 3) into (1 2 3)&&(1 2 3), then applies the changes to the first half: decisions need
- * both from now on (dissertation, section 4.3). Throws `invalid-config` when already joint.
+ * Enters a joint configuration: (1 2 3) becomes (1 2 3)&&(1 2 3), and the changes apply to the
+ * first half. Decisions then need a majority of both halves (dissertation, section 4.3). Throws
+ * `invalid-config` if already joint.
  */
 export function enterJoint(
   base: Configuration,
@@ -99,8 +100,8 @@ export function enterJoint(
 }
 
 /**
- * Drops the outgoing half and makes the voters that were waiting for it learners.
- * Throws `invalid-config` when the configuration is not joint.
+ * Drops the outgoing voters and turns `learnersNext` into learners. Throws `invalid-config` if the
+ * configuration is not joint.
  */
 export function leaveJoint(base: Configuration): Configuration {
   const draft = open(base);
@@ -124,7 +125,7 @@ function apply(
   defaults: ProgressDefaults,
 ): void {
   for (const { type, nodeId } of changes) {
-    // The application voids a change by clearing its member.
+    // The application cancels a change by setting its member ID to 0.
     if (nodeId === 0) continue;
     switch (type) {
       case ConfChangeType.AddNode:
@@ -167,8 +168,8 @@ function makeLearner(draft: Draft, id: NodeId, defaults: ProgressDefaults): void
   if (progress.isLearner) return;
   remove(draft, id);
   draft.progress.set(id, progress);
-  // A member cannot be voter and learner at once: one that still votes in the outgoing half has
-  // to wait until that is left.
+  // A member cannot be both voter and learner. An outgoing voter becomes a learner only when the
+  // joint configuration is left.
   if (draft.outgoing.has(id)) {
     draft.learnersNext.add(id);
   } else {
@@ -188,7 +189,7 @@ function remove(draft: Draft, id: NodeId): void {
 function newProgress(defaults: ProgressDefaults, isLearner: boolean): Progress {
   const inflights = new Inflights(defaults.maxInflightMsgs, defaults.maxInflightBytes);
   const progress = new Progress(Math.max(defaults.lastIndex, 1), inflights, isLearner);
-  // It has had no chance to be heard from; a quorum check must not count that against it.
+  // A new member has had no chance to respond, so the next quorum check counts it as active.
   progress.recentActive = true;
   return progress;
 }

@@ -18,7 +18,7 @@ const FIXED32 = 5;
 const V2 = { transition: 1, changes: 2, context: 3 } as const;
 /** Fields of `raftpb.ConfChangeSingle`. */
 const SINGLE = { type: 1, nodeId: 2 } as const;
-/** Fields of `raftpb.ConfChange`, the older kind: one change, at once. */
+/** Fields of the legacy `raftpb.ConfChange`: a single change, without joint consensus. */
 const V1 = { type: 2, nodeId: 3, context: 4 } as const;
 
 /** The entry type, which selects the V1 or V2 encoding. */
@@ -224,7 +224,7 @@ export function leavesJoint(change: ConfChange): boolean {
   return change.transition === ConfChangeTransition.Auto && change.changes.length === 0;
 }
 
-/** True for a change that goes through a joint configuration: asked for, or of several members. */
+/** True if the change needs joint consensus: it requests it, or has several steps. */
 export function entersJoint(change: ConfChange): boolean {
   return change.transition !== ConfChangeTransition.Auto || change.changes.length > 1;
 }

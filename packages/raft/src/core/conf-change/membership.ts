@@ -15,9 +15,8 @@ import { entersJoint, leavesJoint } from "./codec.js";
 import { restoreConfiguration } from "./restore.js";
 
 /**
- * Applies the configuration change at `index`. Throws `invalid-config` when it does not fit.
- * Between handing out entries and their being applied a snapshot may have come in, whose
- * configuration holds the change already.
+ * Applies the configuration change at `index`. Throws `invalid-config` if it is invalid. The change
+ * is skipped if a snapshot that includes it arrived after the entry was handed out.
  */
 export function applyConfChange(raft: Raft, change: ConfChange, index: number): ConfState {
   if (index > raft.restoredIndex) switchTo(raft, changed(raft, change));
@@ -62,9 +61,9 @@ function switchTo(raft: Raft, { membership, progress }: Configuration): void {
 }
 
 /**
- * Takes over a snapshot from the leader: log and configuration start anew from it. False when it
- * is ignored: everything in it is committed here, or the log already holds its last entry, or
- * this member is not part of it.
+ * Replaces the log and configuration with the leader's snapshot. Returns false if the snapshot is
+ * ignored: its index is already committed, the log has its last entry, or it does not list this
+ * member.
  */
 export function restoreSnapshot(raft: Raft, snapshot: Snapshot): boolean {
   const { index, term, confState } = snapshot.metadata;
@@ -87,7 +86,9 @@ export function restoreSnapshot(raft: Raft, snapshot: Snapshot): boolean {
   return true;
 }
 
-/** Read before anything is changed, since it came from a peer. */
+/**
+ * Parses the snapshot's configuration. It comes from a peer, so call this before changing state.
+ */
 function configurationOf(raft: Raft, { metadata }: Snapshot): Configuration {
   try {
     return restoreConfiguration(metadata.confState, raft.progressDefaults(metadata.index));

@@ -4,9 +4,9 @@ import { type ConfChangeSingle, ConfChangeType, type ConfState, type NodeId } fr
 import { type Configuration, enterJoint, type ProgressDefaults, simple } from "./changer.js";
 
 /**
- * The configuration that a snapshot names, with fresh progress. A joint one is rebuilt as it came
- * about: the outgoing voters first, then the change to the incoming ones. Throws `invalid-config`
- * for one that contradicts itself.
+ * Builds a snapshot's configuration, with fresh progress. A joint configuration is replayed: first
+ * the outgoing voters, then the change to the incoming ones. Throws `invalid-config` if it is
+ * inconsistent.
  */
 export function restoreConfiguration(
   confState: ConfState,
@@ -35,7 +35,7 @@ function change(type: ConfChangeType, nodeId: NodeId): ConfChangeSingle {
   return { type, nodeId };
 }
 
-/** Refuses unless both name the same members in the same parts, in whatever order. */
+/** Throws unless both have the same members in the same roles, in any order. */
 function checkSame(expected: ConfState, actual: ConfState): void {
   if (canonical(expected) === canonical(actual)) return;
   throw new RaftError(

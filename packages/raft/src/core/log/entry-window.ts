@@ -2,7 +2,7 @@ import { fail } from "../invariant.js";
 import { type Entry, EntryType } from "../types.js";
 import { entrySize, NO_DATA } from "./entry.js";
 
-/** Takes the place of dropped entries until the array is compacted, so that their data can be freed. */
+/** Placeholder for dropped entries, so their data can be freed before the array is compacted. */
 const HOLE: Entry = Object.freeze({ term: 0, index: 0, type: EntryType.Normal, data: NO_DATA });
 
 /** Below this many dropped slots compaction is not worth a copy. */

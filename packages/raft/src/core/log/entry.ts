@@ -1,16 +1,16 @@
 import { type Entry, EntryType } from "../types.js";
 
-/** No bytes; shared, so that empty entries cost nothing. */
+/** Shared empty buffer, so that empty entries need no allocation. */
 export const NO_DATA: Uint8Array = new Uint8Array(0);
 
 /**
- * The data of an entry that took the place of a refused configuration change: no bytes. It is an
- * object of its own because etcd's encoding of such an entry names its type, which others leave
- * out, and limits count that.
+ * The empty data of an entry that replaced a rejected configuration change. It is a distinct object
+ * because etcd encodes the type field of such an entry, unlike other normal entries, and the size
+ * limits count those bytes.
  */
 export const REFUSED_DATA: Uint8Array = new Uint8Array(0);
 
-/** No entries; shared and frozen. */
+/** Shared empty entry list. */
 export const NO_ENTRIES: readonly Entry[] = Object.freeze([]);
 
 function varintSize(value: number): number {
@@ -26,8 +26,8 @@ function varintSize(value: number): number {
 }
 
 /**
- * Bytes that an entry counts for in the limits on messages and on applying. It is the length of
- * its protobuf encoding (`raftpb.Entry`), so that limits cut where etcd's do.
+ * Returns an entry's size for the message and apply limits. This is the length of its protobuf
+ * encoding (`raftpb.Entry`), so that batches split where etcd's do.
  */
 export function entrySize(entry: Entry): number {
   const length = entry.data.length;
@@ -43,7 +43,7 @@ export function entriesSize(entries: readonly Entry[]): number {
   return size;
 }
 
-/** Bytes of data alone: what counts for the quota on uncommitted entries and on bytes in flight. */
+/** Returns the total data length, which the limits on uncommitted and in-flight bytes count. */
 export function payloadSize(entries: readonly Entry[]): number {
   let size = 0;
   for (let i = 0; i < entries.length; i++) size += entries[i]!.data.length;

@@ -4,7 +4,7 @@ import { type Entry, EntryType, type NodeId, type Snapshot, type Storage } from 
 import { entriesSize } from "./entry.js";
 import { Unstable } from "./unstable.js";
 
-/** Stands for the term of an index that was compacted away or is not there. */
+/** The term reported for a compacted or missing index. */
 export const NO_TERM = -1;
 
 function isCode(error: unknown, ...codes: readonly string[]): boolean {
@@ -12,16 +12,16 @@ function isCode(error: unknown, ...codes: readonly string[]): boolean {
 }
 
 /**
- * The log as consensus sees it: what storage holds, then the unstable end.
+ * The Raft log: the entries in storage, followed by the unstable tail.
  * Invariant: applied ≤ applying ≤ committed ≤ lastIndex.
  */
 export class RaftLog {
   readonly #storage: Storage;
   readonly unstable: Unstable;
   committed: number;
-  /** Up to here entries were handed out to be applied. */
+  /** The highest index handed to the application to apply. */
   applying: number;
-  /** Up to here entries are known to be applied. */
+  /** The highest index reported as applied. */
   applied: number;
   /** Limits the bytes handed out and not yet reported as applied. */
   readonly maxApplyingSize: number;
@@ -70,7 +70,7 @@ export class RaftLog {
     return this.term(index) === term;
   }
 
-  /** True when a log that ends in (index, term) is at least as complete as this one (paper, 5.4.1). */
+  /** True if a log ending at (index, term) is at least as up to date as this one (paper, 5.4.1). */
   isUpToDate(index: number, term: number): boolean {
     const lastTerm = this.lastTerm();
     return term > lastTerm || (term === lastTerm && index >= this.lastIndex());
@@ -87,9 +87,9 @@ export class RaftLog {
   }
 
   /**
-   * Takes over entries that follow (index, term), as a follower does, and commits what both have.
-   * Only a conflict truncates. Returns the last of the new indexes, or −1 when the log does not
-   * hold what they follow.
+   * Appends a leader's entries after (index, term) and advances the commit index, at most to the
+   * last of them. Truncates only on a conflict. Returns the last new index, or −1 if the log has no
+   * entry matching (index, term).
    */
   maybeAppend(index: number, term: number, entries: readonly Entry[], commit: number): number {
     if (!this.matches(index, term)) return -1;
@@ -110,8 +110,8 @@ export class RaftLog {
   }
 
   /**
-   * The greatest index ≤ `index` whose term is ≤ `term` or unknown: where this log may end
-   * matching one that has `term` at `index`. The second value is that term, 0 when unknown.
+   * Returns the greatest index ≤ `index` whose term is ≤ `term` or unknown, and its term (0 if
+   * unknown). This is the last index at which this log can match one that has `term` at `index`.
    */
   findConflictByTerm(index: number, term: number): [index: number, term: number] {
     for (let guess = index; guess > 0; guess--) {
@@ -122,7 +122,7 @@ export class RaftLog {
     return [0, 0];
   }
 
-  /** Throws `diverged` when the log does not reach that far. */
+  /** Advances the commit index. Throws `diverged` if `index` is beyond the end of the log. */
   commitTo(index: number): void {
     if (index <= this.committed) return;
     if (index > this.lastIndex()) {
@@ -135,7 +135,10 @@ export class RaftLog {
     this.committed = index;
   }
 
-  /** Commits up to `index` if the entry there is of `term`: only own entries are counted (paper, 5.4.2). */
+  /**
+   * Commits up to `index` if that entry has `term`. A leader commits by counting replicas only for
+   * entries of its own term (paper, 5.4.2).
+   */
   maybeCommit(index: number, term: number): boolean {
     if (term === 0 || index <= this.committed || !this.matches(index, term)) return false;
     this.commitTo(index);
@@ -147,7 +150,7 @@ export class RaftLog {
     this.unstable.restore(snapshot);
   }
 
-  /** What to send to `to`, which lacks entries that were compacted away; null while there is none. */
+  /** Returns the snapshot for member `to`, or null if none is available yet. */
   snapshot(to: NodeId): Snapshot | null {
     if (this.unstable.snapshot !== null) return this.unstable.snapshot;
     try {
@@ -180,7 +183,7 @@ export class RaftLog {
     const room = maxBytes - entriesSize(stable);
     if (room <= 0) return stable;
     const rest = this.unstable.slice(offset, high, room);
-    // A slice holds one entry at least, even one that does not fit.
+    // `slice` returns at least one entry, even if it exceeds the limit.
     if (rest.length === 1 && entriesSize(rest) > room) return stable;
     return stable.concat(rest);
   }
@@ -206,7 +209,7 @@ export class RaftLog {
     return false;
   }
 
-  /** True while a snapshot waits or is being applied: no entries are handed out before it. */
+  /** True while a snapshot is pending or being applied. No entries are applied until then. */
   get restoring(): boolean {
     return this.unstable.snapshot !== null;
   }
@@ -233,8 +236,7 @@ export class RaftLog {
     if (index > this.committed) fail(`applying ${index} beyond the commit ${this.committed}`);
     this.applying = index;
     this.#applyingSize += size;
-    // Paused at the limit, and also when the limit cut the last batch short: the next entry
-    // alone would cross it.
+    // Also pause if the limit truncated this batch, because the next entry would exceed it.
     this.#applyingPaused =
       this.#applyingSize >= this.maxApplyingSize || index < this.#maxAppliable(allowUnstable);
   }

@@ -3,10 +3,9 @@ import type { Entry, Snapshot } from "../types.js";
 import { EntryWindow } from "./entry-window.js";
 
 /**
- * The end of the log that is not known to be durable: entries from `offset` on, and a snapshot
- * that came in. Both stay here while they are being written, so that reads never depend on how
- * far the storage is; storage may even hold other entries from `offset` on, which are about to
- * be replaced.
+ * The log tail that is not yet known to be durable: entries from `offset` on, and any received
+ * snapshot. Both stay here while being written, so reads never depend on the progress of storage.
+ * From `offset` on, storage may still hold stale entries that are about to be replaced.
  */
 export class Unstable {
   snapshot: Snapshot | null = null;
@@ -34,7 +33,7 @@ export class Unstable {
     return this.snapshot?.metadata.index ?? 0;
   }
 
-  /** The term of an index that is here, or −1. */
+  /** Returns the term at `index`, or −1 if it is not in the unstable tail. */
   term(index: number): number {
     if (index < this.#entries.first) {
       const metadata = this.snapshot?.metadata;
@@ -47,7 +46,7 @@ export class Unstable {
     return this.#offsetInProgress < this.#entries.end;
   }
 
-  /** The entries that nobody has begun to write. */
+  /** Returns the entries whose write has not started. */
   nextEntries(): Entry[] {
     return this.slice(this.#offsetInProgress, this.#entries.end, Number.POSITIVE_INFINITY);
   }
@@ -56,15 +55,15 @@ export class Unstable {
     return this.#snapshotInProgress ? null : this.snapshot;
   }
 
-  /** Everything here is being written from now on. */
+  /** Marks all entries and the snapshot as being written. */
   acceptInProgress(): void {
     if (this.#entries.length > 0) this.#offsetInProgress = this.#entries.end;
     if (this.snapshot !== null) this.#snapshotInProgress = true;
   }
 
   /**
-   * Entries up to `index` are durable. Ignored when the entry is gone or has another term: it was
-   * replaced while it was written.
+   * Marks entries up to `index` as durable. Does nothing if that entry is missing or has another
+   * term, which means it was replaced during the write.
    */
   stableTo(index: number, term: number): void {
     if (index < this.#entries.first || this.term(index) !== term) return;
@@ -85,7 +84,7 @@ export class Unstable {
     this.#snapshotInProgress = false;
   }
 
-  /** Appends entries from `entries[from]` on, replacing what stands from that index on. */
+  /** Appends `entries[from]` and the rest, replacing the log from that entry's index on. */
   truncateAndAppend(entries: readonly Entry[], from: number): void {
     const first = entries[from]!.index;
     if (first <= this.#entries.first && first !== this.#entries.end) {

@@ -1,6 +1,6 @@
 import type { NodeId } from "../types.js";
 
-/** How an election stands. */
+/** The state of an election. */
 export const VoteResult = { Pending: 1, Lost: 2, Won: 3 } as const;
 export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 
@@ -8,9 +8,9 @@ export type VoteResult = (typeof VoteResult)[keyof typeof VoteResult];
 const scratch: number[] = [];
 
 /**
- * The highest index that a majority of `voters` has acknowledged; `acked` gives 0 for a voter
- * that has acknowledged nothing. Without voters everything is (infinity), so that the empty half
- * of a joint quorum never holds the other back.
+ * Returns the highest index acknowledged by a majority of `voters`. `acked` returns 0 for a voter
+ * that has acknowledged nothing. With no voters the result is infinity, so the empty half of a
+ * joint quorum never limits the other.
  */
 export function majorityIndex(voters: readonly NodeId[], acked: (id: NodeId) => number): number {
   const count = voters.length;
@@ -29,7 +29,7 @@ export function majorityIndex(voters: readonly NodeId[], acked: (id: NodeId) => 
   return scratch[count - (Math.floor(count / 2) + 1)]!;
 }
 
-/** What the votes so far decide among `voters`. An election without voters is won, by convention. */
+/** Tallies the votes of `voters`. By convention, an election with no voters is won. */
 export function majorityVote(
   voters: readonly NodeId[],
   votes: ReadonlyMap<NodeId, boolean>,

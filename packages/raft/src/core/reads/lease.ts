@@ -1,22 +1,22 @@
 /**
- * Share of an election timeout that a lease lasts, after a tick on either side: members' ticks may
- * differ in length by 5 %.
+ * The fraction of an election timeout that a lease lasts, after a one-tick margin on each side. It
+ * allows members' tick lengths to differ by 5%.
  */
 const LEASE_SHARE = 0.9;
 
 /**
- * A leader's lease (Raft dissertation, section 6.4.1): a quorum has promised to elect nobody else
- * for an election timeout from when it heard the leader, so that until then reads need no round. It
- * is counted in ticks, and from when the round was sent that the quorum has answered.
+ * A leader lease (Raft dissertation, section 6.4.1). A quorum promises not to elect another leader
+ * for one election timeout after hearing from this one. Until then, reads need no heartbeat round.
+ * The lease is measured in ticks from when the acknowledged round was sent.
  *
- * etcd takes every leader with a quorum check for one with a lease. That is not enough, whatever the
- * clocks: the check looks back over a whole election timeout, and a member that was restarted, told
- * to campaign, or handed leadership by this very leader, keeps to no promise.
+ * etcd assumes that any leader with `checkQuorum` holds a lease. That is unsafe even with perfect
+ * clocks: the check covers a whole past election timeout, and a member keeps no promise if it
+ * restarts, is told to campaign, or receives a leadership transfer from this leader.
  */
 export class Lease {
-  /** Ticks of this leadership. */
+  /** Ticks since this member became leader. */
   #now = 0;
-  /** When the newest round that a quorum has answered was sent. */
+  /** The tick at which the latest quorum-acknowledged round was sent. */
   #renewed = Number.NEGATIVE_INFINITY;
   #givenUp = false;
 
@@ -28,17 +28,17 @@ export class Lease {
     this.#now++;
   }
 
-  /** A quorum has answered a round that was sent at this tick. */
+  /** Records that a quorum acknowledged a round sent at tick `sent`. */
   renew(sent: number): void {
     this.#renewed = Math.max(this.#renewed, sent);
   }
 
-  /** Another member was told to take over, which it may do at any time in this term. */
+  /** Revokes the lease for this term, because a transfer target may take over at any time. */
   giveUp(): void {
     this.#givenUp = true;
   }
 
-  /** True while nobody else can have been elected. */
+  /** True while no other leader can have been elected. */
   holds(electionTick: number): boolean {
     const elapsed = this.#now - this.#renewed;
     return !this.#givenUp && elapsed + 1 <= (electionTick - 1) * LEASE_SHARE;

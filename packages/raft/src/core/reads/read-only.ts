@@ -5,9 +5,9 @@ import type { Message, NodeId } from "../types.js";
 interface PendingRead {
   /** Null for a round that only renews the lease. */
   readonly request: Message | null;
-  /** The commit index when the request came: what a reader must have applied. */
+  /** The commit index when the request arrived. The reader must wait until it is applied. */
   readonly index: number;
-  /** The leader's tick when it came. */
+  /** The leader's tick when the request arrived. */
   readonly tick: number;
 }
 
@@ -29,10 +29,10 @@ function decodeToken(bytes: Uint8Array): number {
 }
 
 /**
- * Reads that wait until a quorum confirms that the leader still is one (Raft dissertation,
- * section 6.4). Each gets a position in the leadership's queue of reads. Heartbeats carry the
- * last position as their token, so that one answered heartbeat confirms every read before it;
- * tokens are the leader's own and grow, so a reader that reuses its context harms nobody.
+ * Reads waiting for a quorum to confirm leadership (Raft dissertation, section 6.4). Each read has
+ * a position in a per-term queue. Heartbeats carry the last position as a token, so one response
+ * confirms all earlier reads. The leader generates the increasing tokens itself, so it is harmless
+ * if a reader reuses its context.
  */
 export class ReadOnly {
   readonly #acks = new Map<NodeId, number>();
@@ -54,7 +54,7 @@ export class ReadOnly {
     this.#acks.set(from, Math.max(this.#ackOf(from), decodeToken(token)));
   }
 
-  /** Takes out the reads that a quorum has confirmed by now, in the order they came. */
+  /** Removes and returns the reads that a quorum has confirmed, in arrival order. */
   takeConfirmed(membership: Membership): PendingRead[] {
     const acked = jointIndex(membership.incoming, membership.outgoing, this.#ackOf);
     const count = Math.min(acked - this.#confirmed, this.#unconfirmed.length);
@@ -63,7 +63,7 @@ export class ReadOnly {
     return this.#unconfirmed.splice(0, count);
   }
 
-  /** What a heartbeat must carry to confirm all reads that wait; null when none does. */
+  /** Returns the heartbeat token that confirms all waiting reads, or null if there are none. */
   token(): Uint8Array | null {
     if (this.#unconfirmed.length === 0) return null;
     return encodeToken(this.#confirmed + this.#unconfirmed.length);

@@ -5,12 +5,12 @@ import { broadcastHeartbeat } from "../replication/send.js";
 import { type Message, MessageType, NONE } from "../types.js";
 
 /**
- * Reads that wait in one leader, for its term's first commit or for a quorum; more are dropped,
- * as the network might drop them. A driver asks for one read on behalf of many.
+ * Maximum reads waiting on a leader, for the term's first commit or for a quorum. Further reads are
+ * dropped, like lost messages. A driver batches many reads into one request.
  */
 export const MAX_WAITING_READS = 4096;
 
-/** Takes a ReadIndex request on the leader. */
+/** Handles a ReadIndex request on the leader. */
 export function readIndex(raft: Raft, request: Message): void {
   if (raft.pendingReads.length + raft.readOnly.waiting >= MAX_WAITING_READS) return;
   // Until an entry of this term is committed the leader does not know what its predecessors
@@ -22,7 +22,7 @@ export function readIndex(raft: Raft, request: Message): void {
   confirm(raft, request);
 }
 
-/** Goes on with the reads that waited for the first commit of the term. */
+/** Resumes the reads that were waiting for the first commit of the term. */
 export function releasePendingReads(raft: Raft): void {
   if (raft.pendingReads.length === 0 || !raft.committedInCurrentTerm) return;
   const requests = raft.pendingReads;
@@ -40,7 +40,7 @@ function confirm(raft: Raft, request: Message): void {
   broadcastHeartbeat(raft);
 }
 
-/** The next heartbeats renew the lease, when a quorum answers them. */
+/** Queues a round that renews the lease once a quorum answers the next heartbeat. */
 export function renewLease(raft: Raft): void {
   if (raft.config.readOnly === "lease") queue(raft, null);
 }
@@ -50,7 +50,10 @@ function queue(raft: Raft, request: Message | null): void {
   raft.readOnly.acknowledge(raft.id, raft.readOnly.token());
 }
 
-/** A leader that was removed may still lead when one other voter remains: then it does not. */
+/**
+ * True if this member is the only voter. The ID check matters because a removed leader may still
+ * lead while one other voter remains.
+ */
 function decidesAlone(raft: Raft): boolean {
   return raft.tracker.singleton && raft.tracker.membership.incoming[0] === raft.id;
 }

@@ -4,10 +4,13 @@ import type { Raft } from "../raft.js";
 import { proposeAsLeader } from "../replication/proposal.js";
 import { EntryType, Role, type Snapshot } from "../types.js";
 
-/** No data is the change that leaves a joint configuration, and no quota can refuse it. */
+/** Empty data means "leave the joint configuration", and is exempt from the size quota. */
 const LEAVE_JOINT = [{ term: 0, index: 0, type: EntryType.ConfChangeV2, data: NO_DATA }];
 
-/** Notes that entries up to `index`, of `size` bytes, were applied; leaves a joint configuration that asks for it. */
+/**
+ * Records that `size` bytes of entries up to `index` were applied. Proposes leaving a joint
+ * configuration if `autoLeave` is set.
+ */
 export function appliedTo(raft: Raft, index: number, size: number): void {
   const applied = Math.max(index, raft.log.applied);
   raft.log.appliedTo(applied, size);
@@ -16,8 +19,8 @@ export function appliedTo(raft: Raft, index: number, size: number): void {
   try {
     proposeAsLeader(raft, LEAVE_JOINT);
   } catch (error) {
-    // During a transfer it is dropped, and proposed again with the next applied entry, here or
-    // by the new leader.
+    // A leadership transfer drops the proposal. This leader or the next retries it after the next
+    // applied entry.
     if (!RaftError.is(error) || error.code !== "proposal-dropped") throw error;
   }
 }

@@ -10,14 +10,14 @@ import {
   type Snapshot,
 } from "../types.js";
 
-/** What a Ready asks to be made durable. */
+/** The parts of a Ready that must be persisted. */
 export interface AppendWork {
   readonly entries: readonly Entry[];
   readonly hardState: HardState | null;
   readonly snapshot: Snapshot | null;
 }
 
-/** True when there is something to write, or messages wait for what was handed out before. */
+/** True if there is something to write, or messages are waiting for earlier writes. */
 export function needsStorageAppend(raft: Raft, work: AppendWork): boolean {
   return (
     work.entries.length > 0 ||
@@ -27,7 +27,7 @@ export function needsStorageAppend(raft: Raft, work: AppendWork): boolean {
   );
 }
 
-/** The order to the append thread; its responses are to be delivered once all is durable. */
+/** Builds the request for the append thread. Deliver its responses once the work is durable. */
 export function storageAppend(raft: Raft, work: AppendWork): Message {
   const message = draft(MessageType.StorageAppend, LOCAL_APPEND_THREAD);
   message.from = raft.id;
@@ -38,8 +38,8 @@ export function storageAppend(raft: Raft, work: AppendWork): Message {
     message.vote = work.hardState.vote;
     message.commit = work.hardState.commit;
   }
-  // The acknowledgement of the write comes last: what the leader's own AppResp asks the log is
-  // then still answered from memory.
+  // Acknowledge the write last, so that log lookups for the leader's own AppResp are still served
+  // from memory.
   message.responses = needsStorageAppendResponse(raft, work)
     ? [...raft.messagesAfterAppend, storageAppendResponse(raft, work)]
     : raft.messagesAfterAppend;
@@ -52,11 +52,13 @@ export function needsStorageAppendResponse(raft: Raft, work: AppendWork): boolea
 }
 
 /**
- * Acknowledges that the log is durable as it stands now. It carries the current term and is void
- * in a later one: a newer leader may by then have replaced entries that are still on their way to
- * the disk, even by equal ones (A, then B, then A again), so that "durable" would be told too
- * early. Every such change of term brings a new write, whose acknowledgement speaks for all of the
- * log; that is why it names the last entry even when the work holds none.
+ * Builds the acknowledgement that the log, as of now, is durable.
+ *
+ * It carries the current term and is ignored in a later one. By then a newer leader may have
+ * replaced entries that are still being written, even with identical ones (the ABA problem), and
+ * they would be marked durable too early. Each such term change causes a new write, whose
+ * acknowledgement covers the whole log. It therefore names the last entry even if `work` has no
+ * entries.
  */
 export function storageAppendResponse(raft: Raft, work: AppendWork): Message {
   const message = draft(MessageType.StorageAppendResp, raft.id);
@@ -70,7 +72,7 @@ export function storageAppendResponse(raft: Raft, work: AppendWork): Message {
   return message;
 }
 
-/** The order to the apply thread. Committed entries belong to no term. */
+/** Builds the request for the apply thread. It has no term: committed entries are valid in any. */
 export function storageApply(raft: Raft, entries: readonly Entry[]): Message {
   const message = draft(MessageType.StorageApply, LOCAL_APPLY_THREAD);
   message.from = raft.id;

@@ -21,9 +21,9 @@ export function proposeAsLeader(raft: Raft, entries: readonly Entry[]): void {
 }
 
 /**
- * One configuration change at a time: one that comes too early or does not fit the active
- * configuration is replaced by an empty entry, so that its proposer sees it committed to nothing.
- * Throws `invalid-config` for one that cannot be read, before anything has changed.
+ * Allows one configuration change at a time. If another is pending, or the change does not fit the
+ * active configuration, it is replaced with an empty entry and commits as a no-op. Throws
+ * `invalid-config` for a malformed change, before modifying any state.
  */
 function checkConfChanges(raft: Raft, entries: readonly Entry[]): readonly Entry[] {
   let checked: Entry[] | null = null;

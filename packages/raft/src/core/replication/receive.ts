@@ -4,7 +4,7 @@ import { draft } from "../message.js";
 import type { Raft } from "../raft.js";
 import { type Message, MessageType } from "../types.js";
 
-/** Answers a leader's append: acknowledged up to an index, or refused with a hint (paper, 5.3). */
+/** Handles a leader's append: acknowledges an index, or rejects with a hint (paper, 5.3). */
 export function handleAppend(raft: Raft, m: Message): void {
   const response = draft(MessageType.AppResp, m.from);
   if (m.index < raft.log.committed) {
@@ -18,8 +18,8 @@ export function handleAppend(raft: Raft, m: Message): void {
     raft.send(response);
     return;
   }
-  // The best guess at where the logs part skips everything whose term the leader cannot have,
-  // so that there is at most one probe for each term.
+  // The hint skips entries with terms that the leader cannot have there, so finding the point of
+  // divergence takes at most one probe per term.
   const known = Math.min(m.index, raft.log.lastIndex());
   const [hint, hintTerm] = raft.log.findConflictByTerm(known, m.logTerm);
   response.index = m.index;
@@ -29,7 +29,7 @@ export function handleAppend(raft: Raft, m: Message): void {
   raft.send(response);
 }
 
-/** Takes over the leader's commit index and answers with the token of its reads. */
+/** Adopts the leader's commit index and echoes its read token. */
 export function handleHeartbeat(raft: Raft, m: Message): void {
   raft.log.commitTo(m.commit);
   const response = draft(MessageType.HeartbeatResp, m.from);

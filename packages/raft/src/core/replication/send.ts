@@ -7,9 +7,9 @@ import { type Progress, ProgressState } from "../tracker/progress.js";
 import { type Entry, MessageType, type NodeId } from "../types.js";
 
 /**
- * Sends `to` what it lacks, as far as limits allow: entries, or a snapshot where they were
- * compacted away. Without `evenIfEmpty` an append that would only carry the commit index is left
- * out. True when something was sent.
+ * Sends `to` its missing entries, within the flow control limits, or a snapshot if they were
+ * compacted. An append that would carry only the commit index is sent only with `evenIfEmpty`.
+ * Returns true if a message was sent.
  */
 export function sendAppend(raft: Raft, to: NodeId, evenIfEmpty: boolean): boolean {
   const progress = raft.tracker.get(to);
@@ -20,8 +20,8 @@ export function sendAppend(raft: Raft, to: NodeId, evenIfEmpty: boolean): boolea
   const previousTerm = raft.log.term(previous);
   if (previousTerm === NO_TERM) return sendSnapshot(raft, to, progress);
 
-  // With a full window an empty append still goes out: were all in flight lost, its answer is
-  // what gets replication going again.
+  // Send an empty append even if the window is full. If all in-flight messages were lost, its
+  // response restarts replication.
   let entries: readonly Entry[] | null = NO_ENTRIES;
   if (progress.state !== ProgressState.Replicate || !progress.inflights.full) {
     entries = raft.log.entries(progress.next, raft.config.maxSizePerMsg);
@@ -41,7 +41,7 @@ export function sendAppend(raft: Raft, to: NodeId, evenIfEmpty: boolean): boolea
 }
 
 function sendSnapshot(raft: Raft, to: NodeId, progress: Progress): boolean {
-  // Nothing but a snapshot is as costly to send in vain.
+  // Snapshots are expensive, so do not send one to a member that may be down.
   if (!progress.recentActive) return false;
   const snapshot = raft.log.snapshot(to);
   if (snapshot === null) return false;
@@ -60,14 +60,14 @@ export function broadcastAppend(raft: Raft): void {
   }
 }
 
-/** Sends a heartbeat to every other member, with the token of the reads that wait. */
+/** Sends a heartbeat to every other member, with the token for the waiting reads. */
 export function broadcastHeartbeat(raft: Raft): void {
   const token = raft.readOnly.token();
   for (const id of raft.tracker.ids) {
     if (id === raft.id) continue;
     const progress = raft.tracker.get(id)!;
     const message = draft(MessageType.Heartbeat, id);
-    // What the member is not known to hold must not be committed there.
+    // Never tell a member to commit entries that it is not known to have.
     message.commit = Math.min(progress.match, raft.log.committed);
     message.context = token;
     raft.send(message);

@@ -6,7 +6,7 @@ import { broadcastAppend } from "../replication/send.js";
 import { type Message, MessageType, NONE, Role } from "../types.js";
 import { CampaignType, campaign } from "./election.js";
 
-/** What candidates and pre-candidates do with a message of their term. */
+/** Handles a current-term message on a candidate or pre-candidate. */
 export function stepCandidate(raft: Raft, m: Message): void {
   switch (m.type) {
     case MessageType.Prop:

@@ -7,7 +7,9 @@ import { MessageType, Role } from "../types.js";
 export const CampaignType = { PreElection: 0, Election: 1, Transfer: 2 } as const;
 export type CampaignType = (typeof CampaignType)[keyof typeof CampaignType];
 
-/** Context of the vote requests of a transfer: members grant them although they have a leader. */
+/**
+ * Marks the vote requests of a leadership transfer. Members grant them despite an active leader.
+ */
 export const TRANSFER_CONTEXT: Uint8Array = Uint8Array.from("CampaignTransfer", (char) =>
   char.charCodeAt(0),
 );
@@ -17,7 +19,10 @@ export function isTransfer(context: Uint8Array | null): boolean {
   return context.every((byte, i) => byte === TRANSFER_CONTEXT[i]);
 }
 
-/** Starts an election unless this member leads, may not, or has a configuration change to apply first. */
+/**
+ * Starts an election, unless this member is the leader, is not eligible, or has an unapplied
+ * configuration change.
+ */
 export function startElection(raft: Raft, type: CampaignType): void {
   if (raft.role === Role.Leader || !raft.promotable) return;
   if (raft.log.hasUnappliedConfChange()) return;
@@ -29,11 +34,11 @@ export function campaign(raft: Raft, type: CampaignType): void {
   const preVote = type === CampaignType.PreElection;
   if (preVote) raft.becomePreCandidate();
   else raft.becomeCandidate();
-  // A pre-vote asks about the term that an election would have.
+  // A pre-vote uses the term that the real election would have.
   const term = preVote ? raft.term + 1 : raft.term;
   for (const id of voterIds(raft.tracker.membership)) {
     if (id === raft.id) {
-      // The own vote counts when it is durable, like everybody's.
+      // The candidate's own vote, like any other, counts only once it is durable.
       const own = draft(preVote ? MessageType.PreVoteResp : MessageType.VoteResp, id);
       own.term = term;
       raft.send(own);

@@ -4,7 +4,7 @@ import { handleAppend, handleHeartbeat, handleSnapshot } from "../replication/re
 import { type Message, MessageType, NONE } from "../types.js";
 import { CampaignType, startElection } from "./election.js";
 
-/** What a follower does with a message of its term. */
+/** Handles a current-term message on a follower. */
 export function stepFollower(raft: Raft, m: Message): void {
   switch (m.type) {
     case MessageType.Prop:
@@ -27,11 +27,12 @@ export function stepFollower(raft: Raft, m: Message): void {
       forward(raft, m);
       return;
     case MessageType.ForgetLeader:
-      // A lease is this member's promise not to elect another.
+      // In lease modes, the leader relies on this member not electing another.
       if (raft.config.readOnly === "safe") raft.lead = NONE;
       return;
     case MessageType.TimeoutNow:
-      // No partition is behind this election, so it needs no pre-vote.
+      // The leader requested this election, so this member is not partitioned and needs no
+      // pre-vote.
       startElection(raft, CampaignType.Transfer);
       return;
     case MessageType.ReadIndexResp: {
@@ -62,6 +63,6 @@ function forwardProposal(raft: Raft, m: Message): void {
 }
 
 function forward(raft: Raft, m: Message): void {
-  // A member that got a snapshot of its own follows itself.
+  // A member that received a snapshot from itself has itself as `lead`.
   if (raft.lead !== NONE && raft.lead !== raft.id) raft.send({ ...m, to: raft.lead, term: 0 });
 }

@@ -8,7 +8,7 @@ import { type Progress, ProgressState } from "../tracker/progress.js";
 import { type Message, MessageType, NONE, type NodeId } from "../types.js";
 import { checkQuorum } from "./tick.js";
 
-/** What a leader does with a message of its term. */
+/** Handles a current-term message on the leader. */
 export function stepLeader(raft: Raft, m: Message): void {
   switch (m.type) {
     case MessageType.Beat:
@@ -44,7 +44,7 @@ function stepFromMember(raft: Raft, m: Message, progress: Progress): void {
       snapshotSent(m, progress);
       return;
     case MessageType.Unreachable:
-      // An append in flight is likely lost: find out before sending more.
+      // An in-flight append was probably lost. Probe before sending more.
       if (progress.state === ProgressState.Replicate) progress.becomeProbe();
       return;
     case MessageType.TransferLeader:
@@ -54,7 +54,7 @@ function stepFromMember(raft: Raft, m: Message, progress: Progress): void {
   }
 }
 
-/** Moves back to where the logs may match; the follower's hint is narrowed by the own terms. */
+/** Lowers `next` after a rejected append, refining the follower's hint with the leader's terms. */
 function appendRefused(raft: Raft, m: Message, progress: Progress): void {
   const hint =
     m.logTerm > 0 ? raft.log.findConflictByTerm(m.rejectHint, m.logTerm)[0] : m.rejectHint;
@@ -91,7 +91,7 @@ function resumeReplication(raft: Raft, m: Message, progress: Progress): void {
       progress.becomeReplicate();
       return;
     case ProgressState.Snapshot:
-      // Whatever snapshot the member took, it is enough if the log goes on from there.
+      // Any snapshot that the member restored will do, if the leader's log continues from it.
       if (progress.match + 1 < raft.log.firstIndex()) return;
       progress.becomeProbe();
       progress.becomeReplicate();
@@ -104,7 +104,7 @@ function resumeReplication(raft: Raft, m: Message, progress: Progress): void {
 function heartbeatAnswered(raft: Raft, m: Message, progress: Progress): void {
   progress.recentActive = true;
   progress.appendsPaused = false;
-  // An answer after a loss: an append, empty if need be, finds out where the member is.
+  // Appends may have been lost. Send one, even if empty, to find the member's position.
   if (progress.match < raft.log.lastIndex() || progress.state === ProgressState.Probe) {
     sendAppend(raft, m.from, true);
   }
@@ -114,7 +114,7 @@ function heartbeatAnswered(raft: Raft, m: Message, progress: Progress): void {
   answerConfirmedReads(raft);
 }
 
-/** The transport finished with a snapshot; its acknowledgement may yet come, or never. */
+/** Handles the end of a snapshot transfer. The member's acknowledgement may or may not follow. */
 function snapshotSent(m: Message, progress: Progress): void {
   if (progress.state !== ProgressState.Snapshot) return;
   if (m.reject) progress.pendingSnapshot = 0;
@@ -127,7 +127,7 @@ function transferLeader(raft: Raft, target: NodeId, progress: Progress): void {
   if (progress.isLearner || raft.leadTransferee === target) return;
   raft.leadTransferee = NONE;
   if (target === raft.id) return;
-  // It has one election timeout to succeed.
+  // The transfer has one election timeout to complete.
   raft.electionElapsed = 0;
   raft.leadTransferee = target;
   if (progress.match === raft.log.lastIndex()) handOver(raft, target);

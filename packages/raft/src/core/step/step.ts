@@ -9,7 +9,9 @@ import { stepFollower } from "./follower.js";
 import { stepLeader } from "./leader.js";
 import { hup } from "./tick.js";
 
-/** Handles any message: first its term, then what is the same in every role, then the role. */
+/**
+ * Handles a message: checks its term, then handles role-independent types or dispatches by role.
+ */
 export function step(raft: Raft, m: Message): void {
   if (m.term > raft.term) {
     if (!newerTerm(raft, m)) return;
@@ -51,15 +53,15 @@ function stepRole(raft: Raft, m: Message): void {
   }
 }
 
-/** Follows a newer term; false when the message is to be ignored. */
+/** Handles a message with a higher term. Returns false if the message must be ignored. */
 function newerTerm(raft: Raft, m: Message): boolean {
   if (m.type === MessageType.Vote || m.type === MessageType.PreVote) {
     const { checkQuorum, electionTick } = raft.config;
     const heard = checkQuorum && raft.lead !== NONE && raft.electionElapsed < electionTick;
-    // While a leader is heard of, nobody may unseat it (paper, end of section 6).
+    // Ignore vote requests while a leader is active (paper, end of section 6).
     if ((heard || raft.promisedTicks > 0) && !isTransfer(m.context)) return false;
   }
-  // A pre-vote speaks of a term that may never come, and so does its grant.
+  // Pre-vote requests and grants carry a future term, which must not be adopted.
   if (m.type === MessageType.PreVote) return true;
   if (m.type === MessageType.PreVoteResp && !m.reject) return true;
   const fromLeader =
@@ -72,19 +74,19 @@ function olderTerm(raft: Raft, m: Message): void {
   const { checkQuorum, preVote } = raft.config;
   const fromLeader = m.type === MessageType.Heartbeat || m.type === MessageType.App;
   if (fromLeader && (checkQuorum || preVote)) {
-    // With these options this member's vote requests may be ignored, so that a deposed leader
-    // (or this member, alone at a higher term) would never catch up: tell it the term.
+    // With these options, this member's vote requests may be ignored. Reply with the current term,
+    // or a deposed leader (or this member, alone at a higher term) would never catch up.
     raft.send(draft(MessageType.AppResp, m.from));
   } else if (m.type === MessageType.PreVote) {
-    // A candidate with a higher term but a shorter log may come from before pre-vote was on;
-    // dropping this could leave both waiting for ever.
+    // A candidate with a higher term but a shorter log may predate the enabling of pre-vote.
+    // Dropping this request could deadlock the two members.
     const response = draft(MessageType.PreVoteResp, m.from);
     response.term = raft.term;
     response.reject = true;
     raft.send(response);
   } else if (m.type === MessageType.StorageAppendResp && m.snapshot !== null) {
-    // Entries written under an older term may have been replaced since, so their
-    // acknowledgement is void; a snapshot is committed state whatever the term.
+    // Entries written in an older term may have been replaced, so ignore their acknowledgement. A
+    // snapshot is committed state and is valid in any term.
     appliedSnapshot(raft, m.snapshot);
   }
 }
@@ -97,10 +99,11 @@ function storageApplied(raft: Raft, m: Message): void {
 }
 
 /**
- * True when this member should lead rather than the candidate, whose log is known to be complete.
- * Whoever refuses for this must itself be able to win: not a learner, and not with a log that ends
- * in an older term, even if it is longer. So of the most complete members the one of the highest
- * priority is refused by none of the others.
+ * True if this member should reject an up-to-date candidate because of its lower priority.
+ *
+ * A member may do so only if it could win itself. It must not be a learner, and its log must not
+ * end in an older term, even if it is longer. Thus, among the most up-to-date members, the one with
+ * the highest priority is never rejected.
  */
 function outranks(raft: Raft, { index, logTerm, priority, context }: Message): boolean {
   if (raft.priority <= priority || !raft.promotable || isTransfer(context)) return false;
@@ -108,8 +111,8 @@ function outranks(raft: Raft, { index, logTerm, priority, context }: Message): b
 }
 
 /**
- * Grants or refuses a vote. Learners vote as well: one may have been promoted without knowing it
- * yet, and its vote may be the one that is needed.
+ * Grants or rejects a vote. Learners also vote: a learner may not yet know that it was promoted,
+ * and its vote may be needed for a quorum.
  */
 function answerVote(raft: Raft, m: Message): void {
   const isPreVote = m.type === MessageType.PreVote;
@@ -119,7 +122,7 @@ function answerVote(raft: Raft, m: Message): void {
     (isPreVote && m.term > raft.term);
   const response = draft(isPreVote ? MessageType.PreVoteResp : MessageType.VoteResp, m.from);
   if (canVote && raft.log.isUpToDate(m.index, m.logTerm) && !outranks(raft, m)) {
-    // The term asked about, which a pre-candidate does not have yet.
+    // Reply with the request's term, which a pre-candidate has not adopted yet.
     response.term = m.term;
     raft.send(response);
     if (isPreVote) return;

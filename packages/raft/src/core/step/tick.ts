@@ -4,7 +4,7 @@ import { broadcastHeartbeat } from "../replication/send.js";
 import { NONE, Role } from "../types.js";
 import { CampaignType, startElection } from "./election.js";
 
-/** One tick of the clock. */
+/** Advances the election, heartbeat and lease timers by one tick. */
 export function tick(raft: Raft): void {
   if (raft.promisedTicks > 0) raft.promisedTicks--;
   if (raft.role === Role.Leader) tickLeader(raft);
@@ -18,7 +18,7 @@ function tickElection(raft: Raft): void {
   hup(raft);
 }
 
-/** Stands for election the way the configuration says. */
+/** Starts an election, with a pre-vote if configured, unless a lease promise is in effect. */
 export function hup(raft: Raft): void {
   if (raft.promisedTicks > 0) return;
   startElection(raft, raft.config.preVote ? CampaignType.PreElection : CampaignType.Election);
@@ -31,7 +31,7 @@ function tickLeader(raft: Raft): void {
   if (raft.electionElapsed >= raft.config.electionTick) {
     raft.electionElapsed = 0;
     if (raft.config.checkQuorum) checkQuorum(raft);
-    // A transfer that took an election timeout has failed; this leader takes proposals again.
+    // Abort a transfer that took a whole election timeout, and accept proposals again.
     if (raft.role === Role.Leader) raft.leadTransferee = NONE;
   }
   if (raft.role !== Role.Leader) return;
@@ -42,7 +42,7 @@ function tickLeader(raft: Raft): void {
   }
 }
 
-/** Steps down when no quorum was heard from since the last check, and begins the next one. */
+/** Steps down if no quorum was active since the last check, and resets the activity flags. */
 export function checkQuorum(raft: Raft): void {
   if (!raft.tracker.quorumActive()) raft.becomeFollower(raft.term, NONE);
   for (const id of raft.tracker.ids) {

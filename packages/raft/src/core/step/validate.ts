@@ -2,8 +2,8 @@ import { RaftError } from "../errors.js";
 import { type Entry, EntryType, type Message, MessageType } from "../types.js";
 
 /**
- * The greatest term or index that is taken from others. A group that counts from 0 never gets
- * there, and whoever does can still count on without losing precision.
+ * The highest term or index accepted from a peer. A group that starts at 0 never reaches it, and it
+ * leaves room to keep counting without losing precision.
  */
 export const MAX_COUNT: number = 2 ** 52;
 
@@ -16,8 +16,8 @@ function isCount(value: number): boolean {
 }
 
 /**
- * Refuses what no member that follows the protocol sends, before it can do harm: numbers out of
- * range, entries out of order, parts that are missing. Throws `invalid-message`.
+ * Rejects protocol violations before they affect any state: numbers out of range, entries out of
+ * order and missing fields. Throws `invalid-message`.
  */
 export function checkMessage(m: Message, self: number): void {
   const { type } = m;
@@ -44,7 +44,7 @@ export function checkMessage(m: Message, self: number): void {
   }
 }
 
-/** A member's answers to itself go through its log: its vote, and what it has appended. */
+/** True if a member may send this to itself, as it does with its own vote and append responses. */
 function maySendItself({ type, reject }: Message): boolean {
   switch (type) {
     case MessageType.App:
@@ -59,8 +59,8 @@ function maySendItself({ type, reject }: Message): boolean {
 }
 
 /**
- * Proposals and reads are forwarded as they came, which is without a term; a snapshot is committed
- * state whatever the term; and a member that knows of no term can refuse a vote.
+ * True if the message may have term 0. Proposals and reads are forwarded without a term, a snapshot
+ * is valid in any term, and a member at term 0 can reject a vote.
  */
 function mayLackTerm({ type, reject }: Message): boolean {
   switch (type) {
@@ -76,7 +76,7 @@ function mayLackTerm({ type, reject }: Message): boolean {
   }
 }
 
-/** Entries follow each other from the one they are appended to, and no term is from the future. */
+/** Checks that indexes are consecutive and that terms neither decrease nor exceed the message's. */
 function checkEntries(m: Message): void {
   let { index, logTerm } = m;
   for (const entry of m.entries) {

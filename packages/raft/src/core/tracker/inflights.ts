@@ -4,9 +4,9 @@ import { fail } from "../invariant.js";
 const SLACK = 64;
 
 /**
- * Appends that were sent to one member and not yet acknowledged, each by the index of its last
- * entry: a window limited in messages and, softly, in bytes (the message that crosses the limit
- * still goes out).
+ * The flow control window for one member: its unacknowledged appends, each identified by its last
+ * index. The message limit is strict. The byte limit is soft: the message that crosses it is still
+ * sent.
  */
 export class Inflights {
   readonly maxMessages: number;
@@ -29,7 +29,7 @@ export class Inflights {
     return this.count >= this.maxMessages || this.#bytes >= this.maxBytes;
   }
 
-  /** Notes a message; not allowed while full. Indexes only grow. */
+  /** Records a sent append. The window must not be full, and indexes must increase. */
   add(index: number, bytes: number): void {
     if (this.full) fail("append sent into a full window");
     this.#indexes.push(index);

@@ -13,8 +13,8 @@ export const ProgressState = {
 export type ProgressState = (typeof ProgressState)[keyof typeof ProgressState];
 
 /**
- * What the leader knows of one member's log. Invariant: match < next; the entries between them
- * are in flight.
+ * The leader's view of one member's log. Invariant: match < next. Entries between them are in
+ * flight.
  */
 export class Progress {
   match = 0;
@@ -28,7 +28,7 @@ export class Progress {
   appendsPaused = false;
   isLearner: boolean;
   readonly inflights: Inflights;
-  /** The highest commit index that is on its way to the member. */
+  /** The highest commit index sent to the member. */
   #sentCommit = 0;
 
   constructor(next: number, inflights: Inflights, isLearner: boolean) {
@@ -37,7 +37,9 @@ export class Progress {
     this.isLearner = isLearner;
   }
 
-  /** A copy that shares the window of appends in flight: only one of the two lives on. */
+  /**
+   * Returns a copy that shares the in-flight window, so only one of the two may be used afterwards.
+   */
   clone(): Progress {
     const copy = new Progress(this.next, this.inflights, this.isLearner);
     copy.match = this.match;
@@ -49,7 +51,7 @@ export class Progress {
     return copy;
   }
 
-  /** Forgets what an earlier leadership knew. */
+  /** Discards the state from an earlier leadership. */
   reset(next: number): void {
     this.#enter(ProgressState.Probe);
     this.match = 0;
@@ -66,7 +68,7 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // A snapshot that was sent in full is where the next probe starts from.
+    // After a completed snapshot transfer, probe from the snapshot's index.
     const known =
       this.state === ProgressState.Snapshot
         ? Math.max(this.match, this.pendingSnapshot)
@@ -88,7 +90,7 @@ export class Progress {
     this.#sentCommit = index;
   }
 
-  /** Notes that an append with so many entries and bytes of data left. */
+  /** Records that an append with `count` entries and `bytes` of data was sent. */
   sentEntries(count: number, bytes: number): void {
     switch (this.state) {
       case ProgressState.Replicate:
@@ -96,7 +98,7 @@ export class Progress {
           this.next += count;
           this.inflights.add(this.next - 1, bytes);
         }
-        // With a full window the message also serves as a probe: the next waits for an answer.
+        // If the window is full, this message acts as a probe: pause until a response arrives.
         this.appendsPaused = this.inflights.full;
         return;
       case ProgressState.Probe:
@@ -107,7 +109,7 @@ export class Progress {
     }
   }
 
-  /** True when telling the member of `commit` could move its commit index. */
+  /** True if sending `commit` could advance the member's commit index. */
   canBumpCommit(commit: number): boolean {
     return commit > this.#sentCommit && this.#sentCommit < this.next - 1;
   }
@@ -116,7 +118,7 @@ export class Progress {
     this.#sentCommit = commit;
   }
 
-  /** The member acknowledged everything up to `index`; false when that is no news. */
+  /** Records an acknowledgement up to `index`. Returns false if it is stale. */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -126,8 +128,8 @@ export class Progress {
   }
 
   /**
-   * The member refused an append that followed `rejected`; `hint` is where its log may match.
-   * False when the refusal is stale.
+   * Handles the rejection of an append that followed index `rejected`. `hint` is where the member's
+   * log may match. Returns false if the rejection is stale.
    */
   maybeDecrease(rejected: number, hint: number): boolean {
     if (this.state === ProgressState.Replicate) {
@@ -136,7 +138,7 @@ export class Progress {
       this.#lowerSentCommit();
       return true;
     }
-    // Others are probed one append at a time, so any other index is of an earlier probe.
+    // Probes are sent one at a time, so any other index belongs to an earlier probe.
     if (this.next - 1 !== rejected) return false;
     this.next = Math.max(Math.min(rejected, hint + 1), this.match + 1);
     this.#lowerSentCommit();

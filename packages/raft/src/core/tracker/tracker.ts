@@ -3,7 +3,7 @@ import { VoteResult } from "../quorum/majority.js";
 import type { ConfState, NodeId } from "../types.js";
 import type { Progress } from "./progress.js";
 
-/** All members by ID, and who of them decides. Lists are sorted and never changed in place. */
+/** The IDs of the voters and learners. The lists are sorted and never modified in place. */
 export interface Membership {
   /** The voters; in a joint configuration those that will remain. */
   readonly incoming: readonly NodeId[];
@@ -29,7 +29,7 @@ export function voterIds(membership: Membership): NodeId[] {
   return [...ids].sort((a, b) => a - b);
 }
 
-/** A membership as snapshots and storage hold it. */
+/** Converts a membership to the form used in snapshots and storage. */
 export function confStateOf(membership: Membership): ConfState {
   const { incoming, outgoing, learners, learnersNext, autoLeave } = membership;
   return { voters: incoming, learners, votersOutgoing: outgoing, learnersNext, autoLeave };
@@ -73,12 +73,12 @@ export class Tracker {
     return this.#membership.outgoing.length > 0;
   }
 
-  /** True when there is one voter, so that the leader needs nobody's agreement. */
+  /** True if there is only one voter. */
   get singleton(): boolean {
     return this.#membership.incoming.length === 1 && !this.joint;
   }
 
-  /** The highest index on a quorum of the voters. */
+  /** Returns the highest index replicated on a quorum of voters. */
   committed(): number {
     return jointIndex(this.#membership.incoming, this.#membership.outgoing, this.#matchOf);
   }
@@ -96,7 +96,7 @@ export class Tracker {
     );
   }
 
-  /** Notes a vote; a member's first one counts. */
+  /** Records a vote. Only a member's first vote counts. */
   recordVote(id: NodeId, granted: boolean): void {
     if (!this.votes.has(id)) this.votes.set(id, granted);
   }

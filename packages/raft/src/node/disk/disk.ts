@@ -54,7 +54,7 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
-/** Writes all of `bytes` off the thread, however short each write is. */
+/** Writes all of `bytes` asynchronously, continuing after short writes. */
 export async function writeAll(file: DiskFile, bytes: Uint8Array, position: number): Promise<void> {
   let done = 0;
   while (done < bytes.length) {
@@ -63,7 +63,7 @@ export async function writeAll(file: DiskFile, bytes: Uint8Array, position: numb
   }
 }
 
-/** Writes all of `bytes` on the thread, however short each write is. */
+/** Writes all of `bytes` synchronously, continuing after short writes. */
 export function writeAllNow(file: DiskFile, bytes: Uint8Array, position: number): void {
   let done = 0;
   while (done < bytes.length) {
@@ -83,7 +83,7 @@ export async function readAll(file: DiskFile, into: Uint8Array, position: number
   return done;
 }
 
-/** Names in a folder; null where there is no such folder. */
+/** Lists a directory. Returns null if it does not exist. */
 export async function namesIn(disk: Disk, path: string): Promise<string[] | null> {
   try {
     return await disk.list(path);
@@ -107,7 +107,7 @@ export function errorCode(error: unknown): string | undefined {
     : undefined;
 }
 
-/** A write that makes no progress and gives no error would loop for ever: POSIX calls it ENOSPC. */
+/** Turns a zero-length write into ENOSPC. Retrying it would loop forever. */
 function progress(written: number): number {
   if (written > 0) return written;
   throw Object.assign(new Error("ENOSPC: a write made no progress"), { code: "ENOSPC" });

@@ -1,7 +1,7 @@
-/** What a sector-level crash keeps of an unsynced write. */
+/** Sector size in bytes. A crash keeps or loses unsynced writes sector by sector. */
 const SECTOR = 512;
 
-/** A file's bytes now, and as they would be after a power loss. */
+/** A simulated file: its current content, and the content that would survive a power loss. */
 export class Inode {
   data: Uint8Array = new Uint8Array(0);
   length = 0;
@@ -9,7 +9,7 @@ export class Inode {
   /** Sectors written and not synced, as ranges [from, to) that may overlap. */
   #dirty: [from: number, to: number][] = [];
 
-  /** New content, durable at once. */
+  /** Replaces the content and makes it durable immediately. */
   replace(content: Uint8Array): void {
     this.data = Uint8Array.from(content);
     this.length = content.length;
@@ -32,7 +32,7 @@ export class Inode {
     else this.#dirty.push([from, to]);
   }
 
-  /** Fills `into` from `position`; returns how many bytes there were. */
+  /** Fills `into` from `position` and returns the number of bytes read. */
   read(into: Uint8Array, position: number): number {
     const end = Math.min(this.length, position + into.length);
     if (position >= end) return 0;
@@ -52,7 +52,9 @@ export class Inode {
     this.#dirty = [];
   }
 
-  /** fsyncgate: the pages are clean although they never reached the disk. */
+  /**
+   * Marks dirty pages clean without writing them, as Linux does after a failed fsync (fsyncgate).
+   */
   loseDirty(): void {
     this.#dirty = [];
   }

@@ -60,10 +60,10 @@ export class MemoryDisk implements Disk {
   };
   #names: Map<string, Inode> = new Map();
   #durableNames: Map<string, Inode> = new Map();
-  /** Changes of names that are not synced, each as it changes the durable ones. */
+  /** Unsynced directory changes. `keep` applies a change to the durable names. */
   #unsyncedNames: { readonly path: string; readonly keep: () => void }[] = [];
   readonly #directories: Set<string> = new Set();
-  /** Handles opened before a crash are dead: a "process" that still holds one cannot write. */
+  /** Incremented by each crash or kill, which invalidates the handles opened before it. */
   #life = 0;
 
   async makeDirectory(path: string): Promise<void> {
@@ -162,7 +162,7 @@ export class MemoryDisk implements Disk {
     return inode.data.slice(0, inode.length);
   }
 
-  /** Replaces a file's content, durably: bit rot, or a prepared state. */
+  /** Durably replaces a file's content, to simulate bit rot or set up a test. */
   overwrite(path: string, content: Uint8Array): void {
     const inode = this.#names.get(path) ?? new Inode();
     inode.replace(content);
@@ -182,7 +182,7 @@ export class MemoryDisk implements Disk {
     return sum;
   }
 
-  /** Consumes one pending sync fault. Used by the disk's files. */
+  /** Awaits the `beforeSync` fault hook. Used by the disk's files. */
   async beforeSync(path: string): Promise<void> {
     await this.faults.beforeSync(path);
   }

@@ -17,7 +17,7 @@ export class NodeDisk implements Disk {
   async makeDirectory(path: string): Promise<void> {
     const first = await fs.promises.mkdir(path, { recursive: true });
     if (first === undefined) return;
-    // Each folder that was made is a name in the one above it.
+    // Each new directory is durable only once its parent is synced.
     for (let made = resolve(path); made.length >= first.length; made = dirname(made)) {
       await this.syncDirectory(dirname(made));
     }
@@ -80,15 +80,15 @@ export class NodeDisk implements Disk {
 }
 
 /**
- * A name in Linux's abstract socket namespace, which the kernel takes back when the process ends,
- * even by SIGKILL; a lock file would stay. It holds within one network namespace.
+ * Locks a directory by binding a Linux abstract socket. Unlike a lock file, the kernel releases it
+ * when the process exits, even on SIGKILL. The lock covers only one network namespace.
  */
 async function lockName(path: string): Promise<() => Promise<void>> {
   const { dev, ino } = await fs.promises.stat(path, { bigint: true });
   const server = createServer((socket) => socket.destroy());
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject);
-    // Workers of node:cluster would share the name.
+    // Without `exclusive`, node:cluster workers would share the socket.
     server.listen({ path: `\0flotilla-raft-${dev}-${ino}`, exclusive: true }, resolve);
   });
   server.unref();
@@ -105,7 +105,7 @@ function readNow(fd: number, into: Uint8Array, position: number): number {
   return done;
 }
 
-/** Plain descriptors and callbacks: the log's hot path pays for neither FileHandle nor its checks. */
+/** Uses raw descriptors and callbacks to keep FileHandle's overhead off the log's hot path. */
 class NodeFile implements DiskFile {
   readonly #fd: number;
   #closed = false;
@@ -159,7 +159,7 @@ class NodeFile implements DiskFile {
   }
 
   async close(): Promise<void> {
-    // A second close could hit a descriptor that has been given to somebody else.
+    // A second close could hit a descriptor that has since been reused.
     if (this.#closed) return;
     this.#closed = true;
     await this.#call((done) => fs.close(this.#fd, done));

@@ -11,7 +11,7 @@ import type { SnapshotPoint } from "../wal/types.js";
 import { decodeChangeContext, Membership } from "./membership.js";
 import { type ProposalId, unwrapCommand } from "./proposals.js";
 
-/** Who is told what applying brought about. */
+/** Receives the results of applying entries. */
 export interface ApplierHost {
   settled(id: ProposalId, result: unknown): void;
   termBegan(term: number): void;
@@ -23,13 +23,13 @@ export interface ApplierOptions<Command, Result> {
   readonly codec: Codec<Command>;
   readonly stateMachine: Pick<StateMachine<Command, Result>, "apply">;
   readonly host: ApplierHost;
-  /** Milliseconds that never go back. */
+  /** A monotonic clock in milliseconds. */
   readonly now: () => number;
-  /** Entries of one `apply` of the state machine, and how long it took. */
+  /** Called after each state machine `apply` with its entry count and duration. */
   readonly onApplied: (entries: number, ms: number) => void;
 }
 
-/** Applies committed entries: commands to the state machine, changes to the membership, each once and in order. */
+/** Applies committed commands and membership changes, each exactly once and in order. */
 export class Applier<Command, Result> {
   readonly membership: Membership = new Membership();
   /** The last entry that was applied. */
@@ -40,7 +40,10 @@ export class Applier<Command, Result> {
     this.#options = options;
   }
 
-  /** Returns the entries' bytes. @throws RaftError `corrupt`; what the state machine throws */
+  /**
+   * Applies the entries and returns their total data size.
+   * @throws RaftError `corrupt`; any error from the state machine
+   */
   apply(entries: readonly Entry[]): number {
     const { stateMachine, host, now, onApplied } = this.#options;
     const batch: AppliedEntry<Command>[] = [];
@@ -62,7 +65,7 @@ export class Applier<Command, Result> {
     return bytes;
   }
 
-  /** What an entry is for the state machine, and who waits for it. */
+  /** Decodes an entry into its command and proposal ID. Applies it if it is a membership change. */
   #take({ index, term, type, data }: Entry): { command: Command | null; id: ProposalId | null } {
     if (index !== this.at.index + 1) {
       throw new RaftError("corrupt", `entry ${index} is to be applied after ${this.at.index}`);

@@ -26,20 +26,20 @@ import { decodeChangeContext, type Membership } from "./membership.js";
 import type { ProposalId } from "./proposals.js";
 import { Turns } from "./turns.js";
 
-/** What the driver tells the group. */
+/** Callbacks from the driver to the group. */
 export interface DriverHost extends ApplierHost {
-  /** A turn begins: last chance to step proposals and reads. */
+  /** Called at the start of a turn. This is the last chance to step proposals and reads. */
   beforeReady(): void;
-  /** All that the turn's steps gave has been handed on. */
+  /** Called after all of the turn's Ready output has been dispatched. */
   afterReady(): void;
   soft(state: SoftState): void;
   readStates(states: readonly ReadState[]): void;
-  /** Proposals that a peer forwards, or its refusal of some. */
+  /** Called for proposals forwarded by a peer, or a peer's rejection of forwarded proposals. */
   proposed(message: Message): void;
   /** A membership change entered this member's log. */
   changeLogged(id: ProposalId): void;
   applied(index: number): void;
-  /** The state was replaced by a snapshot: entries were skipped. */
+  /** Called when a snapshot replaced the state, so that entries were skipped. */
   restored(index: number, term: number): void;
   /** This member's own snapshot is durable. */
   snapshotTaken(index: number, term: number): void;
@@ -63,10 +63,12 @@ export interface DriverOptions<Command, Result> {
 }
 
 /**
- * Runs the core: one turn of the event loop takes everything that came in, asks the core once what
- * is to be done, and starts it. Storage work is asynchronous (the core's `asyncStorageWrites`): while
- * an fsync runs, the leader's appends are already on their way, and heartbeats and reads go on.
- * Nothing that depends on an fsync leaves before it, because the core ties it to the storage message.
+ * Drives the core in turns. Each turn runs in one event loop iteration: it batches all input, takes
+ * the core's Ready and starts that work.
+ *
+ * Storage is asynchronous (`asyncStorageWrites`), so the leader's appends, heartbeats and reads
+ * continue during an fsync. Messages that depend on an fsync are never sent early, because the core
+ * attaches them to the storage message.
  */
 export class Driver<Command, Result> {
   readonly raw: RawNode;
@@ -79,7 +81,7 @@ export class Driver<Command, Result> {
   readonly #roundTrips: RoundTrips | null;
   #outbox: Message[] = [];
   readonly #toApply: Message[] = [];
-  /** Storage work that waits for a snapshot to be restored; null when none is. */
+  /** Storage work queued behind a snapshot restore. Null if no restore is in progress. */
   #held: { message: Message; sync: boolean }[] | null = null;
   #restoring: Promise<void> | null = null;
   #scheduled = false;
@@ -144,7 +146,7 @@ export class Driver<Command, Result> {
     return this.#applier.membership;
   }
 
-  /** Asks for a turn: everything until then shares it. */
+  /** Schedules a turn. All calls before it runs share that turn. */
   schedule(): void {
     if (this.#scheduled || this.#stopped) return;
     this.#scheduled = true;
@@ -166,7 +168,7 @@ export class Driver<Command, Result> {
     this.schedule();
   }
 
-  /** What was sent to a peer last is lost. */
+  /** Reports that the last messages to a peer were lost. */
   unreachable(id: NodeId): void {
     if (this.#stopped) return;
     this.#roundTrips?.lost(id);
@@ -174,13 +176,13 @@ export class Driver<Command, Result> {
     this.schedule();
   }
 
-  /** Sends a message of the driver's own with the next turn. */
+  /** Queues a message that does not come from the core, to be sent in the next turn. */
   send(message: Message): void {
     this.#outbox.push(message);
     this.schedule();
   }
 
-  /** Nothing is begun any more; resolves when what runs has ended. */
+  /** Stops starting new work, and resolves when running work has finished. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#options.storage.log.close();
@@ -203,8 +205,8 @@ export class Driver<Command, Result> {
       this.#send();
       this.#host.afterReady();
       this.#applySome(until);
-      // The core may have asked in the middle of a batch, or one became due while another was being
-      // written; here the state machine stands still.
+      // The core may have requested a snapshot mid-batch, or one became due while another was being
+      // written. The state machine is idle here.
       this.#maybeSnapshot();
     } catch (error) {
       this.fail(error);
@@ -236,13 +238,14 @@ export class Driver<Command, Result> {
   }
 
   /**
-   * True when there is only a moved commit index to tell, and this turn applies what was committed.
-   * Whoever waited for that often proposes again at once, and the news goes along with it, one turn
-   * later, at half the messages.
+   * True if the outbox has only commit index updates and this turn applies the committed entries.
+   * Their proposers often propose again immediately. Delaying by one turn lets the update share
+   * those appends, which halves the number of messages.
    */
   #isNewsOfCommit(): boolean {
     if (this.#toApply.length === 0) return false;
-    // Who is removed is sent nothing any more once that is applied here: it has to hear of it before.
+    // Never delay a membership change: once a removal is applied here, the removed member gets no
+    // more messages, so it must be notified first.
     const isChange = ({ type }: Entry): boolean => type !== EntryType.Normal;
     if (this.#toApply.some(({ entries }) => entries.some(isChange))) return false;
     return this.#outbox.every(({ type, entries }) => {
@@ -259,7 +262,9 @@ export class Driver<Command, Result> {
     }
   }
 
-  /** What a piece of work made true: the core's own part at once, the others' with the turn. */
+  /**
+   * Delivers the responses to finished storage work: local ones now, remote ones in the next turn.
+   */
   #deliver(responses: readonly Message[]): void {
     for (const message of responses) {
       if (message.to === this.#options.id) this.#step(message);
@@ -268,7 +273,7 @@ export class Driver<Command, Result> {
     this.schedule();
   }
 
-  /** `alone` when the turn has nothing to send to others that the disk would hold up. */
+  /** `alone` is true if the turn has no outgoing messages that a blocking fsync would delay. */
   #persist(message: Message, sync: boolean, alone = false): void {
     if (this.#held) {
       this.#held.push({ message, sync });
@@ -309,7 +314,9 @@ export class Driver<Command, Result> {
     }
   }
 
-  /** The leader sent a snapshot, and its file is here: it replaces log and state. */
+  /**
+   * Replaces the log and state with the leader's snapshot, whose file has already been received.
+   */
   async #restore(message: Message): Promise<void> {
     const snapshot = message.snapshot!;
     const { index, term } = snapshot.metadata;
@@ -361,7 +368,7 @@ export class Driver<Command, Result> {
     const wasMember = this.membership.get(id) !== undefined;
     const bytes = this.#applier.apply(message.entries);
     if (wasMember && this.membership.get(id) === undefined) {
-      // Nobody sends it another entry, with which it would be written that this one is committed.
+      // A removed member gets no more entries, so no later write would persist this commit index.
       storage.log.append({ sync: true }).catch((error: unknown) => this.fail(error));
     }
     this.#deliver(message.responses);
@@ -378,7 +385,7 @@ export class Driver<Command, Result> {
   #maybeSnapshot(): void {
     if (this.#held || this.#stopped) return;
     const { index, term } = this.#applier.at;
-    // What was committed before the start is applied first: a snapshot then is of all of it.
+    // After a restart, replay all committed entries first, so that the snapshot covers them.
     if (index < this.#options.storage.hardState.commit) return;
     this.snapshotter.maybe(index, () => {
       const { confState } = this.membership;
@@ -388,8 +395,8 @@ export class Driver<Command, Result> {
 }
 
 /**
- * Why the core refuses a message and goes on: it came from a peer that was removed, or is none that
- * a member sends. One that shows that the logs have diverged (`diverged`) is the end.
+ * Errors after which the core can continue: the message came from a removed peer or violates the
+ * protocol. `diverged` is not listed because it is fatal.
  */
 const HARMLESS: ReadonlySet<RaftErrorCode> = new Set(["step-peer-not-found", "invalid-message"]);
 
@@ -397,7 +404,7 @@ function isLocal({ to }: Message): boolean {
   return to === LOCAL_APPEND_THREAD || to === LOCAL_APPLY_THREAD;
 }
 
-/** A storage message without a hard state has zeros in these. */
+/** Extracts a storage message's hard state. All zeros means that it has none. */
 function hardStateOf({ term, vote, commit }: Message): HardState | null {
   return term === 0 && vote === 0 && commit === 0 ? null : { term, vote, commit };
 }

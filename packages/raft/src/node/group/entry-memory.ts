@@ -1,16 +1,16 @@
-/** Entries share memory of this size; one that is larger than a quarter of it has its own. */
+/** Slab size. An entry larger than a quarter of this gets its own buffer. */
 const SLAB_BYTES = 64 * 1024;
 
 /**
- * Memory for the entries that a member makes, one after the other: the log gives them up in the same
- * order, so that a slab goes as a whole. Thousands of small arrays of their own cost as many allocations
- * outside the heap, and collections of the garbage.
+ * A slab allocator for this member's new entries. The log releases entries in allocation order, so
+ * each slab is freed as a whole. Separate small arrays would each need an off-heap allocation and
+ * add garbage collection work.
  */
 export class EntryMemory {
   #slab = new Uint8Array(SLAB_BYTES);
   #used = 0;
 
-  /** Zeroed bytes that nobody else has. */
+  /** Allocates `length` zeroed bytes. */
   take(length: number): Uint8Array {
     if (length > SLAB_BYTES / 4) return new Uint8Array(length);
     if (this.#used + length > SLAB_BYTES) {

@@ -20,12 +20,12 @@ import { Ticker } from "./ticker.js";
 import { Waits } from "./waits.js";
 
 const MEBIBYTE = 1024 * 1024;
-/** Ticks after which an unanswered read round is asked again. */
+/** Ticks after which an unanswered read round is retried. */
 const READ_RETRY_TICKS = 5;
 /** Election timeouts between attempts at a snapshot that a member waits for. */
 const SNAPSHOT_RETRY_ELECTIONS = 5;
 
-/** An open member's parts, and what happens between them: the calls of `RaftGroup` work on it. */
+/** Connects the components of an open member. `RaftGroup` is its public interface. */
 export class MemberRuntime<Command, Result> {
   readonly settings: Settings<Command, Result>;
   readonly storage: OpenedStorage;
@@ -35,7 +35,7 @@ export class MemberRuntime<Command, Result> {
   readonly reads: Reads;
   readonly waits: Waits = new Waits();
   readonly events: EventEmitter = new EventEmitter();
-  /** Null before the start and after the end. */
+  /** Null before start and after stop. */
   #ticker: Ticker | null = null;
   readonly #succession: Succession;
   #soft: SoftState = { lead: NONE, role: Role.Follower };
@@ -110,7 +110,7 @@ export class MemberRuntime<Command, Result> {
     return this.#diskFull;
   }
 
-  /** Applies what is known to be committed, then takes part. */
+  /** Replays the committed entries, then starts the transport and ticks. */
   async start(): Promise<void> {
     const { commit } = this.storage.hardState;
     if (this.driver.applied < commit) {
@@ -138,25 +138,26 @@ export class MemberRuntime<Command, Result> {
     await this.storage.close();
   }
 
-  /** @throws RaftError what ended this member */
+  /** @throws RaftError the error that stopped this member */
   checkRunning(): void {
     if (this.#failure) throw this.#failure;
   }
 
-  /** @throws RaftError why a proposal of `bytes` is not taken now */
+  /** @throws RaftError if a proposal of `bytes` cannot be accepted now */
   checkProposable(bytes: number): void {
     this.checkRunning();
-    // Others may have room: what they write fits in here for a while, and comes later where it does not.
+    // Only the leader rejects. A follower still forwards, since others may have space. It stores
+    // their entries while they fit, and catches up on the rest later.
     if (this.#diskFull && this.leads) throw new RaftError("disk-full", "no space left for the log");
     this.proposals.checkRoom(bytes);
   }
 
-  /** When a call of now has waited long enough. */
+  /** Returns the deadline for a request that starts now. */
   deadline(): number {
     return this.settings.clock.now() + this.settings.requestTimeoutMs;
   }
 
-  /** Resolves once one configuration alone counts. */
+  /** Resolves once the group is not in a joint configuration. */
   async untilNotJoint(signal: AbortSignal | undefined): Promise<void> {
     await this.waits.until(() => this.driver.membership.confState.votersOutgoing.length === 0, {
       deadline: this.deadline(),
@@ -166,7 +167,10 @@ export class MemberRuntime<Command, Result> {
     });
   }
 
-  /** The voter to hand leadership to. @throws RaftError `invalid-config` where there is none, or this is not the leader */
+  /**
+   * Chooses a transfer target: a recently active voter with the longest log.
+   * @throws RaftError `invalid-config` if there is no other voter or this member is not the leader
+   */
   bestSuccessor(): NodeId {
     const { progress } = this.driver.raw.status();
     const others = [...progress].filter(([id, of]) => id !== this.settings.id && !of.isLearner);
@@ -309,12 +313,12 @@ export class MemberRuntime<Command, Result> {
   #setPeers(): void {
     const { id, members, transport } = this.settings;
     const known = this.driver.membership.list();
-    // A member that joins knows nobody until it is sent the log: it is told where the others are.
+    // A joining member has no membership until it receives the log, so use the configured list.
     const all = known.length > 0 ? known : members;
     transport.setPeers(all.filter((member) => member.id !== id));
   }
 
-  /** A leader that cannot write much longer gives way to a voter that is up to date. */
+  /** Transfers leadership to the best other voter. Called when the leader's disk is full. */
   #handOver(): void {
     if (!this.leads) return;
     const { voters } = this.driver.membership.confState;
@@ -337,7 +341,7 @@ export class MemberRuntime<Command, Result> {
     this.#stopTicking();
     this.#rejectAll(this.#failure);
     this.#opened?.reject(this.#failure);
-    // Its peers must see it gone, rather than wait for one that will not answer.
+    // Close the transport, so that peers detect the failure instead of waiting for a response.
     this.settings.transport[Symbol.asyncDispose]().then(
       () => {},
       () => {},

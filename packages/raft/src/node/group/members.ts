@@ -10,12 +10,12 @@ import {
 } from "../transport/cbor.js";
 import type { Member } from "../types.js";
 
-/** A member as it stands in the log and in snapshots: fields are only ever appended. */
+/** Returns a member's fields as stored in the log and snapshots. Only append new fields. */
 export function memberFields(member: Member): unknown[] {
   return [member.id, member.address, member.context, member.learner];
 }
 
-/** Copies the bytes it keeps. */
+/** Decodes a member. The context is copied. */
 export function memberFromFields(fields: unknown): Member {
   const [id, address, context, learner] = asArray(fields, 4, "member");
   return {
@@ -26,7 +26,7 @@ export function memberFromFields(fields: unknown): Member {
   };
 }
 
-/** What a snapshot's `data` holds in the core: the members; the state itself is in its file. */
+/** Encodes the members as the core's snapshot `data`. The state itself is in the snapshot file. */
 export function encodeMembers(members: Iterable<Member>): Uint8Array {
   return toCbor([1, [...members].map(memberFields)]);
 }

@@ -10,12 +10,12 @@ import type { Member } from "../types.js";
 import type { MemberRuntime } from "./member-runtime.js";
 import { encodeChangeContext } from "./membership.js";
 
-/** A change as the core takes it, with the member's data beside it. */
+/** A single change for the core, with the member's data. */
 interface Step extends ConfChangeSingle {
   readonly member: Member;
 }
 
-/** Changes of membership, proposed and awaited. */
+/** Proposes membership changes and waits for them to take effect. */
 export class MembershipCalls<Command, Result> {
   readonly #runtime: MemberRuntime<Command, Result>;
 
@@ -29,7 +29,7 @@ export class MembershipCalls<Command, Result> {
     await this.#propose([stepOf(ConfChangeType.UpdateNode, member)], options);
   }
 
-  /** All of `changes`, or none. */
+  /** Applies all changes atomically. */
   async change(changes: readonly MemberChange[], options: MembershipOptions): Promise<void> {
     if (changes.length === 0) return;
     const steps = changes.map((change) => this.#stepOf(change));
@@ -37,7 +37,7 @@ export class MembershipCalls<Command, Result> {
       throw new RaftError("invalid-config", "each member may appear in only one change");
     }
     await this.#propose(steps, options);
-    // Both configurations count until the second one is committed.
+    // Several changes go through a joint configuration. Wait until the group has left it.
     await this.#runtime.untilNotJoint(options.signal);
   }
 

@@ -10,13 +10,16 @@ import type { Member } from "../types.js";
 import { memberFields, memberFromFields } from "./members.js";
 import type { ProposalId } from "./proposals.js";
 
-/** What a membership change carries beside the core's own part. */
+/** The driver's data in the `context` of a membership change. */
 export interface ChangeContext {
-  /** Who waits for it. */
+  /** The proposal waiting for this change, if any. */
   readonly id: ProposalId | null;
   /** The changed members' data. */
   readonly members: readonly Member[];
-  /** A leader refuses it where members have changed after this index; whoever applies it does not look at that. */
+  /**
+   * The leader rejects the change if the membership changed after this index. It is not checked
+   * when the change is applied.
+   */
   readonly asOf: number;
 }
 
@@ -83,7 +86,7 @@ export class Membership {
     this.#confState = confState;
   }
 
-  /** A committed change, at `index`; `confState` is what the core made of it. */
+  /** Applies the committed change at `index`. `confState` is the core's resulting configuration. */
   apply(change: ConfChange, index: number, confState: ConfState): void {
     const given = decodeChangeContext(change.context).members;
     this.changedAt = index;
@@ -94,7 +97,7 @@ export class Membership {
     }
     const { voters, votersOutgoing } = confState;
     const learners = new Set([...confState.learners, ...confState.learnersNext]);
-    // Who goes still votes as long as both configurations count.
+    // Outgoing voters remain members until the joint configuration is left.
     const all = new Set([...voters, ...votersOutgoing, ...learners]);
     for (const member of [...this.#members.values()]) {
       const learner = learners.has(member.id);

@@ -21,29 +21,31 @@ const BATCH_BYTES = 1024 * 1024;
 
 const OVERTAKEN = "another membership change was applied first";
 
-/** What the queue needs of its member. */
+/** The queue's interface to its member. */
 export interface ProposalPort {
-  /** To a peer, with the next turn. */
+  /** Sends a message to a peer in the next turn. */
   readonly send: (message: Message) => void;
   /** Index of the last change of membership that was applied. */
   readonly membersChangedAt: () => number;
 }
 
-/** A proposal that waits for the turn's message to the core. */
+/** A proposal waiting for the next flush. */
 interface Queued {
   readonly id: ProposalId;
   readonly type: EntryType;
   readonly data: Uint8Array;
-  /** Null when it may be forwarded; else the term it asks for, 0 for any. */
+  /**
+   * Null if it may be forwarded. Otherwise the term in which this member must lead, or 0 for any.
+   */
   readonly leaderTerm: number | null;
 }
 
 /**
- * Hands proposals to the core: those of one turn of the event loop in as few messages as may be.
+ * Batches each turn's proposals into as few core messages as possible.
  *
- * A follower's message says, in `logTerm`, which term's leader it is for, and only that leader
- * appends what is in it: so whoever sees a later term begin knows that what did not come before
- * is lost. A leader that does not append it answers with a message that names what it refused.
+ * A forwarded message names a term in `logTerm`, and only the leader of that term appends it. Once
+ * a later term begins, the proposer thus knows that any proposal not yet applied is lost. A leader
+ * that rejects proposals replies with their IDs.
  */
 export class ProposalQueue {
   readonly #id: NodeId;
@@ -51,7 +53,7 @@ export class ProposalQueue {
   readonly #waiting: Proposals;
   readonly #port: ProposalPort;
   #queue: Queued[] = [];
-  /** Membership changes given to the core as the leader of `term` and not seen in the log. */
+  /** Membership changes stepped as the leader of `term` that have not yet appeared in the log. */
   #changes: { readonly id: ProposalId; readonly term: number }[] = [];
 
   constructor(id: NodeId, raw: RawNode, waiting: Proposals, port: ProposalPort) {
@@ -71,8 +73,8 @@ export class ProposalQueue {
   }
 
   /**
-   * Takes a peer's message: proposals that it forwards, to be refused where `refusal` says why, or
-   * the refusal of proposals that were forwarded to it.
+   * Handles proposals forwarded by a peer, or a peer's rejection of this member's proposals. If
+   * `refusal` is set, forwarded proposals are rejected with that reason.
    */
   receive(message: Message, refusal: string | null): void {
     if (message.reject) {
@@ -95,20 +97,23 @@ export class ProposalQueue {
     }
   }
 
-  /** A membership change is in the log. */
+  /** Records that a membership change reached the log. */
   changeLogged({ origin, epoch, sequence }: ProposalId): void {
     this.#changes = this.#changes.filter(
       ({ id }) => id.sequence !== sequence || id.epoch !== epoch || id.origin !== origin,
     );
   }
 
-  /** The core turns a change that it refuses into an empty entry: one that is not in the log by now was refused. */
+  /**
+   * Rejects membership changes that did not reach the log. The core silently replaces a change that
+   * it refuses with an empty entry.
+   */
   refuseUnlogged(): void {
     if (this.#changes.length === 0) return;
     const { role, term: now } = this.#raw.basicStatus();
     for (const { id, term } of this.#changes.splice(0)) {
-      // A new leader's entries may have replaced it before it was written here, but after it was
-      // sent to others. What became of it shows when the new term begins.
+      // A new leader may have overwritten the change after it was sent to peers but before it was
+      // written here. The outcome is known only when the new term begins.
       if (role !== Role.Leader || term !== now) continue;
       this.#refuse(
         id.origin,
@@ -151,8 +156,8 @@ export class ProposalQueue {
   }
 
   /**
-   * Only the leader can tell, and only before the change is in its log: of one that is there and not applied yet
-   * the core knows, and takes no other.
+   * True if a membership change was applied after this one's `asOf`. Only the leader can check
+   * this, before appending. The core itself rejects a change while another is logged but unapplied.
    */
   #isOvertaken({ type, data }: Pick<Entry, "type" | "data">): boolean {
     if (type === EntryType.Normal) return false;
@@ -171,7 +176,7 @@ export class ProposalQueue {
     }
   }
 
-  /** All of a message is taken, or nothing. */
+  /** Steps a proposal message, all or nothing. Returns the error if it was dropped. */
   #tryStep(message: Message): RaftError | null {
     try {
       this.#raw.step(message);

@@ -3,10 +3,12 @@ import { type NodeId, RaftError, type RaftErrorCode } from "../../index.js";
 import type { RaftMetrics } from "../metrics/types.js";
 import { getUint64, setUint64 } from "../wal/frame.js";
 
-/** Who proposed an entry: its waiter is found again by this when the entry is applied. */
+/** Identifies a proposal, so that its waiter can be found when the entry is applied. */
 export interface ProposalId {
   readonly origin: NodeId;
-  /** Random for each start of the member, so that a restarted one never takes an old entry for its own. */
+  /**
+   * Random per start, so that a restarted member never mistakes an old entry for a new proposal.
+   */
   readonly epoch: number;
   readonly sequence: number;
 }
@@ -18,7 +20,7 @@ export interface ProposalId {
 const HEADER = 32;
 const KIND_COMMAND = 1;
 
-/** Puts a command in its envelope, in memory that comes from `take`. */
+/** Prefixes a command with its envelope header, in a buffer allocated by `take`. */
 export function wrapCommand(
   id: ProposalId,
   command: Uint8Array,
@@ -34,7 +36,10 @@ export function wrapCommand(
   return bytes;
 }
 
-/** Takes an envelope apart; the command is a view. An unknown kind must stop the apply: it throws. */
+/**
+ * Parses an envelope. The command is a view of `data`. An unknown kind throws, because applying
+ * must stop there.
+ */
 export function unwrapCommand(
   data: Uint8Array,
   index: number,
@@ -53,17 +58,17 @@ export function unwrapCommand(
 }
 
 interface Waiter {
-  /** What the proposal counts for while it waits. */
+  /** The size counted against the pending bytes limit. */
   readonly bytes: number;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: Error) => void;
   readonly deadline: number;
-  /** The only term in which it can be appended, here or at the leader it went to; 0 while it waits here. */
+  /** The only term in which it can be appended, locally or by the leader. 0 while still queued. */
   term: number;
   release: (() => void) | null;
 }
 
-/** What the proposals of a member that wait for a result may come to. */
+/** Limits on a member's pending proposals. */
 export interface ProposalBounds {
   readonly count: number;
   readonly bytes: number;
@@ -75,7 +80,7 @@ export class Proposals {
   readonly #bounds: ProposalBounds;
   readonly #metrics: RaftMetrics | undefined;
   readonly #epoch: number = randomInt(2 ** 47);
-  /** In order of their deadlines, which all are the same span ahead. */
+  /** In deadline order, because all proposals have the same timeout. */
   readonly #waiters: Map<number, Waiter> = new Map();
   #sequence = 0;
   #bytes = 0;
@@ -90,12 +95,12 @@ export class Proposals {
     return this.#waiters.size;
   }
 
-  /** Bytes of all that wait. */
+  /** Total size of the pending proposals. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** @throws RaftError `proposal-dropped` when one more of `bytes` would go over a bound */
+  /** @throws RaftError `proposal-dropped` if another proposal of `bytes` would exceed a limit */
   checkRoom(bytes: number): void {
     const { count, bytes: most } = this.#bounds;
     if (this.#waiters.size >= count) {
@@ -105,7 +110,7 @@ export class Proposals {
         `too many pending proposals: maxPendingProposals is ${count}`,
       );
     }
-    // One alone may be larger: it would never get in.
+    // Accept an oversized proposal if nothing is pending, or it could never be accepted.
     if (this.#bytes > 0 && this.#bytes + bytes > most) {
       this.#metrics?.count("proposals_dropped", 1);
       const message = `too much pending data: ${this.#bytes} bytes, and maxPendingBytes is ${most}`;
@@ -113,7 +118,9 @@ export class Proposals {
     }
   }
 
-  /** A new identity and the promise for its result. `bytes` is what was checked. */
+  /**
+   * Registers a proposal and returns its ID and result. `bytes` is the size passed to `checkRoom`.
+   */
   open<T>(
     bytes: number,
     deadline: number,
@@ -143,13 +150,13 @@ export class Proposals {
     return { id, result };
   }
 
-  /** This member appended the proposal as the leader of `term`, or sent it to that leader. */
+  /** Records that the proposal was appended in `term`, or forwarded to that term's leader. */
   bind(id: ProposalId, term: number): void {
     const waiter = this.#waiters.get(id.sequence);
     if (waiter) waiter.term = term;
   }
 
-  /** Its entry was applied. Other members' proposals are no concern of this one. */
+  /** Resolves a proposal whose entry was applied. Ignores other members' proposals. */
   settle(id: ProposalId, result: unknown): void {
     if (!this.#mine(id)) return;
     const waiter = this.#take(id.sequence);
@@ -163,8 +170,8 @@ export class Proposals {
   }
 
   /**
-   * The first entry of `term` was applied: what could only be appended in an earlier term and is
-   * not applied by now is in no log that can still be committed.
+   * Called when the first entry of `term` is applied. Rejects pending proposals from earlier terms,
+   * which can no longer be committed.
    */
   termBegan(term: number): void {
     for (const [sequence, waiter] of this.#waiters) {

@@ -109,7 +109,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * ```
    */
   propose(command: Command, options: ProposeOptions = {}): Promise<Result> {
-    // No async function: this is on the way of every write, and an await costs three turns of the queue.
+    // Deliberately not async: this runs for every write, and an await costs three microtasks.
     try {
       return this.#propose(command, options);
     } catch (error) {
@@ -420,7 +420,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 }
 
-/** The address first, then the folder; nothing stays open when one of them cannot be had. */
+/** Binds the address, then opens storage. If either fails, nothing is left open. */
 async function prepare<Command, Result>(
   options: RaftGroupOptions<Command, Result>,
   onDiskFull: (full: boolean) => void,
@@ -437,7 +437,7 @@ async function prepare<Command, Result>(
   }
 }
 
-/** The same storage, on a disk that tells how long the log's fdatasyncs take. */
+/** Wraps the storage's disk to record the duration of the log's fdatasync calls. */
 function measured<Command, Result>(
   options: RaftGroupOptions<Command, Result>,
 ): RaftGroupOptions<Command, Result> {

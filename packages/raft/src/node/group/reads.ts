@@ -12,9 +12,9 @@ interface Waiter {
 }
 
 /**
- * Linearizable reads by ReadIndex. All that wait when a round begins share it; those that come
- * while one is under way share the next, since an answer that was asked for before a read began
- * says nothing about it. A round that gets no answer is asked again under a new token.
+ * Batches linearizable reads into ReadIndex rounds. All reads waiting at the start of a round share
+ * it. Later reads wait for the next round, because a round that began before a read cannot confirm
+ * it. An unanswered round is retried with a new token.
  */
 export class Reads {
   readonly #ask: (context: Uint8Array) => void;
@@ -37,7 +37,7 @@ export class Reads {
     this.#ask = ask;
   }
 
-  /** Those that wait. */
+  /** The number of pending reads. */
   get size(): number {
     const confirmed = this.#confirmed.reduce((sum, { waiters }) => sum + waiters.length, 0);
     return this.#next.length + (this.#round?.waiters.length ?? 0) + confirmed;
@@ -55,7 +55,7 @@ export class Reads {
     });
   }
 
-  /** Asks for the waiting reads, unless a round is under way. */
+  /** Starts a round for the waiting reads, unless one is in progress. */
   begin(): void {
     if (this.#round || this.#next.length === 0) return;
     const waiters = this.#next.filter((waiter) => !waiter.done);
@@ -63,7 +63,7 @@ export class Reads {
     if (waiters.length > 0) this.#start(waiters);
   }
 
-  /** Asks again at once: leadership moved. */
+  /** Retries the current round immediately. Called when the leader changes. */
   restart(): void {
     if (this.#round) this.#start(this.#round.waiters);
   }
@@ -82,7 +82,7 @@ export class Reads {
     this.begin();
   }
 
-  /** A round's answer came. Answers to earlier tokens are ignored. */
+  /** Handles the result of a round. Results for earlier tokens are ignored. */
   confirm(state: ReadState, applied: number): void {
     const round = this.#round;
     if (!round || tokenOf(state.context) !== round.token) return;
@@ -92,7 +92,7 @@ export class Reads {
     this.begin();
   }
 
-  /** The state machine has come to `index`. */
+  /** Resolves the confirmed reads up to the applied `index`. */
   applied(index: number): void {
     if (this.#confirmed.length === 0) return;
     const ready = this.#confirmed.filter((one) => one.index <= index);

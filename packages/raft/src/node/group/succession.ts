@@ -1,23 +1,28 @@
 import { NONE, type NodeId, type RawNode, Role } from "../../index.js";
 
-/** Ticks in which the other members learn of it, too, and a leader that is there after all is heard. */
+/**
+ * Ticks before the first campaign, so that the other members also detect the failure, or a leader
+ * that is still alive is heard.
+ */
 const FIRST_TICKS = 2;
-/** Ticks that one successor has before the next tries: an election and its first heartbeat. */
+/** Ticks between successors' campaigns: enough for an election and its first heartbeat. */
 const NEXT_TICKS = 3;
 
 /**
- * Replaces a leader whose process is known to have ended without waiting for an election timeout. Each
- * follower forgets it, so that it grants votes at once, and the voters stand one after another by their IDs,
- * so that they do not split the votes, and again until there is a leader: those whom a majority needs may
- * just be coming back. Whoever cannot win (a shorter log, others that still hear the leader) loses its
- * pre-vote, and nothing has changed.
+ * Fast failover: replaces a leader whose process is known to have exited, without waiting for an
+ * election timeout.
+ *
+ * Each follower forgets the leader, so that it grants votes immediately. Voters campaign in ID
+ * order to avoid split votes. They repeat until there is a leader, because members needed for a
+ * majority may be restarting. A member that cannot win (its log is shorter, or others still hear
+ * the leader) just loses its pre-vote, which changes nothing.
  */
 export class Succession {
   readonly #id: NodeId;
   readonly #raw: RawNode;
-  /** Ticks until this member stands; 0 when it is not to. */
+  /** Ticks until this member campaigns, or 0 if no campaign is scheduled. */
   #ticks = 0;
-  /** Ticks in which each successor stands once. */
+  /** Ticks for all successors to campaign once. */
   #round = 0;
 
   constructor(id: NodeId, raw: RawNode) {
@@ -25,7 +30,7 @@ export class Succession {
     this.#raw = raw;
   }
 
-  /** Nothing answers any more where a member listened. */
+  /** Called when a member's process has exited: nothing listens at its address. */
   ended(id: NodeId, voters: readonly NodeId[]): void {
     const { lead, role } = this.#raw.basicStatus();
     if (lead !== id || role !== Role.Follower) return;
@@ -36,13 +41,13 @@ export class Succession {
     this.#round = successors.length * NEXT_TICKS;
   }
 
-  /** To be called with each of the core's ticks. */
+  /** Call once per core tick. */
   tick(): void {
     if (this.#ticks === 0 || --this.#ticks > 0) return;
     const { lead, role } = this.#raw.basicStatus();
     if (lead !== NONE) return;
     this.#ticks = this.#round;
-    // A candidate has won its pre-vote, and waits for what others write to their disks.
+    // A candidate has won its pre-vote and is waiting for voters to persist their votes.
     if (role !== Role.Candidate) this.#raw.campaign();
   }
 }

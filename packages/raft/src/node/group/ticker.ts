@@ -1,19 +1,18 @@
 import type { Clock } from "../types.js";
 import { soon } from "./clock.js";
 
-/** `lateMs` is what the tick came after its time. */
+/** `lateMs` is how long after its due time the tick fired. */
 type Tick = (lateMs: number) => void;
 
 const TICKERS: WeakMap<Clock, Map<number, Ticker>> = new WeakMap();
 
 /**
- * Ticks for the cores: one timer for all groups of a process that share a clock and a pace, so that
- * their heartbeats leave together.
+ * One timer for all groups in a process with the same clock and interval, so that their heartbeats
+ * are sent together.
  *
- * A tick is never caught up: after the event loop stood still for three ticks, one follows, not
- * three, because the heartbeats that would have held an election back still wait in the sockets.
- * For the same reason a tick comes only after the loop has polled its sockets, and a late one after
- * it has polled them twice.
+ * Missed ticks are skipped. After an event loop stall, the heartbeats that would have prevented an
+ * election are still unread in the sockets, so only one tick fires. For the same reason, a tick
+ * fires only after the loop has polled its sockets, and a late tick only after two polls.
  */
 export class Ticker {
   readonly #clock: Clock;
@@ -26,7 +25,7 @@ export class Ticker {
     this.#ms = ms;
   }
 
-  /** The one of a clock and a pace. */
+  /** Returns the shared ticker for a clock and interval. */
   static of(clock: Clock, ms: number): Ticker {
     let tickers = TICKERS.get(clock);
     if (!tickers) {
@@ -41,7 +40,7 @@ export class Ticker {
     return ticker;
   }
 
-  /** The first tick may come sooner than after a whole span. */
+  /** Subscribes to ticks. The first may come after less than a full interval. */
   add(tick: Tick): void {
     this.#ticks.add(tick);
     if (this.#timer === null) this.#start();

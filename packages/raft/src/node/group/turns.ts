@@ -1,17 +1,18 @@
 import type { Clock } from "../types.js";
 import { soon } from "./clock.js";
 
-/** Work of a group: until `until` where it has a choice. It must not throw. */
+/** One group's work for a turn. It should yield by `until` if it can, and must not throw. */
 type Turn = (until: number) => void;
 
-/** Milliseconds of work in one turn of the event loop, so that heartbeats are not held up. */
+/** Time budget per event loop iteration, so that heartbeats are not delayed. */
 const BUDGET_MS = 5;
 
 const TURNS: WeakMap<Clock, Turns> = new WeakMap();
 
 /**
- * Lets the groups of a process work in the same turn of the event loop, so that what they send to
- * one peer shares an envelope. Those that find the turn's time used up go first in the next one.
+ * Runs the turns of all groups in a process in the same event loop iteration, so that their
+ * messages to one peer share an envelope. Turns that miss the time budget run first in the next
+ * iteration.
  */
 export class Turns {
   readonly #clock: Clock;
@@ -22,7 +23,7 @@ export class Turns {
     this.#clock = clock;
   }
 
-  /** The one of a clock. */
+  /** Returns the shared instance for a clock. */
   static of(clock: Clock): Turns {
     let turns = TURNS.get(clock);
     if (!turns) {
@@ -32,7 +33,7 @@ export class Turns {
     return turns;
   }
 
-  /** Asks for one turn. */
+  /** Schedules one turn. */
   add(turn: Turn): void {
     this.#waiting.push(turn);
     this.#ask();

@@ -1,7 +1,7 @@
 import type { RaftError } from "../../index.js";
 
 interface Wait {
-  /** Throws when it will never be so. */
+  /** The condition. It throws if it can never become true. */
   readonly holds: () => boolean;
   readonly deadline: number;
   readonly expired: () => RaftError;
@@ -10,11 +10,14 @@ interface Wait {
   done: boolean;
 }
 
-/** Calls that wait until something about this member is so. Looked at after each change and tick. */
+/** Calls waiting for a condition on this member. Conditions are checked on each change and tick. */
 export class Waits {
   #waits: Wait[] = [];
 
-  /** Resolves at once when it is so already. @throws the signal's reason; `expired()` after `deadline`; what `holds` throws */
+  /**
+   * Resolves once `holds` returns true, which may be immediately.
+   * @throws the signal's reason; `expired()` after `deadline`; any error from `holds`
+   */
   async until(
     holds: () => boolean,
     options: {
@@ -42,7 +45,7 @@ export class Waits {
     }
   }
 
-  /** Something changed, or time went by. */
+  /** Settles the waits whose condition holds or whose deadline has passed. */
   check(now: number): void {
     if (this.#waits.length === 0) return;
     this.#waits = this.#waits.filter((wait) => !wait.done && !settled(wait, now));

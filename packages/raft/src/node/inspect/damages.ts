@@ -10,10 +10,12 @@ const PASSED_OVER =
   "no action needed: the member recovers from its other snapshot and the log, and its next snapshot replaces this one";
 const REFUSED =
   "do not edit the directory; restore all of it from a backup taken before the damage or, if the other members have a quorum, remove this member and add a new one with an empty directory";
-/** A member that began anew there would have forgotten its vote and what it acknowledged. */
+/**
+ * Fatal, because a member starting with an empty log would forget its vote and acknowledgements.
+ */
 export const NO_LOG = "the directory has snapshots, but the log is missing";
 
-/** What was read of a folder. */
+/** The data read from a member's directory. */
 interface Read {
   readonly directory: string;
   readonly hasLog: boolean;
@@ -24,7 +26,7 @@ interface Read {
   readonly snapshots: readonly ReadSnapshot[];
 }
 
-/** Says of all damage what becomes of it, and with which snapshot the member would start. */
+/** Determines the outcome of each damage, and the snapshot from which the member would start. */
 export function judge(read: Read): {
   readonly start: ReadSnapshot | null;
   readonly damages: readonly FolderDamage[];
@@ -60,7 +62,7 @@ export function judge(read: Read): {
   return { start, damages };
 }
 
-/** The newest snapshot that the log knows of must be there. */
+/** Reports damage if the file of the newest snapshot recorded in the log is missing. */
 function missing({ directory, snapshots }: Read, usable: readonly SnapshotPoint[]): Damage[] {
   const newest = usable[0];
   if (!newest || snapshots.some(({ report }) => samePoint(report, newest))) return [];

@@ -4,10 +4,9 @@ import { pointOfName, WHOLE } from "../snapshot/names.js";
 import { segmentSequence } from "../wal/segment.js";
 
 /**
- * The member's folder at `directory`: that itself, or the one folder in it that is one, as in the data
- * directory of a program that keeps other things beside it.
- *
- * @throws RaftError `invalid-config` where there is none, or more than one
+ * Finds the member directory: `directory` itself, or its only subdirectory that is one, as in an
+ * application's data directory.
+ * @throws RaftError `invalid-config` if there is none, or more than one
  */
 export async function findFolder(disk: Disk, directory: string): Promise<string> {
   const path = directory.length > 1 ? directory.replace(/\/+$/, "") : directory;

@@ -40,7 +40,7 @@ export async function inspectFolder(
   }
 }
 
-/** As {@link inspectFolder}, of a folder that is known to be one; `inUse` is passed on. */
+/** Like {@link inspectFolder}, for a known member directory. `inUse` is copied to the report. */
 export async function readFolder(
   disk: Disk,
   directory: string,

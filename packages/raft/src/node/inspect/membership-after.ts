@@ -10,8 +10,8 @@ import { membersOf } from "../group/members.js";
 import { Membership } from "../group/membership.js";
 
 /**
- * The members after all of `entries`, which follow the snapshot (or the beginning). For reading
- * alone: the core that makes the configurations takes part in no group.
+ * Computes the membership after `entries`, which follow the snapshot or start the log. It uses a
+ * temporary core that joins no group.
  */
 export function membershipAfter(snapshot: Snapshot | null, entries: readonly Entry[]): Membership {
   const storage = new MemoryStorage();

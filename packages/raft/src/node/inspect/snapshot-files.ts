@@ -12,10 +12,10 @@ import { type Damage, damageOf } from "../wal/damage.js";
 import type { SnapshotPoint } from "../wal/types.js";
 import type { IncomingReport, SnapshotReport } from "./types.js";
 
-/** A snapshot's file, read to its end. */
+/** The result of reading a whole snapshot file. */
 export interface ReadSnapshot {
   readonly report: SnapshotReport;
-  /** Null where it cannot be read. */
+  /** Null if the header is unreadable. */
   readonly head: SnapshotHead | null;
   readonly damage: Damage | null;
 }
@@ -39,7 +39,7 @@ export async function readSnapshotFiles(
   return read;
 }
 
-/** What came in of a snapshot and is not whole. */
+/** Lists the partially received snapshots. */
 export async function readIncoming(disk: Disk, directory: string): Promise<IncomingReport[]> {
   const found: IncomingReport[] = [];
   for (const name of (await namesIn(disk, directory)) ?? []) {
@@ -77,7 +77,7 @@ async function readSnapshotFile(
   };
 }
 
-/** Length of a file, and what a parser finds wrong in it. */
+/** Returns a file's size and, if `parser` is given, any damage that it finds. */
 async function sizeOf(
   disk: Disk,
   path: string,
@@ -89,7 +89,7 @@ async function sizeOf(
     const bytes = await file.size();
     if (parser) {
       for await (const _piece of readPieces(file, path, parser)) {
-        // Reading is the check.
+        // Reading the pieces verifies them.
       }
     }
     return { bytes, damage: null };

@@ -1,7 +1,7 @@
 import type { Disk, DiskFile } from "../disk/disk.js";
 import type { RaftMetrics } from "./types.js";
 
-/** A disk that tells how long each fdatasync of a file in `directory` took, and what it made durable. */
+/** Wraps a disk to record the duration and size of each fdatasync of a file in `directory`. */
 export function measuredDisk(disk: Disk, directory: string, metrics: RaftMetrics): Disk {
   const lock = disk.lock?.bind(disk);
   return {
@@ -35,7 +35,7 @@ function measuredFile(file: DiskFile, metrics: RaftMetrics): DiskFile {
       written += count;
       return count;
     },
-    // Zeros for a segment to come: no batch of the log.
+    // Not counted: asynchronous writes only preallocate the next segment.
     write: (bytes, position) => file.write(bytes, position),
     readNow: (into, position) => file.readNow(into, position),
     read: (into, position) => file.read(into, position),

@@ -1,13 +1,13 @@
 import { type Message, MessageType, type NodeId } from "../../index.js";
 import type { RaftMetrics } from "./types.js";
 
-/** An answer that comes later than this belongs to another heartbeat. */
+/** A heartbeat unanswered for this long is treated as lost, and timing restarts with the next. */
 const STALE_MS = 10_000;
 
 /** Measures, on a leader, how long its peers take to answer heartbeats. */
 export class RoundTrips {
   readonly #metrics: RaftMetrics;
-  /** When the oldest heartbeat left that was not answered. */
+  /** Per peer, the send time of the oldest unanswered heartbeat. */
   readonly #sent: Map<NodeId, number> = new Map();
 
   constructor(metrics: RaftMetrics) {
@@ -32,7 +32,7 @@ export class RoundTrips {
     }
   }
 
-  /** What was sent to a peer is lost. */
+  /** Discards the measurement for a peer whose messages were lost. */
   lost(peer: NodeId): void {
     this.#sent.delete(peer);
   }

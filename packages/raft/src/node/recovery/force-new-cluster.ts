@@ -109,10 +109,10 @@ function checkFolder(report: FolderReport, expected: WalIdentity): void {
   throw new RaftError(clusterId === null ? "invalid-config" : "wrong-cluster", message);
 }
 
-/** All that a member holds. */
+/** A member's persisted state. */
 interface Content {
   readonly snapshot: Snapshot | null;
-  /** All after the snapshot. */
+  /** The entries after the snapshot. */
   readonly entries: readonly Entry[];
   readonly last: { readonly index: number; readonly term: number };
   readonly term: number;
@@ -136,7 +136,7 @@ async function contentOf(report: FolderReport, snapshots: SnapshotStore): Promis
   };
 }
 
-/** Makes the new files, durably; the old ones stay as they are. Returns who is removed. */
+/** Durably writes the new files to the staging directory. Returns the removed members. */
 async function stage(
   disk: Disk,
   { directory, id, newClusterId, segmentBytes }: ForceNewClusterOptions,
@@ -179,7 +179,9 @@ async function stage(
   return sole.removed;
 }
 
-/** The log waits for room on a full disk; here nobody would make any. */
+/**
+ * Fails a write when the disk is full. The log would wait for space, but nothing frees any here.
+ */
 class Room {
   readonly #ended: Promise<never>;
   end: () => void = () => {};

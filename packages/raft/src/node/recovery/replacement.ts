@@ -2,10 +2,10 @@ import { RaftError } from "../../index.js";
 import { type Disk, namesIn, readAll, writeAll } from "../disk/disk.js";
 
 /*
- * All files of a member's folder are replaced at once: the new ones are made in `recovery`, then
- * `recovery.json` names them, which is the moment from which they count, and then they take the
- * old ones' places. A crash before that moment leaves the old files as they were; after it, the next
- * start goes on with what is left to do, and what is done twice does no harm.
+ * Atomic replacement of all files in a member's directory. The new files are staged in `recovery`.
+ * Writing `recovery.json`, which lists them, is the commit point. They are then moved into place. A
+ * crash before the commit point leaves the old files intact. After it, the next start finishes the
+ * remaining steps, which are idempotent.
  */
 
 const FOLDERS = ["snapshots", "log"] as const;
@@ -14,17 +14,17 @@ const PLAN = "recovery.json";
 /** Names of the new files, by folder. */
 type Plan = Readonly<Record<(typeof FOLDERS)[number], readonly string[]>>;
 
-/** The folder in which the new `log` and `snapshots` are made. */
+/** Returns the staging directory for the new `log` and `snapshots`. */
 export function stagedFolder(directory: string): string {
   return `${directory}/recovery`;
 }
 
-/** True when files are there that count and are not in their places yet. */
+/** True if a replacement is committed but not finished. */
 export async function isReplacing(disk: Disk, directory: string): Promise<boolean> {
   return ((await namesIn(disk, directory)) ?? []).includes(PLAN);
 }
 
-/** Puts the durable files of the staged folder in the places of the old ones. */
+/** Replaces the old files with the staged ones, which must already be durable. */
 export async function replaceFiles(disk: Disk, directory: string): Promise<void> {
   const staged = stagedFolder(directory);
   const plan: Plan = {
@@ -45,7 +45,7 @@ export async function replaceFiles(disk: Disk, directory: string): Promise<void>
   await finishReplacement(disk, directory);
 }
 
-/** Finishes what a crash cut off, or takes away what it left; to be called before files are opened. */
+/** Finishes a committed replacement, or discards an uncommitted one. Call before opening files. */
 export async function finishReplacement(disk: Disk, directory: string): Promise<void> {
   const staged = stagedFolder(directory);
   if (!(await isReplacing(disk, directory))) {
@@ -53,7 +53,7 @@ export async function finishReplacement(disk: Disk, directory: string): Promise<
     return;
   }
   const plan = await readPlan(disk, `${directory}/${PLAN}`);
-  // Whoever named it may have been killed before that was durable: it must not be lost while it is followed.
+  // The plan's writer may have been killed before syncing. Make it durable before acting on it.
   await disk.syncDirectory(directory);
   for (const folder of FOLDERS) {
     await disk.makeDirectory(`${directory}/${folder}`);
@@ -72,7 +72,7 @@ export async function finishReplacement(disk: Disk, directory: string): Promise<
   await disk.syncDirectory(directory);
 }
 
-/** Takes away files that do not count. */
+/** Removes the staging directory and its files. */
 export async function discardStaged(disk: Disk, directory: string): Promise<void> {
   const staged = stagedFolder(directory);
   for (const folder of FOLDERS) {

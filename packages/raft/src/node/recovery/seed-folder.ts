@@ -61,7 +61,7 @@ export async function seedFolder(options: SeedFolderOptions): Promise<void> {
   }
 }
 
-/** A snapshot, as if the first members had applied something, and a log that begins after it. */
+/** Stages a snapshot of the initial state and members, and a log that starts after it. */
 async function stage(
   disk: Disk,
   { directory, clusterId, id, members, state, segmentBytes }: SeedFolderOptions,

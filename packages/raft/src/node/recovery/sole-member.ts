@@ -10,8 +10,8 @@ import { encodeChangeContext, type Membership } from "../group/membership.js";
 import type { Member } from "../types.js";
 
 /**
- * The entries after which `id` is the only member: those that leave a joint configuration, make it
- * a voter where it was a learner or no member any more, and remove all others, one at a time.
+ * Builds the entries that make `id` the only member. They leave any joint configuration, make `id`
+ * a voter if it is not one, and remove the other members one at a time.
  */
 export function soleMemberEntries(
   membership: Membership,

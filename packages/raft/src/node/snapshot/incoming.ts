@@ -5,27 +5,30 @@ import { PART, pointOfName, samePoint, snapshotName } from "./names.js";
 import { PieceParser, readPieces } from "./pieces.js";
 import { checkSnapshotHead, parseSnapshotHead } from "./snapshot-file.js";
 
-/** A crash costs at most so much of a transfer, and the sync at its end has no more to do. */
+/**
+ * Bytes between syncs. This bounds both the data lost in a crash and the work of the final sync.
+ */
 const SYNC_BYTES = 8 * 1024 * 1024;
 
 /**
- * The one snapshot file that is coming in from another member. It is checked piece by piece as it
- * grows, and its whole pieces stay when the transfer breaks or the process ends, so that the next
- * transfer goes on from there, whoever sends it: pieces of another member's file that do not fit
- * fail the checksum of the whole, and the file begins anew. One for another place replaces it.
+ * The single snapshot file being received, verified piece by piece.
+ *
+ * Complete pieces survive a failed transfer or a process exit, so the next transfer can resume,
+ * from any sender. If another sender's file differs, the file checksum fails and the transfer
+ * starts over. A snapshot with a different index or term replaces the partial file.
  */
 export class IncomingSnapshot {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #clusterId: string;
-  /** Those in the folder: at most one, but for a crash in between. */
+  /** The partial files on disk. There is at most one, except after a crash. */
   #places: SnapshotPoint[];
-  /** What is known of the file: its parser stands after the last whole piece. */
+  /** The cached parser of the partial file, positioned after its last complete piece. */
   #known: { readonly at: SnapshotPoint; readonly parser: PieceParser } | null = null;
   #busy = false;
   readonly #stop = new AbortController();
 
-  /** `names` are those in the folder. */
+  /** `names` is the directory listing. */
   constructor(disk: Disk, directory: string, clusterId: string, names: readonly string[]) {
     this.#disk = disk;
     this.#directory = directory;
@@ -33,19 +36,18 @@ export class IncomingSnapshot {
     this.#places = names.map((name) => pointOfName(name, PART)).filter((at) => at !== null);
   }
 
-  /** Bytes of the snapshot at `at` that are here, checked; 0 while one is coming in. */
+  /** Returns the number of verified bytes stored for `at`, or 0 while a transfer is running. */
   async length(at: SnapshotPoint): Promise<number> {
     if (this.#busy || !this.#has(at)) return 0;
     return await this.#alone(async () => (await this.#inspect(at)).length);
   }
 
   /**
-   * Takes the file's bytes from `from` on: 0, or what `length` gave. Resolves with the path of the
-   * file once it is whole and durable; the caller gives it its name and then calls `renamed`.
-   *
-   * @throws RaftError `snapshot-temporarily-unavailable` (another is coming in, or `from` does not
-   * fit); what `bytes` throws (what came is kept); and after giving up what came: `corrupt`,
-   * `wrong-cluster`, what the disk throws
+   * Stores the file's bytes starting at `from`, which is 0 or the result of `length`. Resolves with
+   * the path once the file is complete and durable. The caller must rename it, then call `renamed`.
+   * @throws RaftError `snapshot-temporarily-unavailable` if another transfer is running or `from`
+   * is wrong; any error from `bytes`, which keeps the partial file; `corrupt`, `wrong-cluster` or a
+   * disk error, which discard it
    */
   async receive(
     at: SnapshotPoint,
@@ -63,7 +65,7 @@ export class IncomingSnapshot {
           await file.close();
         }
       } catch (error) {
-        // Where the disk is full the log needs the room more than this.
+        // Discard the file even if the disk is only full: the log needs the space more.
         await this.#removeBut(null).catch(() => {});
         throw error;
       }
@@ -72,18 +74,18 @@ export class IncomingSnapshot {
     });
   }
 
-  /** Breaks the transfer that goes on, and takes no more. */
+  /** Aborts the current transfer and rejects further ones. */
   stop(): void {
     this.#stop.abort(new RaftError("stopped", "the group was closed"));
   }
 
-  /** The file that `receive` gave has its own name now. */
+  /** Records that the file returned by `receive` has been renamed. */
   renamed(): void {
     this.#known = null;
     this.#places = [];
   }
 
-  /** A snapshot at `index` is here: one that comes in and reaches no further is of no use. */
+  /** Discards the partial file if a complete snapshot at `index` makes it obsolete. */
   async supersede(index: number): Promise<void> {
     if (this.#busy || !this.#places.some((at) => at.index <= index)) return;
     await this.#alone(async () => await this.#removeBut(null));
@@ -124,7 +126,7 @@ export class IncomingSnapshot {
     return parser;
   }
 
-  /** Reads what an earlier process left. Damage in it costs what follows it, and no more. */
+  /** Scans a partial file from an earlier run. Only data from the first damage on is lost. */
   async #inspect(at: SnapshotPoint): Promise<PieceParser> {
     if (this.#known && samePoint(this.#known.at, at)) return this.#known.parser;
     const path = this.#path(at);
@@ -132,7 +134,7 @@ export class IncomingSnapshot {
     const file = await this.#disk.open(path, "existing");
     try {
       for await (const _piece of readPieces(file, path, parser)) {
-        // The parser keeps count.
+        // The parser tracks the verified length.
       }
     } catch (error) {
       if (!RaftError.is(error)) throw error;
@@ -170,13 +172,13 @@ export class IncomingSnapshot {
   }
 }
 
-/** Bytes that come in; `broken` once they came to an end before the file did. */
+/** An incoming byte stream. `broken` is set if it fails before the end of the file. */
 interface Transfer {
   readonly bytes: AsyncIterable<Uint8Array>;
   broken: { readonly error: unknown } | null;
 }
 
-/** Writes what comes, checked; it is durable then, also where the transfer broke. */
+/** Verifies and writes the incoming bytes, then syncs them, even if the transfer failed. */
 async function fill(
   file: DiskFile,
   parser: PieceParser,
@@ -199,7 +201,7 @@ async function fill(
   await file.sync();
 }
 
-/** Ends with `signal` as well, at once: a sender may be silent for long. */
+/** Yields chunks until the stream ends or fails. Aborts promptly, even if the sender is silent. */
 async function* untilBroken(
   transfer: Transfer,
   signal: AbortSignal,
@@ -220,7 +222,7 @@ async function* untilBroken(
     transfer.broken = { error };
   } finally {
     signal.removeEventListener("abort", onAbort);
-    // Not waited for: it ends only when the sender says something.
+    // Not awaited, because it resolves only when the sender next sends something.
     iterator.return?.().catch(() => {});
   }
 }

@@ -1,8 +1,8 @@
 import type { SnapshotPoint } from "../wal/types.js";
 
-/** Suffix of a whole snapshot's file. */
+/** Suffix of a complete snapshot file. */
 export const WHOLE = ".snap";
-/** Suffix of one that is coming in. */
+/** Suffix of a partially received snapshot file. */
 export const PART = ".part";
 
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})(\.[a-z]+)$/;
@@ -13,7 +13,7 @@ export function snapshotName({ index, term }: SnapshotPoint, suffix: string): st
   return `${hex(term)}-${hex(index)}${suffix}`;
 }
 
-/** The place in a file's name, or null for another file. */
+/** Parses the index and term from a snapshot file name. Returns null for other names. */
 export function pointOfName(name: string, suffix: string): SnapshotPoint | null {
   const match = NAME.exec(name);
   if (!match || match[3] !== suffix) return null;

@@ -1,25 +1,25 @@
 import { PIECE_HEAD, padded } from "./pieces.js";
 
-/** A piece of a snapshot file: where it begins there, and of which bytes of the state it is. */
+/** Locates a piece: `offset` in the file, and `position` and `length` in the state. */
 export interface PiecePlace {
   readonly offset: number;
   readonly position: number;
   readonly length: number;
 }
 
-/** Where each byte of a state lies in its snapshot file: 16 bytes of memory a piece. */
+/** Maps positions in the state to offsets in the snapshot file, using 16 bytes per piece. */
 export class PiecePlaces {
   readonly #positions: number[] = [];
   readonly #offsets: number[] = [];
   #position = 0;
   #offset = 0;
 
-  /** The first piece has `headLength` bytes and none of the state. */
+  /** `headLength` is the size of the header piece, which contains no state. */
   constructor(headLength: number) {
     this.#offset = PIECE_HEAD + padded(headLength);
   }
 
-  /** The next piece holds `length` bytes of the state. */
+  /** Records the next piece, which has `length` bytes of state. */
   add(length: number): void {
     this.#positions.push(this.#position);
     this.#offsets.push(this.#offset);

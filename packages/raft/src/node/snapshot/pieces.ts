@@ -6,30 +6,32 @@ import { damageError } from "../wal/damage.js";
 import { OLDER_RELEASE } from "../wal/segment.js";
 
 /*
- * A snapshot file is a row of pieces, each `u32 length, u32 CRC, bytes` (little-endian) and zeros up to a
- * multiple of 8: first the head, then the state in pieces of at most 256 KiB, last an empty piece. The CRC
- * is CRC-32 over bytes and zeros, going on from the length as if that were an earlier CRC; that of the last piece
- * is over all CRCs before it, so that a file cut at a piece's end or with pieces exchanged does not pass.
+ * A snapshot file is a sequence of pieces. Each is `u32 length, u32 CRC, bytes` (little-endian),
+ * zero-padded to a multiple of 8. The header comes first, then the state in pieces of at most 256
+ * KiB, then an empty final piece.
+ *
+ * The CRC is a CRC-32 of the bytes and padding, seeded with the length. The final piece's CRC
+ * covers all earlier CRCs, so truncation at a piece boundary and reordered pieces are detected.
  */
 
 /** Bytes of state in a piece. */
 export const SNAPSHOT_PIECE: number = 256 * 1024;
-/** A longer piece than this is a lie: only a head can be longer than a piece of state. */
+/** A longer piece indicates corruption. Only the header may exceed `SNAPSHOT_PIECE`. */
 const MAX_PIECE = 64 * SNAPSHOT_PIECE;
 /** Bytes of a piece before its content: length and CRC. */
 export const PIECE_HEAD = 8;
 const PADDING: Uint8Array = new Uint8Array(PIECE_HEAD);
-/** Bytes of the file that are read or written at a time; a small file takes less memory. */
+/** The I/O block size. Small files use smaller buffers. */
 const BLOCK = 1024 * 1024;
 const FIRST_BLOCK = 16 * 1024;
 
-/** Writes pieces to a new file, many at a time. */
+/** Writes pieces to a new file, buffered in blocks. */
 export class PieceWriter {
   readonly #file: DiskFile;
   #block: Uint8Array = new Uint8Array(FIRST_BLOCK);
-  /** The block before, while it is being written. */
+  /** The write of the previous block, which resolves with its buffer for reuse. */
   #writing: Promise<Uint8Array> | null = null;
-  /** Bytes in the block, and in the file before it. */
+  /** `#used` counts the bytes in the current block, and `#at` is the block's file offset. */
   #used = 0;
   #at = 0;
   #all = 0;
@@ -38,7 +40,7 @@ export class PieceWriter {
     this.#file = file;
   }
 
-  /** Nothing is written for no bytes. */
+  /** Appends a piece. Does nothing if `bytes` is empty. */
   async add(bytes: Uint8Array): Promise<void> {
     if (bytes.length === 0) return;
     const { length } = bytes;
@@ -48,7 +50,7 @@ export class PieceWriter {
     await this.#put(padding);
   }
 
-  /** Writes what is left; resolves with the file's length. */
+  /** Writes the final piece and flushes. Resolves with the file's length. */
   async end(): Promise<number> {
     await this.#head(0, this.#all);
     await this.#writing;
@@ -56,7 +58,7 @@ export class PieceWriter {
     return this.#at + this.#used;
   }
 
-  /** Resolves once nothing is being written any more: the file may be closed then, whatever went wrong. */
+  /** Waits for any pending write, ignoring its errors, so that the file can be closed. */
   async settle(): Promise<void> {
     await this.#writing?.catch(() => {});
   }
@@ -80,12 +82,12 @@ export class PieceWriter {
     }
   }
 
-  /** Hands the block to the disk, which works while the next one is filled. */
+  /** Starts writing the current block, and switches to another buffer to fill meanwhile. */
   async #nextBlock(): Promise<void> {
     const free = await this.#writing;
     const block = this.#block;
     this.#writing = writeAll(this.#file, block.subarray(0, this.#used), this.#at).then(() => block);
-    // Met by whoever waits for it, which may be later.
+    // Avoid an unhandled rejection. The error surfaces when the promise is awaited.
     this.#writing.catch(() => {});
     this.#at += this.#used;
     this.#used = 0;
@@ -93,35 +95,38 @@ export class PieceWriter {
   }
 }
 
-/** Takes a file apart and checks it as its bytes come, in whatever cuts they come. */
+/** Incrementally parses and verifies a snapshot file from chunks of any size. */
 export class PieceParser {
   readonly #path: string;
   readonly #onHead: (head: Uint8Array) => void;
   #length = 0;
   #all = 0;
   #ended = false;
-  /** The piece that is coming: what is here of it, and how much that is to be as far as known. */
+  /** The incomplete piece: its chunks, their total size, and the size known to be needed. */
   #parts: Uint8Array[] = [];
   #have = 0;
   #need = PIECE_HEAD;
 
-  /** `onHead` gets the first piece, and throws where it is not the right one. */
+  /** `onHead` receives the header piece, and throws to reject it. */
   constructor(path: string, onHead: (head: Uint8Array) => void = () => {}) {
     this.#path = path;
     this.#onHead = onHead;
   }
 
-  /** Bytes of all whole pieces so far. */
+  /** Total size of the complete pieces so far. */
   get length(): number {
     return this.#length;
   }
 
-  /** True once the file's own end was there, and all of it was right. */
+  /** True once the final piece has been read and verified. */
   get ended(): boolean {
     return this.#ended;
   }
 
-  /** Takes the next bytes; returns the pieces that became whole. @throws RaftError `corrupt` */
+  /**
+   * Consumes the next bytes and returns the pieces that they complete.
+   * @throws RaftError `corrupt`
+   */
   add(bytes: Uint8Array): Uint8Array[] {
     const whole: Uint8Array[] = [];
     for (let at = 0; at < bytes.length; ) {
@@ -138,20 +143,25 @@ export class PieceParser {
     return whole;
   }
 
-  /** Forgets the piece that is not whole: the next bytes are those from `length` on. */
+  /** Discards the incomplete piece. Input must resume at offset `length`. */
   rewind(): void {
     this.#parts = [];
     this.#have = 0;
     this.#need = PIECE_HEAD;
   }
 
-  /** To be called where the bytes end. @throws RaftError `corrupt` unless the file ends there, too */
+  /**
+   * Call at the end of input.
+   * @throws RaftError `corrupt` if the file is incomplete
+   */
   finish(): void {
     if (this.#ended) return;
     throw this.#corrupt(this.#have > PIECE_HEAD ? "truncated piece" : "the file is truncated");
   }
 
-  /** All that was needed is here: a piece, or null after a piece's head or the end. */
+  /**
+   * Parses the buffered bytes. Returns a piece, or null after a piece header or the final piece.
+   */
   #take(): Uint8Array | null {
     const bytes = this.#parts.length === 1 ? this.#parts[0]! : Buffer.concat(this.#parts);
     this.#parts = [bytes];
@@ -184,7 +194,7 @@ export class PieceParser {
   }
 }
 
-/** The content of a whole piece of `length` bytes; null where it is another one, or damaged. */
+/** Returns a piece's content, or null if its length is not `length` or its CRC is wrong. */
 export function checkedPiece(piece: Uint8Array, length: number): Uint8Array | null {
   const view = new DataView(piece.buffer, piece.byteOffset, PIECE_HEAD);
   if (view.getUint32(0, true) !== length) return null;
@@ -192,7 +202,10 @@ export function checkedPiece(piece: Uint8Array, length: number): Uint8Array | nu
   return piece.subarray(PIECE_HEAD, PIECE_HEAD + length);
 }
 
-/** Bytes of the piece that begins here, so that one that lies here whole is not copied; else its head's. */
+/**
+ * Returns the size of the piece at `at` if `bytes` contains all of it, which avoids a copy.
+ * Otherwise returns the size of a piece header.
+ */
 function sizeAt(bytes: Uint8Array, at: number): number {
   if (at + PIECE_HEAD > bytes.length) return PIECE_HEAD;
   const length = new DataView(bytes.buffer, bytes.byteOffset + at, PIECE_HEAD).getUint32(0, true);
@@ -200,7 +213,7 @@ function sizeAt(bytes: Uint8Array, at: number): number {
   return at + size <= bytes.length ? size : PIECE_HEAD;
 }
 
-/** Bytes that a piece's content takes: so that numbers in a state lie where typed arrays can look at them. */
+/** Rounds up to a multiple of 8, so that typed arrays can view numbers in the state in place. */
 export function padded(length: number): number {
   return Math.ceil(length / 8) * 8;
 }
@@ -211,8 +224,8 @@ export function snapshotDamaged(path: string, offset: number, what: string): Raf
 }
 
 /**
- * The pieces of a file, each checked. Once `isPassing` says so, each is good only until the next is asked for.
- *
+ * Yields a file's verified pieces. Once `isPassing` returns true, buffers are reused, so a piece is
+ * valid only until the next one is requested.
  * @throws RaftError `corrupt` naming file and offset
  */
 export async function* readPieces(
@@ -221,7 +234,7 @@ export async function* readPieces(
   parser: PieceParser = new PieceParser(path),
   isPassing: () => boolean = () => false,
 ): AsyncGenerator<Uint8Array, void, undefined> {
-  // One more than there are, so that the last block is seen to be short.
+  // Add one byte, so that a small file ends with a short read, which signals the end.
   const size = Math.min(BLOCK, (await file.size()) + 1);
   let next = readBlock(file, 0, Buffer.allocUnsafeSlow(size));
   let before: Uint8Array | null = null;
@@ -230,12 +243,12 @@ export async function* readPieces(
     for (let at = size; ; at += size) {
       const block = await next;
       const isLast = block.length < size;
-      // The disk works while these are made use of.
+      // Read ahead while the caller processes this block.
       if (!isLast) next = readBlock(file, at, free ?? Buffer.allocUnsafeSlow(size));
       const isFreeLater = isPassing();
       yield* parser.add(block);
       if (isLast) break;
-      // Only now: a piece may have begun in the block before.
+      // Reuse the previous block only now, because a piece may have started in it.
       free = before;
       before = isFreeLater ? block : null;
     }
@@ -247,7 +260,7 @@ export async function* readPieces(
 
 function readBlock(file: DiskFile, at: number, block: Uint8Array): Promise<Uint8Array> {
   const read = readAll(file, block, at).then((got) => block.subarray(0, got));
-  // Met by whoever waits for it, which may be later.
+  // Avoid an unhandled rejection. The error surfaces when the promise is awaited.
   read.catch(() => {});
   return read;
 }

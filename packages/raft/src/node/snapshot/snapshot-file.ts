@@ -9,7 +9,7 @@ import { PieceParser, PieceWriter, readPieces, SNAPSHOT_PIECE, snapshotDamaged }
 const FORMAT = "flotilla-raft-snapshot";
 const FORMAT_VERSION = 2;
 
-/** What a snapshot file says of itself. */
+/** The header of a snapshot file. */
 export interface SnapshotHead {
   readonly clusterId: string;
   readonly snapshot: Snapshot;
@@ -57,21 +57,20 @@ export async function readSnapshotHead(file: DiskFile, path: string): Promise<Sn
 }
 
 /**
- * Makes something of a state that it is given piece by piece; it need not read all. `places` are those of the
- * pieces that it was given so far.
+ * Consumes a snapshot's state piece by piece, and may stop early. `places` locates the pieces
+ * delivered so far.
  */
 export type TakeState = (
   state: AsyncIterable<Uint8Array>,
   places: PiecePlaces,
-  /** Has the memory of each piece used again once the next is asked for. */
+  /** Enables buffer reuse: each piece is then valid only until the next is requested. */
   pass: () => void,
 ) => Promise<void>;
 
 /**
- * Reads all of a file and has `take` make something of its state on the way: that counts only when this
- * resolves.
- *
- * @throws RaftError `corrupt`, `wrong-cluster`; what `take` throws of a state that is whole so far
+ * Verifies a whole file while streaming its state to `take`. The work of `take` is valid only if
+ * this resolves.
+ * @throws RaftError `corrupt` or `wrong-cluster`; any error that `take` throws on undamaged data
  */
 export async function readSnapshot(
   file: DiskFile,
@@ -104,7 +103,7 @@ export async function readSnapshot(
       isPassing = true;
     });
     for await (const _piece of state()) {
-      // What was left over is checked, too.
+      // Also verify the pieces that `take` did not read.
     }
     return head.snapshot;
   } catch (error) {
@@ -126,7 +125,10 @@ export async function* readSnapshotState(
   }
 }
 
-/** What the first piece of the file at `path` says. @throws RaftError `corrupt` */
+/**
+ * Parses the header piece of the file at `path`.
+ * @throws RaftError `corrupt`
+ */
 export function parseSnapshotHead(piece: Uint8Array, path: string): SnapshotHead {
   try {
     return parseHead(piece);
@@ -135,7 +137,7 @@ export function parseSnapshotHead(piece: Uint8Array, path: string): SnapshotHead
   }
 }
 
-/** @throws RaftError `wrong-cluster`, or `corrupt` where the head is not what the file's name says */
+/** @throws RaftError `wrong-cluster`, or `corrupt` if the header does not match the file name */
 export function checkSnapshotHead(
   { clusterId, snapshot }: SnapshotHead,
   path: string,

@@ -30,7 +30,7 @@ export class SnapshotStore {
   readonly #clusterId: string;
   readonly #incoming: IncomingSnapshot;
   readonly #receiving = new Set<Promise<void>>();
-  /** Files whose state is being read again. */
+  /** Snapshot files that are open for reading their state. */
   readonly #opened = new Set<StoredStateFile>();
   /** Called if a snapshot file cannot be read back correctly. */
   onUnreadable: (error: RaftError) => void = () => {};
@@ -194,7 +194,7 @@ export class SnapshotStore {
 
   async #receive(at: SnapshotPoint, bytes: AsyncIterable<Uint8Array>, from: number): Promise<void> {
     if (from > 0 && (await this.#wholeLength(at)) === from) {
-      // Whoever gave it its name may have ended before that was durable.
+      // The process that renamed the file may have exited before syncing the directory.
       await this.#disk.syncDirectory(this.#directory);
       return;
     }
@@ -252,7 +252,7 @@ export class SnapshotStore {
     });
   }
 
-  /** A whole and durable file gets its name. */
+  /** Durably gives a complete, synced file its final name. */
   async #publish(path: string, at: SnapshotPoint): Promise<void> {
     await this.#disk.rename(path, this.#path(at));
     await this.#disk.syncDirectory(this.#directory);
@@ -267,7 +267,7 @@ export class SnapshotStore {
     }
   }
 
-  /** Length of the file at `at`; 0 where there is none that is whole. */
+  /** Returns the size of the snapshot file at `at`, or 0 if it is missing or damaged. */
   async #wholeLength(at: SnapshotPoint): Promise<number> {
     if (!(await this.list()).some((one) => samePoint(one, at))) return 0;
     try {

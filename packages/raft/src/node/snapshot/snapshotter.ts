@@ -17,22 +17,22 @@ export interface SnapshotterOptions {
   readonly bytes: number;
   readonly keepEntries: number;
   readonly clock: Clock;
-  /** Milliseconds after a failed attempt before one is made because it was asked for. */
+  /** Milliseconds to wait after a failure before taking a requested snapshot. */
   readonly retryMs: number;
-  /** Snapshots there are at the start, oldest first. */
+  /** The snapshots that exist at startup, oldest first. */
   readonly marks: readonly SnapshotPoint[];
-  /** A snapshot and its mark in the log are durable, `ms` after it was begun. */
+  /** Called when a snapshot and its log marker are durable. `ms` is how long that took. */
   readonly onTaken: (at: SnapshotPoint, ms: number) => void;
-  /** An attempt failed; the member goes on. */
+  /** Called when an attempt fails. The member keeps running. */
   readonly onNotTaken: () => void;
-  /** The log cannot go on. */
+  /** Called on a fatal log error. */
   readonly onFailure: (error: unknown) => void;
 }
 
-/** Notes of how much was applied: so many for the bytes between two snapshots. */
+/** Number of samples of the applied byte count per `bytes` of log. */
 const NOTES = 256;
 
-/** What the state machine's view belongs to. */
+/** The log position and membership that a snapshot corresponds to. */
 export interface SnapshotPlace {
   readonly index: number;
   readonly term: number;
@@ -41,27 +41,27 @@ export interface SnapshotPlace {
 }
 
 /**
- * Takes this member's own snapshots, one at a time: first the file, then its mark in the log, then
- * the log before it goes. The log on disk is kept from the snapshot before.
+ * Takes local snapshots, one at a time: writes the file, records a marker in the log, then
+ * compacts. The log on disk is kept back to the previous snapshot.
  */
 export class Snapshotter {
   readonly #options: SnapshotterOptions;
-  /** Where the last one was begun. */
+  /** The index at which the last snapshot was started. */
   #index: number;
   #bytes = 0;
-  /** Bytes applied since the start, and how many of them up to an index, noted now and then. */
+  /** Bytes applied since startup. `#notes` samples this total by index. */
   #total = 0;
   readonly #notes: { readonly index: number; readonly total: number }[];
-  /** Of the last one that was taken here; 0 until there was one. */
+  /** Size of the last local snapshot, or 0 if none was taken yet. */
   #size = 0;
   #wanted = false;
-  /** Nothing that is only asked for is begun before: the last attempt failed. */
+  /** After a failure, the earliest time to start a requested snapshot. */
   #notBefore = Number.NEGATIVE_INFINITY;
-  /** Those that the log knows of, oldest first. */
+  /** The snapshots recorded in the log, oldest first. */
   #marks: readonly SnapshotPoint[];
   #running: Promise<void> | null = null;
   #stopped = false;
-  /** Why the last attempt failed; the next is made after as many entries again. */
+  /** The error of the last attempt. The next is made after another full snapshot interval. */
   lastError: Error | null = null;
 
   constructor(options: SnapshotterOptions, index: number) {
@@ -71,7 +71,7 @@ export class Snapshotter {
     this.#marks = options.marks.slice(-KEPT);
   }
 
-  /** Bytes of entries were applied, the last of them at `index`. */
+  /** Records that `bytes` of entries were applied, up to `index`. */
   count(index: number, bytes: number): void {
     this.#bytes += bytes;
     this.#total += bytes;
@@ -84,7 +84,7 @@ export class Snapshotter {
     return this.#marks.at(-1)?.index ?? 0;
   }
 
-  /** A member needs one that is newer than the newest: the next is due at once. */
+  /** Requests a new snapshot regardless of the thresholds, for example for a new member. */
   want(): void {
     this.#wanted = true;
   }
@@ -93,14 +93,14 @@ export class Snapshotter {
     return this.#wanted;
   }
 
-  /** A snapshot came from the leader, and is in the log and in the core. */
+  /** Records a snapshot from the leader, once it is in the log and the core. */
   async received(at: SnapshotPoint): Promise<void> {
     this.#index = at.index;
     this.#bytes = 0;
     await this.#release(at);
   }
 
-  /** Begins one if it is due. To be called when the state machine stands at `place`. */
+  /** Starts a snapshot if one is due. The state machine must be exactly at `place`. */
   maybe(index: number, place: () => SnapshotPlace): void {
     if (this.#running) return;
     if (!this.#isDue(index)) return;
@@ -125,19 +125,19 @@ export class Snapshotter {
     const stretch = stretchFor(this.#size);
     if (index - this.#index >= entries * stretch) return true;
     if (index !== this.#index && this.#bytes >= bytes * stretch) return true;
-    // One that was taken since it was asked for holds all that this one would.
+    // A snapshot taken since the request already satisfies it.
     if (this.newest >= index) this.#wanted = false;
     return this.#wanted && clock.now() >= this.#notBefore;
   }
 
-  /** The member goes on with a longer log; status() shows it. */
+  /** Records a failure for `status()`. The member continues with a longer log. */
   #failed(error: unknown): void {
     this.lastError = asError(error);
     this.#options.onNotTaken();
     this.#notBefore = this.#options.clock.now() + this.#options.retryMs;
   }
 
-  /** Gives up the one that is being taken. */
+  /** Aborts the snapshot in progress. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#running;
@@ -163,7 +163,8 @@ export class Snapshotter {
       open = written.open;
       this.lastError = null;
     } catch (error) {
-      // The state machine holds the moment until it is told; the file may have failed before the first chunk.
+      // Release the state machine's point-in-time view. The write may have failed before it read
+      // the first chunk.
       await state[Symbol.asyncIterator]().return?.();
       this.#failed(error);
       return;
@@ -183,7 +184,9 @@ export class Snapshotter {
     }
   }
 
-  /** The state machine may read its state from the file from now on; where it cannot, all stays in memory. */
+  /**
+   * Lets the state machine read its state from the file. If that fails, the state stays in memory.
+   */
   async #offer(state: StateChunks, open: OpenStoredState): Promise<void> {
     try {
       await state.stored?.(open);
@@ -193,9 +196,8 @@ export class Snapshotter {
   }
 
   /**
-   * The last entry that need not be kept after a snapshot at `index`, up to which `total` bytes were
-   * applied: those behind it are for members that lag, as many as the options say and no more bytes than
-   * may lie between two snapshots.
+   * Returns the last index to compact after a snapshot at `index`, where `total` bytes had been
+   * applied. Later entries are kept for slow followers, limited by `keepEntries` and `bytes`.
    */
   #lastDropped(index: number, total: number): number {
     const { keepEntries, bytes } = this.#options;
@@ -206,12 +208,12 @@ export class Snapshotter {
     return Math.min(index, Math.max(index - keepEntries, this.#notes[0]!.index));
   }
 
-  /** A later snapshot came from the leader while this one was being written. */
+  /** True if a later snapshot arrived from the leader while this one was being written. */
   #isSuperseded(index: number): boolean {
     return this.#options.memory.firstIndex() > index;
   }
 
-  /** Gives up files and log that neither the two newest snapshots nor members that lag need. */
+  /** Deletes the files and log that neither the two newest snapshots nor slow followers need. */
   async #release(newest: SnapshotPoint): Promise<void> {
     const { store, log, memory } = this.#options;
     this.#marks = [...this.#marks, newest].slice(-KEPT);

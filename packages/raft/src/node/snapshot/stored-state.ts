@@ -4,39 +4,40 @@ import type { StoredState } from "../types.js";
 import type { PiecePlace, PiecePlaces } from "./piece-places.js";
 import { checkedPiece, PIECE_HEAD, padded, snapshotDamaged } from "./pieces.js";
 
-/** Bytes of pieces that stay in memory, those used last, for reads that follow each other. */
+/** Size of the LRU cache of pieces. */
 const CACHE_BYTES = 32 * 1024 * 1024;
 
-/** Bytes fetched ahead at a time: they are to be there still when they are read. */
+/** Maximum bytes per prefetch, small enough to still be cached when they are read. */
 const PREFETCH_BYTES = CACHE_BYTES / 2;
 
-/** Bytes on their way ahead of who reads one piece after the other. */
+/** Read-ahead distance for sequential readers. */
 const AHEAD_BYTES = 2 * 1024 * 1024;
-/** Readers at a time that are known by where they stopped. */
+/** Maximum number of sequential readers tracked, each identified by its last position. */
 const READERS_MAX = 8;
 
-/** A smaller part of a piece than one of so many is copied, so that it does not keep the whole in memory. */
+/**
+ * A read of less than 1/VIEWED_PART of a piece is copied, so it does not retain the whole piece.
+ */
 const VIEWED_PART = 4;
 
-/** What a {@link StoredStateFile} is made of. */
 export interface StoredStateOptions {
   readonly file: DiskFile;
   readonly path: string;
   readonly places: PiecePlaces;
-  /** The file cannot be read as it was written. */
+  /** Called on a read error or checksum mismatch. */
   readonly onUnreadable: (error: RaftError) => void;
   readonly onClosed: (state: StoredStateFile) => void;
 }
 
-/** The state in a snapshot file, read piece by piece as it is asked for; each piece is checked. */
+/** Reads and verifies the pieces of a snapshot's state on demand. */
 export class StoredStateFile implements StoredState {
   readonly #options: StoredStateOptions;
-  /** By offset; the one used last is the last. */
+  /** Pieces by file offset, least recently used first. */
   readonly #cache = new Map<number, Uint8Array>();
   #cached = 0;
-  /** Pieces on their way, by offset. */
+  /** Reads in progress, by file offset. */
   readonly #fetching = new Map<number, Promise<void>>();
-  /** Who read last: up to where, and up to where more was fetched for who reads on from there. */
+  /** Recent readers: the position each has reached, and the end of its read-ahead. */
   readonly #readers: { at: number; fetchedTo: number }[] = [];
   #closed = false;
 
@@ -77,7 +78,7 @@ export class StoredStateFile implements StoredState {
     return missing.length === 0 ? null : Promise.all(missing).then(() => {});
   }
 
-  /** Who reads piece after piece has the next ones on their way: the disk does several at a time. */
+  /** Detects sequential reads and fetches the following pieces concurrently. */
   #readOn(from: number, to: number): void {
     const { places } = this.#options;
     const first = places.find(from);
@@ -109,16 +110,16 @@ export class StoredStateFile implements StoredState {
     if (this.#closed) return;
     this.#closed = true;
     this.#cache.clear();
-    // A descriptor that is read from at this moment would be another file's once it is closed.
+    // Wait for pending reads: once closed, the descriptor could be reused for another file.
     Promise.all(this.#fetching.values())
       .then(() => this.#options.file.close())
       .catch(() => {
-        // It was read only: nothing is lost.
+        // The file was read-only, so nothing is lost.
       });
     this.#options.onClosed(this);
   }
 
-  /** The piece that holds a byte of the state, and where in it that byte is. */
+  /** Returns the piece that contains `position`, and the offset within it. */
   #pieceAt(position: number): { readonly bytes: Uint8Array; readonly from: number } {
     if (this.#closed) throw new RaftError("stopped", "the stored state was closed");
     const place = this.#options.places.find(position);
@@ -129,7 +130,7 @@ export class StoredStateFile implements StoredState {
     return { bytes, from: position - place.position };
   }
 
-  /** It is the last to go. */
+  /** Marks a piece as most recently used. */
   #use(offset: number, bytes: Uint8Array): void {
     this.#cache.delete(offset);
     this.#cache.set(offset, bytes);
@@ -160,7 +161,7 @@ export class StoredStateFile implements StoredState {
         if (piece && !this.#closed && !this.#cache.has(offset)) this.#keep(offset, piece);
       })
       .catch(() => {
-        // Who reads it now meets the same, and tells.
+        // A later `read` hits the same error and reports it.
       })
       .finally(() => this.#fetching.delete(offset));
     this.#fetching.set(offset, fetching);
@@ -196,7 +197,7 @@ function roomFor(length: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(PIECE_HEAD + padded(length)).buffer);
 }
 
-/** In memory that small ones share. */
+/** Copies into Node's shared buffer pool. */
 function copyOf(bytes: Uint8Array): Uint8Array {
   const copy = Buffer.allocUnsafe(bytes.length);
   copy.set(bytes);

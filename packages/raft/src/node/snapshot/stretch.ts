@@ -1,12 +1,12 @@
 const MEBIBYTE = 1024 * 1024;
-/** A state whose snapshot is no larger is written as often as the options say. */
+/** Snapshots up to this size are taken at the configured interval. */
 const SMALL_BYTES = 64 * MEBIBYTE;
 const STRETCH_MAX = 4;
 
 /**
- * How many times as much log as the options say there is between two snapshots, for the size of the
- * last one: writing 300 MiB for each 50,000 entries would cost more than the entries do. At most four
- * times: the log is kept in memory until then, and replayed at a start.
+ * Returns the factor by which to lengthen the snapshot interval, given the last snapshot's size.
+ * Writing 300 MiB every 50,000 entries would cost more than the entries do. The factor is at most
+ * four, because the log is kept in memory until then and replayed at startup.
  */
 export function stretchFor(snapshotBytes: number): number {
   return Math.min(STRETCH_MAX, Math.max(1, snapshotBytes / SMALL_BYTES));

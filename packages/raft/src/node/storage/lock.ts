@@ -2,10 +2,9 @@ import { RaftError } from "../../index.js";
 import { type Disk, errorCode } from "../disk/disk.js";
 
 /**
- * Keeps others out of a member's folder, since two processes would each repair what the other is
- * writing; resolves with the function that lets them in again.
- *
- * @throws RaftError `storage-failed` when another process has it
+ * Locks a member's directory and returns the unlock function. Without the lock, two processes would
+ * each "repair" the other's writes in progress.
+ * @throws RaftError `storage-failed` if another process holds the lock
  */
 export async function lockFolder(disk: Disk, directory: string): Promise<() => Promise<void>> {
   const unlock = await tryLockFolder(disk, directory);
@@ -13,7 +12,7 @@ export async function lockFolder(disk: Disk, directory: string): Promise<() => P
   throw new RaftError("storage-failed", `${directory}: locked by another process`);
 }
 
-/** As {@link lockFolder}, but null when another process has it. */
+/** Like {@link lockFolder}, but returns null if another process holds the lock. */
 export async function tryLockFolder(
   disk: Disk,
   directory: string,

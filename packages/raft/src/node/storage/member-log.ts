@@ -1,11 +1,11 @@
 import { MemoryStorage, NONE, type NodeId, RaftError, type Snapshot } from "../../index.js";
 
 /**
- * The log as the core reads it. A member ignores a snapshot that does not name it, so one that
- * was added after the newest snapshot gets none until there is a newer one, which is asked for.
+ * The log as the core reads it. A member ignores a snapshot that does not list it. If the recipient
+ * was added after the newest snapshot, this requests a new one instead of sending it.
  */
 export class MemberLog extends MemoryStorage {
-  /** A snapshot as of now is needed. Called while the core works: take it later. */
+  /** Requests a new snapshot. It is called from inside the core, so take the snapshot later. */
   onWanted: () => void = () => {};
 
   override snapshot(to: NodeId = NONE): Snapshot {

@@ -25,18 +25,18 @@ import { lockFolder } from "./lock.js";
 import { MemberLog } from "./member-log.js";
 import { StoredEntries } from "./stored-entries.js";
 
-/** All that a member keeps, opened: ready for the core. */
+/** A member's opened log and snapshots, ready for the core. */
 export interface OpenedStorage {
   readonly log: DurableLog;
   readonly snapshots: SnapshotStore;
   /** The log as the core reads it. */
   readonly memory: MemberLog;
   readonly hardState: HardState;
-  /** What the state machine was restored from; null when it starts empty. */
+  /** The snapshot that the state machine was restored from, or null if it starts empty. */
   readonly snapshot: Snapshot | null;
-  /** Snapshots that the log knows of, oldest first. */
+  /** The snapshots recorded in the log, oldest first. */
   readonly marks: readonly SnapshotPoint[];
-  /** Closes the log and lets others into the folder. */
+  /** Closes the log and unlocks the directory. */
   readonly close: () => Promise<void>;
 }
 
@@ -47,13 +47,12 @@ type Options = Pick<
   "id" | "clusterId" | "members" | "join" | "storage" | "logMemoryBytes"
 >;
 
-/** Takes the state that a snapshot holds. */
 type Restore = StateMachine<never, never>["restore"];
 
 /**
- * Opens a member's folder, or makes one; an empty one is given the first members unless it joins.
- * `restore` gets the state of the newest snapshot, and once more that of the one before where damage
- * was met in it.
+ * Opens or creates a member's directory. An empty one is bootstrapped with the initial members,
+ * unless `join` is set. `restore` receives the newest snapshot's state. If that turns out to be
+ * damaged, it is called again with the previous one.
  */
 export async function openStorage(
   options: Options,
@@ -81,7 +80,8 @@ export async function openStorage(
     try {
       return await open(newest);
     } catch (error) {
-      // The newest may be damaged, or unknown to the log: the one before needs the log from there on.
+      // The newest snapshot may be damaged or not recorded in the log. Read the whole log, so that
+      // the previous snapshot can be used.
       if (newest === 0 || !RaftError.is(error) || error.code !== "corrupt") throw error;
       return await open(0);
     }
@@ -91,7 +91,7 @@ export async function openStorage(
   }
 }
 
-/** What opening a folder's log takes. */
+/** Arguments of `openLog`. */
 interface Folder {
   readonly options: Options;
   readonly disk: Disk;
@@ -139,7 +139,7 @@ async function checkLog(disk: Disk, directory: string, snapshots: SnapshotStore)
   throw new RaftError("corrupt", `${directory}/log: ${NO_LOG}`);
 }
 
-/** A crash may come between the making of the log and its first entries. */
+/** True for a new log, including one left by a crash before its first entries were written. */
 function isEmpty({ fresh, last, hardState, snapshots }: WalContent): boolean {
   const nothing = last === 0 && snapshots.length === 0;
   return fresh || (nothing && hardState.term === 0);
@@ -166,7 +166,7 @@ async function startEmpty(
   return { log, snapshots, memory, hardState, snapshot: null, marks: [] };
 }
 
-/** Each first member is an entry that is committed from the start, the same on all of them. */
+/** Builds the pre-committed entry that adds an initial member. It is identical on all members. */
 function firstEntry(member: Member, at: number): Entry {
   const type = member.learner ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
   const data = encodeConfChange({
@@ -203,8 +203,8 @@ async function load(
 }
 
 /**
- * Restores the newest snapshot that is whole and that the log continues. A damaged one is passed over
- * for the one before only where the log still holds all between: nothing acknowledged is lost by that.
+ * Restores the newest intact snapshot from which the log continues. It falls back from a damaged
+ * one only if the log has all entries since the older one, so nothing acknowledged is lost.
  */
 async function restoreNewest(
   content: WalContent,
@@ -232,7 +232,7 @@ async function restoreNewest(
   );
 }
 
-/** True where the file is damaged, gone or on a bad disk, and not where the state machine refused it. */
+/** True if the file is damaged, missing or unreadable. False if the state machine rejected it. */
 function isUnreadable(error: unknown): boolean {
   return damageOf(error) !== null || ["ENOENT", "EIO"].includes(errorCode(error) ?? "");
 }

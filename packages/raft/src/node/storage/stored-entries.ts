@@ -3,14 +3,14 @@ import type { Entry } from "../../index.js";
 import { Terms } from "../wal/terms.js";
 import type { DurableLog } from "../wal/types.js";
 
-/** Bytes of entries in memory, where nothing else is said. */
+/** The default for `logMemoryBytes`. */
 export const LOG_MEMORY_BYTES: number = 64 * 1024 * 1024;
-/** What an entry takes in memory beside its data. */
+/** Memory overhead per entry, in addition to its data. */
 const ENTRY_BYTES = 256;
 
 /**
- * The entries of a member's log: the newest in memory, the others on the disk alone, from where they are
- * read when a member that lags needs them, or this one after its start. Without a disk all are in memory.
+ * A member's log entries, with the newest cached in memory. Older ones are read from disk for slow
+ * followers and for replay after a restart. Without a disk, all stay in memory.
  */
 export class StoredEntries implements EntrySequence {
   readonly #log: DurableLog;
@@ -34,7 +34,7 @@ export class StoredEntries implements EntrySequence {
     return this.#recent.end;
   }
 
-  /** Entries up to `last` are in the log already, with these terms, which are its own from now on. */
+  /** Adopts the entries up to `last` that are already on disk. Takes ownership of `terms`. */
   found(last: number, terms: Terms): void {
     this.#terms = terms;
     this.#recent.reset(last + 1);

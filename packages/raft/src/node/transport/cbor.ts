@@ -1,11 +1,10 @@
 import { Encoder, type Options } from "cbor-x";
 
 /**
- * The one cbor-x configuration: plain arrays (no record extension, whose tables would have to be
- * kept in step on both sides), 64-bit integers as numbers, byte strings untagged. Integers from
- * 2^32 on travel as float64, exact up to 2^53.
- *
- * Decoded byte strings are views into what was decoded.
+ * The shared cbor-x configuration: plain arrays, 64-bit integers as numbers and untagged byte
+ * strings. The record extension is off, because both sides would have to keep its tables in sync.
+ * Integers from 2^32 on are encoded as float64, which is exact up to 2^53. Decoded byte strings are
+ * views of the input.
  */
 const settings: Options & { int64AsNumber: boolean } = {
   useRecords: false,
@@ -17,12 +16,12 @@ const settings: Options & { int64AsNumber: boolean } = {
 };
 const coder: Encoder = new Encoder(settings);
 
-/** A value as CBOR, in memory of its own (cbor-x hands out slices of a larger slab). */
+/** Encodes a value into its own buffer. cbor-x itself returns slices of a shared slab. */
 export function toCbor(value: unknown): Uint8Array {
   return Uint8Array.from(coder.encode(value));
 }
 
-/** A value as CBOR for sending at once: the memory belongs to a shared slab. */
+/** Encodes a value into a slice of a shared slab. Use it only for data that is sent immediately. */
 export function toCborSlice(value: unknown): Buffer {
   return coder.encode(value);
 }

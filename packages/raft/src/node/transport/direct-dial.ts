@@ -5,14 +5,14 @@ import { DIRECT_PREFACE, DirectStream } from "./direct-stream.js";
 import { hostCheck, type TlsOptions } from "./grpc-service.js";
 
 export interface DirectDialOptions {
-  /** As gRPC dials it: `host:port`, `[ipv6]:port` or `unix:path`. */
+  /** A gRPC address: `host:port`, `[ipv6]:port` or `unix:path`. */
   readonly address: string;
   readonly tls: TlsOptions | undefined;
   readonly maxMessageBytes: number;
   readonly keepaliveMs: number;
-  /** Sent first; what answers it is given to `onReady`. */
+  /** The first message. Its response is passed to `onReady`. */
   readonly hello: Buffer;
-  /** Throws where it is not who was looked for: the connection is closed then. */
+  /** Throws if the peer is not the expected one, which closes the connection. */
   readonly onReady: (answer: Buffer) => void;
   readonly onMessage: (bytes: Buffer) => void;
   readonly onDrain: () => void;
@@ -55,7 +55,7 @@ function connect({ address, tls }: DirectDialOptions): Duplex {
   return socket.setNoDelay(true);
 }
 
-/** What Node connects to for an address as gRPC dials it. */
+/** Converts a gRPC address to Node's connect options. */
 export function placeOf(address: string): { path: string } | { host: string; port: number } {
   if (address.startsWith("unix:")) return { path: address.replace(/^unix:(\/\/(?=\/))?/, "") };
   const colon = address.lastIndexOf(":");

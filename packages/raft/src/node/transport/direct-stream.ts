@@ -1,13 +1,13 @@
 import type { Duplex } from "node:stream";
 
 /**
- * What a direct connection begins with, at the port that gRPC is spoken on, too. No method of HTTP/1 begins
- * so, and HTTP/2 goes on otherwise.
+ * The first bytes of a direct connection, which shares its port with gRPC. No HTTP/1 method starts
+ * this way, and the HTTP/2 preface continues differently.
  */
 export const DIRECT_PREFACE: Buffer = Buffer.from("PRI flotilla-raft\r\n");
 
 const LENGTH_BYTES = 4;
-/** A shorter message is copied behind its length, so that both are one piece. */
+/** Messages up to this size are copied after their length prefix and sent in a single write. */
 const JOINED_BYTES_MAX = 16 * 1024;
 const EMPTY: Buffer = Buffer.alloc(0);
 
@@ -15,29 +15,29 @@ export interface DirectStreamOptions {
   readonly socket: Duplex;
   /** A longer message ends the connection. */
   readonly maxMessageBytes: number;
-  /** Takes a message; the bytes are part of a larger chunk. What it throws ends the connection. */
+  /** Receives a message as a view of a larger buffer. If it throws, the connection is closed. */
   readonly onMessage: (bytes: Buffer) => void;
   readonly onDrain?: () => void;
   readonly onClose: () => void;
   /**
-   * Milliseconds of silence before the other side is asked for a sign of life, and then until the connection
-   * counts as broken. Absent on the side that is asked.
+   * Idle milliseconds before a ping, and then before the connection is considered broken. Unset on
+   * the side that answers pings.
    */
   readonly keepaliveMs?: number;
 }
 
 /**
- * Messages on a socket, each after its length (u32, little-endian): a fraction of what a gRPC stream costs. An
- * empty one asks for an empty one.
+ * Length-prefixed messages (u32, little-endian) on a socket, which is much cheaper than a gRPC
+ * stream. An empty message is a ping, and is answered with an empty message.
  */
 export class DirectStream {
   readonly #socket: Duplex;
   readonly #options: DirectStreamOptions;
-  /** Of a message that is not here whole: what there is of it, and how much it takes. */
+  /** The incomplete message: its chunks, their total size and the size needed. */
   #parts: Buffer[] = [];
   #bytes = 0;
   #needed = LENGTH_BYTES;
-  /** Something came since the timer looked last; and whether it has asked since. */
+  /** Whether data arrived since the last keepalive check, and whether a ping is outstanding. */
   #heard = true;
   #asked = false;
 
@@ -45,7 +45,7 @@ export class DirectStream {
     const { socket, onDrain, onClose, keepaliveMs } = options;
     this.#socket = socket;
     this.#options = options;
-    // Its end is told by "close", whatever caused it.
+    // Every error is followed by "close", which reports it.
     socket.on("error", () => {});
     socket.once("close", onClose);
     if (onDrain) socket.on("drain", onDrain);
@@ -56,7 +56,7 @@ export class DirectStream {
     socket.once("close", () => clearInterval(timer));
   }
 
-  /** False when the socket has enough for now: `onDrain` is called once it takes more. */
+  /** Returns false if the socket's buffer is full. `onDrain` is called when it has room. */
   write(message: Buffer): boolean {
     const { length } = message;
     if (length <= JOINED_BYTES_MAX) {
@@ -74,7 +74,7 @@ export class DirectStream {
     return hasRoom;
   }
 
-  /** Sends what was written, then ends. */
+  /** Flushes pending writes, then closes. */
   end(): void {
     this.#socket.end();
   }
@@ -83,7 +83,9 @@ export class DirectStream {
     this.#socket.destroy();
   }
 
-  /** What drops packets in silence may do so to this connection alone. */
+  /**
+   * The keepalive check. It is needed besides gRPC's, as packet loss may hit only this connection.
+   */
   #check(): void {
     if (this.#heard) this.#asked = false;
     else if (this.#asked) this.destroy();
@@ -122,8 +124,8 @@ export class DirectStream {
 }
 
 /**
- * Tells by a connection's first bytes whether it is a direct one, of which the preface is taken off, or gRPC,
- * which is left as it came.
+ * Routes a connection by its first bytes. A direct connection has its preface removed. A gRPC
+ * connection is passed on with all its bytes unread.
  */
 export function takeConnection(
   connection: Duplex,

@@ -2,13 +2,13 @@ import type { Message, NodeId } from "../../index.js";
 import type { Member, Transport, TransportHandlers } from "../types.js";
 import type { GrpcHub } from "./grpc-hub.js";
 
-/** One group's share of a process's connections. */
+/** One group's transport over the process's shared connections. */
 export class GroupPort implements Transport {
   readonly group: number;
   readonly #hub: GrpcHub;
   /** Present while the group is open. */
   handlers: TransportHandlers | null = null;
-  /** The group's other members, by their ID: where they are dialled. */
+  /** The addresses of the group's other members. */
   peers: ReadonlyMap<NodeId, string> = new Map();
 
   constructor(hub: GrpcHub, group: number) {

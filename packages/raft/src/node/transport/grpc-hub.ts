@@ -24,8 +24,8 @@ export interface HubOptions {
 }
 
 /**
- * What the groups of a process share: one server, and one set of connections to each other process.
- * A peer stays connected as long as any group names it.
+ * The server and peer connections shared by all groups in a process. A peer stays connected while
+ * any group lists it.
  */
 export class GrpcHub {
   readonly #options: HubOptions;
@@ -33,9 +33,9 @@ export class GrpcHub {
   readonly #ports: Map<number, GroupPort> = new Map();
   readonly #peers: Map<NodeId, GrpcPeer> = new Map();
   readonly #addresses: Map<NodeId, string> = new Map();
-  /** Groups to be told that a peer is unreachable, once this turn's work is done. */
+  /** Per unreachable peer, the groups to notify after the current turn. */
   readonly #lost: Map<NodeId, Set<number>> = new Map();
-  /** Peers whose machines are being asked whether anybody listens there. */
+  /** Peers being probed to see whether their process has exited. */
   readonly #doubted: Set<NodeId> = new Set();
   #closed = false;
 
@@ -73,7 +73,10 @@ export class GrpcHub {
     return this.#server.bind();
   }
 
-  /** A group begins to take messages. @throws RaftError `invalid-config`, `stopped` */
+  /**
+   * Starts delivering messages to a group.
+   * @throws RaftError `invalid-config`, `stopped`
+   */
   async open(port: GroupPort, handlers: TransportHandlers): Promise<void> {
     await this.bind();
     if (this.#closed) throw new RaftError("stopped", "the transport is closed");
@@ -86,7 +89,7 @@ export class GrpcHub {
     this.#connect();
   }
 
-  /** A group ends; the others go on. */
+  /** Detaches a group, without affecting the others. */
   leave(port: GroupPort): void {
     port.handlers = null;
     if (this.#ports.get(port.group) !== port) return;
@@ -126,13 +129,13 @@ export class GrpcHub {
     await this.#server.close();
   }
 
-  /** Groups may learn of a new address at different times: who changes it has the later news. */
+  /** Groups may learn a new address at different times. A group that changes its address wins. */
   #addAddress(id: NodeId, address: string, before: string | undefined): void {
     const moved = before !== undefined && before !== address;
     if (moved || !this.#addresses.has(id)) this.#addresses.set(id, address);
   }
 
-  /** Opens and ends connections, so that each peer of any open group has its own. */
+  /** Opens and closes connections to match the peers of the open groups. */
   #connect(): void {
     if (this.#closed) return;
     const wanted = new Set<NodeId>();
@@ -189,14 +192,14 @@ export class GrpcHub {
     const { metrics } = this.#options;
     metrics?.count("messages_dropped", 1, { peer, type: messageName(message.type) });
     if (message.type === MessageType.Heartbeat) metrics?.count("heartbeats_failed", 1, { peer });
-    // The core sends a member nothing until it is told how its snapshot ended.
+    // The core pauses replication to a member until its snapshot's outcome is reported.
     if (message.type === MessageType.Snap) {
       setImmediate(() => this.#ports.get(group)?.handlers?.snapshotSent(peer, false));
     }
     this.#lose(peer, [group]);
   }
 
-  /** Tells groups that a peer is unreachable: later, since their cores may be at work right now. */
+  /** Reports a peer as unreachable. This is deferred, because the groups' cores may be running. */
   #lose(peer: NodeId, groups: readonly number[]): void {
     let lost = this.#lost.get(peer);
     if (!lost) {
@@ -213,7 +216,9 @@ export class GrpcHub {
     for (const group of groups) this.#ports.get(group)?.handlers?.unreachable(peer);
   }
 
-  /** A connection broke: if that was the end of the peer's process, all groups are told. */
+  /**
+   * After a broken connection, probes the peer and notifies its groups if its process has exited.
+   */
   async #doubt(peer: NodeId, address: string): Promise<void> {
     if (this.#doubted.has(peer)) return;
     this.#doubted.add(peer);

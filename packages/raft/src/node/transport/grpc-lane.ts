@@ -5,25 +5,25 @@ import type { Agreement } from "./handshake.js";
 import { type PeerAddress, PeerStream } from "./peer-stream.js";
 import { type Envelope, encodeFrames, wireSize } from "./wire.js";
 
-/** Bytes of messages in one envelope, but for a larger single message. */
+/** Maximum bytes of messages per envelope, unless a single message is larger. */
 const ENVELOPE_BYTES = 1024 * 1024;
-/** On top of the channel's own: both together stay below half a second. */
+/** Reconnect delay. Together with the gRPC channel's own backoff, it stays below 0.5 s. */
 const BACKOFF_MS = 100;
-/** A refused peer has a wrong configuration, which does not pass in half a second. */
+/** A rejection means misconfiguration, which a quick retry will not fix. */
 const REFUSED_BACKOFF_MS = 2_000;
 
-/** What all lanes to a peer share. */
+/** Options shared by all lanes to a peer. */
 export interface LaneOptions extends PeerAddress {
   readonly channel: ChannelOptions;
   readonly tls: TlsSource | undefined;
   readonly onRefused: (error: RaftError) => void;
-  /** The stream broke: what was sent last may be lost. */
+  /** Called when the stream breaks. The most recent messages may be lost. */
   readonly onBroken: () => void;
-  /** A message was dropped: it was not sent. */
+  /** Called for each message that is dropped without being sent. */
   readonly onDropped: (message: Addressed) => void;
-  /** The peer does not know these groups: what was sent for them is lost. */
+  /** Called with groups that the peer does not know. Their messages were lost. */
   readonly onUnknown: (groups: readonly number[]) => void;
-  /** So many bytes of messages were sent. */
+  /** Called with the number of bytes sent. */
   readonly onSent: (bytes: number) => void;
 }
 
@@ -40,27 +40,27 @@ export interface LaneBounds {
 }
 
 /**
- * One stream to one peer, on a connection of its own, opened again whenever it breaks. What is sent in one turn
- * of the event loop shares an envelope. Without a connection messages wait, within the bounds, for the
- * next attempt, and are dropped when it fails; a full queue drops as well.
+ * One stream to one peer, on its own connection, reopened whenever it breaks. Messages sent in one
+ * event loop turn share an envelope. While disconnected, messages are queued for the next attempt
+ * and dropped if it fails. A full queue drops new messages.
  */
 export class GrpcLane {
   readonly #path: string;
   readonly #options: LaneOptions;
   readonly #bounds: LaneBounds;
   #client: Client;
-  /** What the client shows and trusts. */
+  /** The TLS credentials of the current client. */
   #tls: TlsOptions | undefined;
   #stream: PeerStream | null = null;
-  /** What both sides can, once the peer has answered. */
+  /** The negotiated protocol. Null until the handshake completes. */
   #agreement: Agreement | null = null;
-  /** Who waits for that; null for an attempt that failed. */
+  /** Callers waiting for the handshake. They receive null if the attempt fails. */
   #curious: ((agreement: Agreement | null) => void)[] = [];
   #queue: Addressed[] = [];
   #bytes = 0;
   #flushing = false;
   #backoff = BACKOFF_MS;
-  /** How often the peer was dialled in vain since it last answered. */
+  /** Failed connection attempts since the last successful handshake. */
   #failures = 0;
   #timer: NodeJS.Timeout | null = null;
   #closed = false;
@@ -74,17 +74,17 @@ export class GrpcLane {
     this.#open();
   }
 
-  /** True while a connection stands on which the peer has answered. */
+  /** True while connected, after the handshake. */
   get isConnected(): boolean {
     return this.#agreement !== null;
   }
 
-  /** How the peer is dialled at present. */
+  /** The TLS credentials currently used to dial the peer. */
   get tls(): TlsOptions | undefined {
     return this.#tls;
   }
 
-  /** What both sides can; rejects when this attempt to connect fails. */
+  /** Resolves with the negotiated protocol. Rejects if the current connection attempt fails. */
   async agreed(): Promise<Agreement> {
     if (this.#agreement) return this.#agreement;
     if (this.#closed) throw new RaftError("stopped", "the connection is closed");
@@ -112,7 +112,7 @@ export class GrpcLane {
     });
   }
 
-  /** Sends what is queued, then ends; a removed member thus learns of its removal. */
+  /** Flushes the queue and closes, so that a removed member still learns of its removal. */
   close(): void {
     if (this.#closed) return;
     this.#flush();
@@ -123,7 +123,7 @@ export class GrpcLane {
     else this.#client.close();
   }
 
-  /** Ends at once. */
+  /** Closes immediately, without flushing. */
   destroy(): void {
     this.#closed = true;
     this.#tellCurious();
@@ -137,7 +137,7 @@ export class GrpcLane {
     return new Client(address, channelCredentials(tls), channel);
   }
 
-  /** A connection that stands stays as it is: what was renewed is for the next. */
+  /** Picks up renewed certificates for the next connection. Open connections are not affected. */
   #renew(): void {
     const tls = this.#options.tls?.(this.#options.address, this.#failures);
     if (tls === this.#tls) return;
@@ -145,7 +145,7 @@ export class GrpcLane {
     try {
       client = this.#connect(tls);
     } catch {
-      // A certificate that its key does not fit, as while both are being renewed: the next attempt looks again.
+      // The certificate and key may not match in the middle of a renewal. The next attempt retries.
       return;
     }
     this.#client.close();
@@ -173,7 +173,7 @@ export class GrpcLane {
     for (const tell of this.#curious.splice(0)) tell(this.#agreement);
   }
 
-  /** Tries again after a while, with some spread so that members do not dial in step. */
+  /** Handles the end of the stream. Reconnects with jitter, so that members do not dial in step. */
   #broken(refusal: RaftError | null): void {
     const wasReady = this.#agreement !== null;
     this.#stream = null;
@@ -229,7 +229,7 @@ export class GrpcLane {
   }
 }
 
-/** Each group's messages in their order. */
+/** Splits messages by group, preserving their order. */
 function byGroup(queue: readonly Addressed[]): Map<number, Message[]> {
   const groups = new Map<number, Message[]>();
   for (const { group, message } of queue) {

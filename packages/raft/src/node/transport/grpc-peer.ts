@@ -4,18 +4,18 @@ import { type Addressed, GrpcLane, type LaneBounds, type LaneOptions } from "./g
 import { channelCredentials, METHODS } from "./grpc-service.js";
 import { sendSnapshot } from "./snapshot-sender.js";
 
-/** Votes, heartbeats, reads: small, and stale when old. */
+/** Votes, heartbeats and reads are small, and become useless if delayed. */
 const CONTROL_BOUNDS: LaneBounds = { messages: 4_096, bytes: 4 * 1024 * 1024 };
 /** The core has at most 256 appends in flight to a member. */
 const APPEND_BOUNDS: LaneBounds = { messages: 4_096, bytes: 64 * 1024 * 1024 };
-/** Snapshots on their way to one peer, of different groups, at most. */
+/** Maximum concurrent snapshot transfers to one peer, across groups. */
 const MAX_SNAPSHOTS = 2;
 
-/** The end of sending a group's snapshot. */
+/** The result of sending a group's snapshot. */
 export interface SnapshotOutcome {
   readonly group: number;
   readonly ok: boolean;
-  /** Bytes handed to the network, those that were sent again included. */
+  /** Bytes sent, including retransmissions. */
   readonly bytes: number;
   readonly ms: number;
 }
@@ -25,13 +25,13 @@ export interface PeerOptions extends LaneOptions {
   readonly onSnapshot: (outcome: SnapshotOutcome) => void;
 }
 
-/** All that goes out to one other member, of all groups. */
+/** The outgoing connections to one peer, shared by all groups. */
 export class GrpcPeer {
   readonly address: string;
   readonly #options: PeerOptions;
   readonly #control: GrpcLane;
   readonly #append: GrpcLane;
-  /** The snapshots' own connection, while there are any. */
+  /** A dedicated connection for snapshots, open only during transfers. */
   #snapshots: Client | null = null;
   readonly #sending: Map<number, AbortController> = new Map();
 
@@ -53,19 +53,19 @@ export class GrpcPeer {
     else this.#control.send(addressed);
   }
 
-  /** A group sends nothing more. */
+  /** Aborts a group's snapshot transfer. */
   leave(group: number): void {
     this.#sending.get(group)?.abort();
   }
 
-  /** Sends what is queued, then ends. */
+  /** Flushes the queues, then closes. */
   close(): void {
     this.#abortSnapshots();
     this.#control.close();
     this.#append.close();
   }
 
-  /** Ends at once. */
+  /** Closes immediately, without flushing. */
   destroy(): void {
     this.#abortSnapshots();
     this.#control.destroy();
@@ -76,7 +76,7 @@ export class GrpcPeer {
     for (const controller of this.#sending.values()) controller.abort();
   }
 
-  /** One a group: the core sends another only after the first one's end was reported. */
+  /** Allows one transfer per group. The core sends another only after the outcome is reported. */
   #sendSnapshot({ group, message }: Addressed): void {
     const { onSnapshot } = this.#options;
     if (this.#sending.has(group) || this.#sending.size >= MAX_SNAPSHOTS) {

@@ -28,15 +28,15 @@ export interface GrpcServerOptions {
   readonly clusterId: string;
   readonly id: NodeId;
   readonly listen: readonly ListenAddress[];
-  /** In place of `listen`. */
+  /** If set, it is used instead of `listen`. */
   readonly source: ConnectionSource | undefined;
   readonly tls: TlsSource | undefined;
   readonly channel: ChannelOptions;
   readonly maxMessageBytes: number;
   readonly onRefused: (error: RaftError) => void;
-  /** Who takes a group's messages and snapshots; null for a group that is not here. */
+  /** Returns a group's handlers, or null if the group is not open. */
   readonly handlersOf: (group: number) => TransportHandlers | null;
-  /** False as long as nobody takes messages. */
+  /** True if at least one group is open. */
   readonly isOpen: () => boolean;
   readonly onReceived: (from: NodeId, envelopes: readonly Envelope[], bytes: number) => void;
   readonly onSnapshot: (from: NodeId, bytes: number, ms: number) => void;
@@ -46,14 +46,14 @@ type Call = ServerDuplexStream<Buffer, Buffer>;
 
 /** One stream that a peer has opened. */
 interface Stream {
-  /** False when the peer is to read before it is told more. */
+  /** Returns false if the send buffer is full. */
   readonly write: (bytes: Buffer) => boolean;
   peer: { readonly id: NodeId; readonly agreement: Agreement } | null;
   /** The peer has not read our last answer yet. */
   blocked: boolean;
 }
 
-/** What comes in: listens, greets, and hands each group its messages. */
+/** Accepts connections, performs the handshake and dispatches messages to their groups. */
 export class GrpcServer {
   readonly #options: GrpcServerOptions;
   readonly #server: Server;
@@ -74,12 +74,12 @@ export class GrpcServer {
     });
   }
 
-  /** Where it listens, with the ports that were taken; empty before `bind`. */
+  /** The bound addresses. Empty before `bind`. */
   get addresses(): readonly ListenAddress[] {
     return this.#source.addresses;
   }
 
-  /** @throws RaftError `invalid-config` naming the address that cannot be had */
+  /** @throws RaftError `invalid-config` naming the address that cannot be bound */
   bind(): Promise<void> {
     this.#bound ??= this.#bind();
     return this.#bound;
@@ -96,7 +96,7 @@ export class GrpcServer {
     if (source instanceof ListeningSource) {
       for (const address of this.#options.listen) await source.listen(address);
     }
-    // Whoever took the connection has seen to TLS.
+    // The connection source has already handled TLS.
     const injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
     source.open((connection) => {
       takeConnection(connection, {
@@ -106,13 +106,13 @@ export class GrpcServer {
     });
   }
 
-  /** A peer's messages on a socket of their own. */
+  /** Serves a peer's direct connection. */
   #serveDirect(socket: Duplex): void {
     const stream: Stream = { write: (bytes) => direct.write(bytes), peer: null, blocked: false };
     const direct = new DirectStream({
       socket,
       maxMessageBytes: this.#options.maxMessageBytes,
-      // One that is refused heard why on the gRPC stream beside this one.
+      // A rejected peer learns the reason on the accompanying gRPC stream.
       onMessage: (bytes) => {
         if (stream.peer) this.#take(bytes, stream, stream.peer);
         else stream.peer = this.#greet(bytes, stream);
@@ -124,7 +124,7 @@ export class GrpcServer {
     });
   }
 
-  /** A peer's stream of messages. */
+  /** Serves a peer's gRPC message stream. */
   #serve(call: Call): void {
     const stream: Stream = { write: (bytes) => call.write(bytes), peer: null, blocked: false };
     call.on("error", () => {});
@@ -146,7 +146,7 @@ export class GrpcServer {
   #greet(bytes: Buffer, { write }: Stream): Stream["peer"] {
     const theirs = decodeHello(bytes);
     const { clusterId, id } = this.#options;
-    // The answer says who this is even to one that is refused, so that both can tell what is wrong.
+    // Send our identity even to a peer that is rejected, so both sides can report the mismatch.
     write(encodeHello(helloOf(clusterId, id, theirs.from)));
     const agreement = agree(theirs, this.#options);
     if (!this.#options.isOpen()) throw refusal(status.UNAVAILABLE, "not started");
@@ -155,7 +155,7 @@ export class GrpcServer {
 
   #take(bytes: Buffer, stream: Stream, peer: NonNullable<Stream["peer"]>): void {
     const { handlersOf, onReceived } = this.#options;
-    // One copy for a whole batch: what gRPC hands over may be part of a larger chunk.
+    // Copy once per batch, because gRPC's buffer may be a view of a larger chunk.
     const envelopes = decodeFrame(Uint8Array.from(bytes));
     for (const { clusterId, from, to } of envelopes) {
       if (clusterId === this.#options.clusterId && to === this.#options.id && from === peer.id)
@@ -188,5 +188,5 @@ export class GrpcServer {
   }
 }
 
-/** What says that a peer is not one of ours, rather than that a snapshot could not be stored. */
+/** Error codes that mean the peer was rejected, as opposed to a failure to store a snapshot. */
 const REFUSALS: ReadonlySet<string> = new Set(["wrong-cluster", "invalid-config"]);

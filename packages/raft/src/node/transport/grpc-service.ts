@@ -6,14 +6,14 @@ import {
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
 
-/** Where the streams are found; the version of the messages is agreed on in the handshake. */
+/** The gRPC method paths. The message version is negotiated in the handshake. */
 export const METHODS = {
   control: "/flotilla.raft.Raft/Control",
   append: "/flotilla.raft.Raft/Append",
   snapshot: "/flotilla.raft.Raft/Snapshot",
 } as const;
 
-/** Messages are bytes to gRPC. */
+/** The identity serializer: gRPC carries opaque bytes. */
 export const asIs = (bytes: Buffer): Buffer => bytes;
 
 function method(path: string): ServiceDefinition[string] {
@@ -28,7 +28,7 @@ function method(path: string): ServiceDefinition[string] {
   };
 }
 
-/** Control: votes, heartbeats, ReadIndex. Append: the log. Snapshot: one file a call. */
+/** Control carries votes, heartbeats and reads; Append the log; Snapshot one file per call. */
 export const RAFT_SERVICE: ServiceDefinition<UntypedServiceImplementation> = {
   control: method(METHODS.control),
   append: method(METHODS.append),
@@ -44,7 +44,7 @@ export interface TlsOptions {
   readonly anyHost?: boolean;
 }
 
-/** For Node's TLS and gRPC's. */
+/** Returns the host name verification options, for both Node's TLS and gRPC. */
 export function hostCheck({ anyHost = false }: TlsOptions): {
   checkServerIdentity?: () => undefined;
 } {
@@ -66,9 +66,9 @@ export function channelCredentials(tls: TlsOptions | undefined): ChannelCredenti
 }
 
 /**
- * Every client has a connection of its own, so that appends and snapshots hold up no heartbeat;
- * reconnects quickly, so that a restarted peer is found at once; and pings, so that a peer whose
- * process stands still, or whose machine is gone, is noticed.
+ * Returns the gRPC channel options. Each client has its own connection, so appends and snapshots
+ * never delay heartbeats. Short backoffs find a restarted peer quickly. Keepalive pings detect a
+ * stalled process or a lost machine.
  */
 export function channelOptions(keepaliveMs: number, maxMessageBytes: number): ChannelOptions {
   return {
@@ -82,13 +82,13 @@ export function channelOptions(keepaliveMs: number, maxMessageBytes: number): Ch
     "grpc.max_receive_message_length": maxMessageBytes,
     "grpc.max_send_message_length": maxMessageBytes,
     "grpc.enable_retries": 0,
-    // What the environment names for the web knows no members.
+    // Ignore proxy environment variables: a web proxy cannot reach the members.
     "grpc.enable_http_proxy": 0,
     "grpc.service_config_disable_resolution": 1,
   };
 }
 
-/** What gRPC dials: `http://host:port/` and `host:port` mean the same; `unix:path` is a socket file. */
+/** Reduces `http://host:port/` to gRPC's `host:port`. `unix:path` is a Unix socket. */
 export function dialAddress(address: string): string {
   return address.replace(/^https?:\/\//, "").replace(/\/+$/, "");
 }

@@ -2,46 +2,46 @@ import { type NodeId, RaftError } from "../../index.js";
 import { asArray, asNumber, asString, fromCbor, toCborSlice } from "./cbor.js";
 
 /**
- * Optional abilities, a bit each. One is used on a stream only where both sides have it, so that
- * members of different versions work together.
+ * Bit flags for optional features. A feature is used only if both sides support it, so that members
+ * of different versions interoperate.
  */
 export const Feature = {
-  /** A broken snapshot transfer goes on where it ended. */
+  /** An interrupted snapshot transfer can be resumed. */
   SnapshotResume: 1,
-  /** Envelopes carry messages of several groups, and the receiver names those that it does not know. */
+  /** A frame may carry several groups' messages, and the receiver reports unknown groups. */
   Groups: 2,
-  /** Messages go over a plain socket beside the gRPC stream, at the same address. */
+  /** Messages use a plain socket alongside the gRPC stream, at the same address. */
   Direct: 4,
 } as const;
 
-/** What one side can speak. */
+/** The versions and features that one side supports. */
 export interface Protocol {
   readonly minVersion: number;
   readonly maxVersion: number;
   readonly features: number;
 }
 
-/** What this program can speak. */
+/** The protocol support of this build. */
 export const PROTOCOL: Protocol = {
   minVersion: 1,
   maxVersion: 1,
   features: Feature.SnapshotResume | Feature.Groups | Feature.Direct,
 };
 
-/** First on each stream, both ways. */
+/** The first message on each stream, in both directions. */
 export interface Hello extends Protocol {
   readonly clusterId: string;
   readonly from: NodeId;
   readonly to: NodeId;
 }
 
-/** What both sides of a stream can: the encoder keeps to it. */
+/** The negotiated version and features, which the encoder must respect. */
 export interface Agreement {
   readonly version: number;
   readonly features: number;
 }
 
-/** This side of a handshake. */
+/** Builds this side's handshake message. */
 export function helloOf(clusterId: string, from: NodeId, to: NodeId): Hello {
   return { ...PROTOCOL, clusterId, from, to };
 }

@@ -3,15 +3,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { errorCode } from "../disk/disk.js";
 import { placeOf } from "./direct-dial.js";
 
-/** A machine that is gone does not answer at all. */
+/** Probe timeout. An unreachable machine does not respond at all. */
 const ANSWER_MS = 1_000;
-/** While a process ends, its connections may break a little before its port is given up. */
+/** An exiting process may close its connections shortly before its listening port. */
 const TRIES = 4;
 const PAUSE_MS = 25;
 
 /**
- * A connection to the process that listened at `address` broke: true when its machine answers that nobody
- * listens there any more. False when somebody does, and when there is no answer, which tells nothing.
+ * Probes `address` after a broken connection. Returns true if the connection is refused, which
+ * means that the process has exited. Returns false if it is accepted, or on a timeout, which proves
+ * nothing.
  */
 export async function hasEnded(address: string): Promise<boolean> {
   for (let left = TRIES; ; left--) {
@@ -32,7 +33,7 @@ function knock(address: string): Promise<"taken" | "refused" | "silence"> {
     socket.once("timeout", () => socket.destroy());
     socket.once("error", (error) => {
       const code = errorCode(error);
-      // The latter for a Unix socket.
+      // A missing Unix socket gives ENOENT.
       if (code === "ECONNREFUSED" || code === "ENOENT") answer = "refused";
     });
     socket.once("close", () => resolve(answer));

@@ -8,10 +8,10 @@ import { errorCode } from "../disk/disk.js";
 import type { ConnectionSource, ListenAddress } from "./connection-source.js";
 import type { TlsSource } from "./grpc-service.js";
 
-/** A connection from a machine that is gone without a word does not stay for ever. */
+/** TCP keepalive, so that connections from a vanished machine are eventually closed. */
 const ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 
-/** Listens on addresses, in mutual TLS where there is any. */
+/** The default connection source: TCP listeners, with mutual TLS if configured. */
 export class ListeningSource implements ConnectionSource {
   readonly addresses: ListenAddress[] = [];
   readonly #tls: TlsSource | undefined;
@@ -23,7 +23,7 @@ export class ListeningSource implements ConnectionSource {
     this.#tls = tls;
   }
 
-  /** @throws RaftError `invalid-config` naming the address that cannot be had */
+  /** @throws RaftError `invalid-config` naming the address that cannot be bound */
   async listen({ host, port }: ListenAddress): Promise<void> {
     const server = this.#server();
     server.on("connection", (socket) => {
@@ -32,9 +32,9 @@ export class ListeningSource implements ConnectionSource {
     });
     this.#servers.push(server);
     try {
-      // As in Go: others dial 127.0.0.1 for localhost, which is ::1, too, on most machines.
+      // Prefer IPv4, as Go does: peers dial localhost as 127.0.0.1, though it is usually also ::1.
       const { address } = await lookup(host, { order: "ipv4first" });
-      // Of its own also in a worker of node:cluster, which would share it with the others.
+      // Without `exclusive`, node:cluster workers would share the listener.
       server.listen({ host: address, port, exclusive: true });
       await once(server, "listening");
     } catch (cause) {

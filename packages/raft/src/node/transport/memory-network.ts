@@ -2,7 +2,7 @@ import { type Message, MessageType, type NodeId, RaftError } from "../../index.j
 import { realClock, soon } from "../group/clock.js";
 import type { Clock, Transport, TransportHandlers } from "../types.js";
 
-/** Messages waiting for one member at most; more are dropped and their sender is told. */
+/** Maximum queued messages per member. More are dropped and reported to their sender. */
 const MAX_QUEUED = 4096;
 
 /**
@@ -99,7 +99,7 @@ class MemoryTransport implements Transport {
   readonly #clock: Clock;
   #handlers: TransportHandlers | null = null;
   #inbox: Message[] = [];
-  /** Messages on their way here. */
+  /** Number of delayed messages not yet in the inbox. */
   #coming = 0;
 
   constructor(id: NodeId, group: number, network: MemoryNetwork, clock: Clock) {
@@ -188,7 +188,7 @@ class MemoryTransport implements Transport {
     return true;
   }
 
-  /** From where an earlier one ended, a chunk a turn, as long as the way is open. */
+  /** Transfers a snapshot, resuming if possible, one chunk per turn. Fails on a partition. */
   async #carry(
     message: Message,
     source: TransportHandlers,

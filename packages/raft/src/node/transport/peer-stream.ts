@@ -15,17 +15,17 @@ import {
 import { decodeUnknownGroups } from "./wire.js";
 
 const HANDSHAKE_MS = 2_000;
-/** How long the other side may take to end as well. */
+/** How long to wait for the peer to close its side. */
 const CLOSE_MS = 500;
 
-/** Who opens a stream, and to whom. */
+/** The two endpoints of a stream, and its limits. */
 export interface PeerAddress {
   readonly clusterId: string;
   readonly id: NodeId;
   readonly peer: NodeId;
   readonly address: string;
   readonly maxMessageBytes: number;
-  /** Milliseconds of silence before a sign of life is asked for. */
+  /** Idle milliseconds before a ping. */
   readonly keepaliveMs: number;
 }
 
@@ -34,30 +34,30 @@ export interface PeerStreamOptions extends PeerAddress {
   /** The gRPC method. */
   readonly path: string;
   readonly tls: TlsOptions | undefined;
-  /** The peer has answered: what both sides can. */
+  /** Called with the negotiated protocol after the handshake. */
   readonly onAgreed: (agreement: Agreement) => void;
-  /** Messages are taken, for the first time or again. */
+  /** Called whenever the stream becomes writable. */
   readonly onWritable: () => void;
-  /** The peer does not know these groups. */
+  /** Called with groups that the peer does not know. */
   readonly onUnknown: (groups: readonly number[]) => void;
-  /** It is over; with why this peer is not the one that was looked for, or does not want this member. */
+  /** Called when the stream ends. `refusal` is set if either side rejected the other. */
   readonly onEnd: (refusal: RaftError | null) => void;
 }
 
-/** What takes messages; false when it has enough for now. */
+/** A message destination. `write` returns false if its buffer is full. */
 interface Sink {
   readonly write: (bytes: Buffer) => boolean;
 }
 
 /**
- * One stream of messages to a peer, until it breaks. gRPC sees to who is there, and whether; where both sides can,
- * the messages go over a plain socket beside it.
+ * One message stream to a peer, until it breaks. gRPC handles the handshake and liveness. If both
+ * sides support it, the messages use a separate plain socket.
  */
 export class PeerStream {
   readonly #options: PeerStreamOptions;
   readonly #call: ClientDuplexStream<Buffer, Buffer>;
   #direct: DirectStream | null = null;
-  /** Which of them takes the messages; null as long as that is not settled. */
+  /** The gRPC call or the direct socket, whichever carries the messages. Null until decided. */
   #sink: Sink | null = null;
   #blocked = false;
   #refusal: RaftError | null = null;
@@ -88,12 +88,12 @@ export class PeerStream {
     return this.#sink !== null && !this.#blocked;
   }
 
-  /** Sends a message; to be called while it is writable. */
+  /** Sends a message. Call only while `isWritable` is true. */
   write(bytes: Buffer): void {
     this.#blocked = this.#sink?.write(bytes) === false;
   }
 
-  /** Sends what was written, then ends. */
+  /** Flushes pending writes, then closes. */
   end(): void {
     if (this.#sink === null) {
       this.destroy();
@@ -105,20 +105,20 @@ export class PeerStream {
     setTimeout(() => this.destroy(), CLOSE_MS).unref();
   }
 
-  /** Ends at once. */
+  /** Closes immediately, without flushing. */
   destroy(): void {
     this.#call.cancel();
     this.#direct?.destroy();
   }
 
-  /** Why a stream ended that one of the two does not want; null where it broke, as it may at any time. */
+  /** Converts a gRPC status to a rejection error. Returns null for an ordinary disconnect. */
   #refusalIn(code: status, details: string): RaftError | null {
     if (code === status.FAILED_PRECONDITION) return new RaftError("wrong-cluster", details);
     const at = `the member at ${this.#options.address}`;
     if (code === status.UNAUTHENTICATED) {
       return new RaftError("bad-certificate", `${at} rejected this member: ${details}`);
     }
-    // gRPC has a failed handshake among its reasons to be unavailable, and only in words.
+    // gRPC reports a failed TLS handshake as UNAVAILABLE, with the cause only in the text.
     const [, why] =
       /Last error: Error(?: \[\w+\])?: (.*certificate.*?)\.? Resolution/.exec(details) ?? [];
     return why === undefined
@@ -143,7 +143,10 @@ export class PeerStream {
     }
   }
 
-  /** What a peer's hello allows. @throws RaftError where it is not the one that was looked for */
+  /**
+   * Negotiates the protocol from the peer's hello.
+   * @throws RaftError if it is not the expected peer
+   */
   #agree(bytes: Buffer): Agreement {
     const { clusterId, id, peer, address } = this.#options;
     const theirs = decodeHello(bytes);
@@ -155,7 +158,7 @@ export class PeerStream {
     );
   }
 
-  /** Where it cannot be had, messages go over gRPC; where it breaks later, so does the whole. */
+  /** Dials the direct socket, falling back to gRPC. If it breaks later, the whole stream ends. */
   #openDirect(): void {
     const { address, tls, maxMessageBytes, keepaliveMs } = this.#options;
     const timer = setTimeout(() => direct.destroy(), HANDSHAKE_MS).unref();
@@ -202,7 +205,7 @@ export class PeerStream {
   }
 
   #over(): void {
-    // One that was ended still sends what was written.
+    // After `end()`, let the direct socket finish flushing.
     if (!this.#ended) this.#direct?.destroy();
     this.#options.onEnd(this.#refusal);
   }

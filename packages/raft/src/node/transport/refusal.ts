@@ -13,7 +13,7 @@ import { type ProposalId, unwrapCommand, wrapCommand } from "../group/proposals.
 
 const NO_COMMAND = new Uint8Array(0);
 
-/** Who waits for a proposed entry. */
+/** Returns the proposal ID of a proposed entry. */
 export function idOf(entry: Entry): ProposalId {
   if (entry.type === EntryType.Normal) return unwrapCommand(entry.data, entry.index).id;
   const { id } = decodeChangeContext(decodeConfChange(entry.data, entry.type).context);
@@ -22,11 +22,11 @@ export function idOf(entry: Entry): ProposalId {
 }
 
 /*
- * A refusal is a rejected Prop: an entry without a command for each proposal that was refused, and
- * the reason, as text, in `context`. It is the drivers' own; the core never sees it.
+ * A refusal is a Prop with `reject` set. It has one entry without a command per rejected proposal,
+ * and the reason as text in `context`. Only the drivers exchange it; the core never sees it.
  */
 
-/** Tells `to` that proposals which it forwarded were not appended and will not be. */
+/** Builds a message telling `to` that its forwarded proposals will never be appended. */
 export function refusalOf(
   from: NodeId,
   to: NodeId,

@@ -7,10 +7,10 @@ import { decodeEnvelope } from "./wire.js";
 
 type Call = ServerDuplexStream<Buffer, Buffer>;
 
-/** Snapshots that come in at once, over all groups, at most. */
+/** Maximum concurrent incoming snapshots, across all groups. */
 const MAX_INCOMING = 4;
 
-/** One snapshot on its way in. */
+/** An incoming snapshot transfer. */
 interface Incoming {
   readonly from: NodeId;
   readonly term: number;
@@ -18,24 +18,23 @@ interface Incoming {
   ended: Promise<void>;
 }
 
-/** What the transport adds to a receiver. */
 export interface SnapshotReceiverOptions {
   readonly clusterId: string;
   readonly id: NodeId;
-  /** Who takes a group's messages and snapshots; null for a group that is not here. */
+  /** Returns a group's handlers, or null if the group is not open. */
   readonly handlersOf: (group: number) => TransportHandlers | null;
   readonly onReceived: (from: NodeId, bytes: number, ms: number) => void;
 }
 
-/** An error with the status that the caller gets. */
+/** Creates an error with the gRPC status code to return to the caller. */
 export function refusal(code: status, message: string): Error {
   return Object.assign(new Error(message), { code });
 }
 
 /**
- * Takes snapshots in: one a group, four in all; beyond that the sender is told to try again. A group's
- * next one, from the same member or of a later term, takes the place of the one that is on its
- * way, whose sender is gone or has given it up.
+ * Receives snapshots: one per group and four in total. Further senders are told to retry. A new
+ * transfer from the same member, or from a later term, replaces the group's current one, whose
+ * sender must have failed or given up.
  */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
@@ -45,7 +44,7 @@ export class SnapshotReceiver {
     this.#options = options;
   }
 
-  /** Serves one call. Rejects when the snapshot was not taken. */
+  /** Serves one call. Rejects if the snapshot was not stored. */
   async serve(call: Call): Promise<void> {
     const { clusterId, id, handlersOf } = this.#options;
     let abort: (error: Error) => void = () => {};
@@ -129,7 +128,9 @@ function snapshotMessage(messages: readonly Message[]): Message {
   throw new TypeError("expected a snapshot's message");
 }
 
-/** The file from `from` on. `want` asks for the next chunk; without it they come by themselves. */
+/**
+ * Yields the file from offset `from`. `want` requests each chunk; if null, the sender pushes them.
+ */
 async function* fileBytes(
   next: (what: string) => Promise<Buffer>,
   from: number,

@@ -6,13 +6,13 @@ import { type Agreement, decodeHello, encodeHello, Feature, has, helloOf } from 
 import { CHUNK, decodeWanted, encodeChunk } from "./snapshot-transfer.js";
 import { encodeEnvelope } from "./wire.js";
 
-/** Without progress for so long the sending is given up. */
+/** A transfer is aborted after this long without progress. */
 const STALL_MS = 30_000;
-/** A chunk that is damaged so often on its way is damaged by something that stays. */
+/** Attempts per chunk. Repeated corruption in transit indicates a persistent fault. */
 const ATTEMPTS = 4;
 const END: Uint8Array = new Uint8Array(0);
 
-/** One snapshot for one peer. */
+/** Parameters of one snapshot transfer. */
 export interface SnapshotSending {
   readonly client: Client;
   readonly clusterId: string;
@@ -24,11 +24,11 @@ export interface SnapshotSending {
   /** The file's bytes from an offset on. */
   readonly open: (from: number) => AsyncIterable<Uint8Array>;
   readonly signal: AbortSignal;
-  /** Bytes of the file were handed to the network. */
+  /** Called with the number of file bytes sent. */
   readonly onSent: (bytes: number) => void;
 }
 
-/** Sends a snapshot's file and its message; rejects when the peer did not take it. */
+/** Sends a snapshot's file and message. Rejects if the peer did not store it. */
 export async function sendSnapshot(sending: SnapshotSending): Promise<void> {
   const { client, clusterId, id: from, peer: to, group, message, agreement, signal } = sending;
   signal.throwIfAborted();
@@ -50,7 +50,7 @@ export async function sendSnapshot(sending: SnapshotSending): Promise<void> {
   }
 }
 
-/** From where the receiver is, one chunk after the other. */
+/** Sends chunks one at a time, starting at the offset that the receiver requests. */
 async function sendWanted(
   call: ClientDuplexStream<Buffer, Buffer>,
   answers: Answers,
@@ -75,7 +75,7 @@ async function sendWanted(
   call.write(encodeChunk(offset, END));
 }
 
-/** From the start, as fast as the connection takes it. */
+/** Streams the whole file from the start, limited only by backpressure. */
 async function sendAll(
   call: ClientDuplexStream<Buffer, Buffer>,
   answers: Answers,
@@ -111,7 +111,7 @@ async function* chunksOf(file: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
   if (length > 0) yield Buffer.concat(parts);
 }
 
-/** What the peer says on the call, and how it ends. */
+/** Buffers the peer's responses and the call's final status. */
 class Answers {
   readonly #unread: Buffer[] = [];
   #end: { readonly error: Error | null } | null = null;
@@ -142,13 +142,13 @@ class Answers {
     throw new Error("the peer is not responding");
   }
 
-  /** Resolves once the peer has stored it all, however long that takes. */
+  /** Resolves once the peer has stored the snapshot. There is no timeout. */
   async ended(): Promise<void> {
     while (!this.#end) await this.#news(0);
     if (this.#end.error) throw this.#end.error;
   }
 
-  /** Something came, or `ms` are over where that is not 0. */
+  /** Waits for a response or the final status, for at most `ms`. 0 means no timeout. */
   async #news(ms: number): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = ms > 0 ? setTimeout(resolve, ms).unref() : undefined;

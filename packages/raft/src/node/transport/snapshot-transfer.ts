@@ -2,22 +2,23 @@ import { crc32c } from "../wal/crc32c.js";
 import { asArray, asBytes, asNumber, fromCbor, toCborSlice } from "./cbor.js";
 
 /*
- * One call a snapshot. The sender: hello, the envelope with the Snap message, then chunks, and last
- * an empty chunk at the file's length. Where `Feature.SnapshotResume` is agreed the receiver answers
- * the hello with its own and from then on says which offset it wants next: first how far an earlier
- * transfer came, then after each chunk where it goes on, which is the same place again when the chunk
- * was damaged. So one chunk at most is on its way. Without the feature the file is sent from its
- * start without waiting, and a damaged chunk ends the call.
+ * Each snapshot uses one call. The sender sends a hello, the envelope with the Snap message, the
+ * chunks, and finally an empty chunk whose offset is the file's length.
+ *
+ * With `Feature.SnapshotResume`, the receiver replies with its own hello and then requests each
+ * offset: first where an earlier transfer stopped, then the next one after each chunk, or the same
+ * one if the chunk was corrupted. At most one chunk is in flight. Without the feature, the file is
+ * streamed from its start, and a corrupted chunk ends the call.
  */
 
-/** Bytes of the file in one message where the receiver asks for each. */
+/** Bytes of the file per chunk. */
 export const CHUNK: number = 1024 * 1024;
 
-/** A part of a snapshot's file on its way. */
+/** A received chunk of a snapshot file. */
 export interface Chunk {
   readonly offset: number;
   readonly bytes: Uint8Array;
-  /** Whether it came as it was sent. */
+  /** True if its checksum matches. */
   readonly whole: boolean;
 }
 
@@ -34,7 +35,7 @@ export function decodeChunk(message: Uint8Array): Chunk {
   return { offset: asNumber(fields[0], "offset"), bytes, whole };
 }
 
-/** `[offset]`: what the receiver wants next. */
+/** `[offset]`: the offset that the receiver requests next. */
 export function encodeWanted(offset: number): Buffer {
   return toCborSlice([offset]);
 }

@@ -14,7 +14,7 @@ const MESSAGE_TYPES: ReadonlySet<number> = new Set(Object.values(MessageType));
 const ENTRY_TYPES: ReadonlySet<number> = new Set(Object.values(EntryType));
 const NO_RESPONSES: readonly Message[] = [];
 
-/** Messages of one member to one other, in one group. */
+/** A batch of messages from one member to another, in one group. */
 export interface Envelope {
   readonly clusterId: string;
   readonly group: number;
@@ -29,14 +29,14 @@ export function encodeEnvelope(envelope: Envelope, version: number = PROTOCOL.ma
 }
 
 /**
- * The entries' data are views into `bytes`, which the caller must have to itself. Fields beyond
- * the known ones come from newer versions and are ignored; an unknown message or entry type is not.
+ * Decodes an envelope. Entry data are views of `bytes`, which the caller must own. Extra fields
+ * from newer versions are ignored, but an unknown message or entry type is an error.
  */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
   return envelopeFromFields(fromCbor(bytes));
 }
 
-/** Where the peer takes several groups at once, an array of envelopes; else one after the other. */
+/** Encodes the envelopes as one array if the peer supports `Feature.Groups`, or else one by one. */
 export function encodeFrames(envelopes: readonly Envelope[], agreement: Agreement): Buffer[] {
   const all = envelopes.map((envelope) => envelopeFields(envelope, agreement.version));
   if (all.length === 1 || !has(agreement, Feature.Groups))
@@ -44,7 +44,7 @@ export function encodeFrames(envelopes: readonly Envelope[], agreement: Agreemen
   return [toCborSlice(all)];
 }
 
-/** The envelopes in what came on a stream; of their data see {@link decodeEnvelope}. */
+/** Decodes the envelopes of a frame. See {@link decodeEnvelope} for buffer ownership. */
 export function decodeFrame(bytes: Uint8Array): Envelope[] {
   const value = asArray(fromCbor(bytes), 1, "frame");
   return Array.isArray(value[0]) ? value.map(envelopeFromFields) : [envelopeFromFields(value)];
@@ -69,8 +69,8 @@ function envelopeFromFields(value: unknown): Envelope {
 }
 
 /*
- * What comes back on a stream after the handshake: `[1, groups]` names the groups that the receiver
- * does not know. Other kinds are newer and ignored.
+ * After the handshake, the receiver may reply `[1, groups]` to list groups that it does not know.
+ * Other reply kinds come from newer versions and are ignored.
  */
 const UNKNOWN_GROUPS = 1;
 
@@ -78,7 +78,7 @@ export function encodeUnknownGroups(groups: readonly number[]): Buffer {
   return toCborSlice([UNKNOWN_GROUPS, groups]);
 }
 
-/** The groups that the peer does not know; none where it tells something else. */
+/** Returns the groups that the peer does not know, or an empty list for other replies. */
 export function decodeUnknownGroups(bytes: Uint8Array): number[] {
   const [kind, groups] = asArray(fromCbor(bytes), 1, "answer");
   if (kind !== UNKNOWN_GROUPS) return [];
@@ -92,7 +92,7 @@ export function wireSize(message: Message): number {
   return size;
 }
 
-/** All but `responses`, which never leaves a member. */
+/** Returns all fields except `responses`, which is local only. */
 function messageFields(message: Message): unknown[] {
   return [
     message.type,
@@ -130,7 +130,7 @@ function messageFromFields(value: unknown): Message {
     reject: asBoolean(fields[10], "reject"),
     rejectHint: asNumber(fields[11], "rejectHint"),
     context: fields[12] === null ? null : asBytes(fields[12], "context"),
-    // Absent from members that know no priorities.
+    // Older members do not send a priority.
     priority: fields.length > 13 ? asNumber(fields[13], "priority") : 0,
     responses: NO_RESPONSES,
   };

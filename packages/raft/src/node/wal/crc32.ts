@@ -2,12 +2,12 @@ import { crc32 as zlibCrc32 } from "node:zlib";
 import { crcBy, crcTables } from "./crc32c.js";
 
 const IEEE: Int32Array = crcTables(0xedb88320);
-/** Below so many bytes the way into zlib costs more than it saves. */
+/** Below this size, calling zlib costs more than it saves. */
 const NATIVE_BYTES = 256;
 
 /**
- * CRC-32 (ISO 3309) of `bytes[start, end)`, four times as fast as CRC32C where there are many bytes. Pass
- * an earlier result as `previous` to go on from there.
+ * Computes the CRC-32 (ISO 3309) of `bytes[start, end)`. On large inputs it is four times as fast
+ * as CRC-32C. Pass an earlier result as `previous` to continue it.
  */
 export function crc32(
   bytes: Uint8Array,

@@ -1,6 +1,9 @@
 const CASTAGNOLI: Int32Array = crcTables(0x82f63b78);
 
-/** Eight tables of 256 of a reflected polynomial: table k gives the effect of a byte that is followed by k more bytes. */
+/**
+ * Builds the slicing-by-8 tables of a reflected polynomial: eight tables of 256 entries. Table k
+ * gives the effect of a byte that is followed by k more bytes.
+ */
 export function crcTables(polynomial: number): Int32Array {
   const tables = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
@@ -33,7 +36,7 @@ export function crc32c(
   return crcBy(CASTAGNOLI, bytes, start, end, previous);
 }
 
-/** The CRC that `t`, made by {@link crcTables}, stands for, eight bytes a step. */
+/** Computes a CRC eight bytes at a time, using tables `t` from {@link crcTables}. */
 export function crcBy(
   t: Int32Array,
   bytes: Uint8Array,

@@ -15,21 +15,21 @@ export interface Damage {
   readonly what: string;
 }
 
-/** Damage as the error with which it is refused. */
+/** Wraps damage in a `corrupt` error. */
 export function damageError(damage: Damage): RaftError {
   const { file, offset, index, what } = damage;
   const after = index === null ? "" : `, after index ${index}`;
   return new RaftError("corrupt", `${file}: offset ${offset}${after}: ${what}`, { cause: damage });
 }
 
-/** The damage that an error of {@link damageError} tells of; null for any other error. */
+/** Extracts the damage from a {@link damageError}. Returns null for other errors. */
 export function damageOf(error: unknown): Damage | null {
   if (!RaftError.is(error) || error.code !== "corrupt") return null;
   const cause = error.cause as Partial<Damage> | undefined;
   return typeof cause?.file === "string" ? (cause as Damage) : null;
 }
 
-/** How a member takes damage: what is torn is repaired, what is corrupt is refused. */
+/** A member's damage policy: throw on corruption, and allow a torn tail to be repaired. */
 export function refuseCorrupt(damage: Damage): void {
   if (damage.kind === "corrupt") throw damageError(damage);
 }

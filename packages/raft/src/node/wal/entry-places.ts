@@ -1,29 +1,29 @@
-/** Entries that lie one after the other in one segment; the frames of others may lie between them. */
+/** Consecutive entries in one segment. Other frames may lie between them. */
 interface Run {
   readonly path: string;
   readonly nonce: number;
-  /** Index of the first. */
+  /** Index of the first entry. */
   readonly first: number;
-  /** Where the frame of each begins. */
+  /** The file offset of each entry's frame. */
   readonly offsets: number[];
-  /** Where that of the last ends. */
+  /** The end offset of the last frame. */
   end: number;
 }
 
-/** A part of a segment that holds entries from an index on. */
+/** A range of a segment that contains consecutive entries. */
 export interface Stretch {
   readonly path: string;
   readonly nonce: number;
-  /** Where the frame of each begins. */
+  /** The file offset of each entry's frame. */
   readonly offsets: readonly number[];
   readonly end: number;
 }
 
-/** Where each entry of the log lies on the disk: 8 bytes an entry. */
+/** Maps log indexes to positions on disk, using 8 bytes per entry. */
 export class EntryPlaces {
   #runs: Run[] = [];
 
-  /** The entry at `index`, which is the last now, is the frame at [offset, end) of a segment. */
+  /** Records that entry `index` is at [offset, end) of a segment, discarding any later entries. */
   add(
     { path, nonce }: Pick<Run, "path" | "nonce">,
     index: number,
@@ -44,7 +44,7 @@ export class EntryPlaces {
     }
   }
 
-  /** Entries up to `index` will not be looked for any more. */
+  /** Allows the positions of entries up to `index` to be dropped. */
   release(index: number): void {
     const kept = this.#runs.findIndex(({ first, offsets }) => first + offsets.length - 1 > index);
     this.#runs.splice(0, kept < 0 ? this.#runs.length : kept);
@@ -55,8 +55,8 @@ export class EntryPlaces {
   }
 
   /**
-   * Entries of [low, high) that lie side by side: one at least, and no more than `maxBytes` of the file.
-   * Null where `low` is not here.
+   * Locates a contiguous prefix of [low, high): at least one entry, and otherwise at most
+   * `maxBytes` of the file. Returns null if `low` is unknown.
    */
   find(low: number, high: number, maxBytes: number): Stretch | null {
     const run = this.#runs.findLast(({ first }) => first <= low);

@@ -1,69 +1,69 @@
 import { crc32 } from "./crc32.js";
 
 /*
- * A frame, little-endian, padded with zeros to 8 bytes:
+ * Frame layout, little-endian, zero-padded to a multiple of 8 bytes:
  *
- *   0  u32 CRC-32 over bytes [4, 32 + length)
- *   4  u32 length of the payload
- *   8  u8  frame type; u24 an entry's type, or the order of a commit record's frames
- *  12  u32 the segment's nonce: a frame of another segment, or one inside somebody's payload,
- *          does not pass for one of ours
- *  16  u64 term
- *  24  u64 index
- *  32  payload
+ *    0  u32  CRC-32 over bytes [4, 32 + length)
+ *    4  u32  payload length
+ *    8  u8   frame type; u24 detail (an entry's type, or a commit record's order checksum)
+ *   12  u32  the segment's nonce, so that a frame from another segment, or one embedded in
+ *            a payload, is never mistaken for a frame of this segment
+ *   16  u64  term
+ *   24  u64  index
+ *   32  payload
  */
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** Bytes before a frame's payload. */
 export const FRAME_HEADER = 32;
 
-/** What a disk writes whole or not at all, in bytes. */
+/** The disk's atomic write unit, in bytes. */
 const SECTOR = 512;
 
 /**
- * Batches begin on a sector's edge: the write of one never touches a sector that holds synced data
- * of another, so that a torn sector can hurt only the batch that was being written.
+ * Rounds up to a sector boundary. Batches start on one, so a write never touches a sector with an
+ * earlier batch's synced data, and a torn sector damages only the batch being written.
  */
 export function nextSector(at: number): number {
   return (at + SECTOR - 1) & ~(SECTOR - 1);
 }
 
-/** What a frame holds; its `term` and `index` mean what is said here. */
+/** Frame types. Each defines the meaning of the frame's `term` and `index`. */
 export const FrameType = {
-  /** Head of a segment: term and index of the last entry before it; payload: {@link SegmentHead}. */
+  /** Segment header. Term and index are the preceding entry's; payload: {@link SegmentHead}. */
   Segment: 1,
   /** One entry of the log. */
   Entry: 2,
-  /** term; index is the commit index; payload: the vote as u64. */
+  /** Hard state: the current term, the commit index, and the vote as a u64 payload. */
   HardState: 3,
   /** A snapshot of (term, index) is durable; detail: {@link SnapshotDetail}. */
   Snapshot: 4,
   /**
-   * End of a batch: term is its length in bytes up to here, index its number, which goes up by one,
-   * detail the order of its frames.
+   * Ends a batch. `term` is the batch's length in bytes up to this frame, `index` its sequence
+   * number, and `detail` its order checksum.
    */
   Commit: 5,
 } as const;
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 
-/** What a snapshot means for the log. */
+/** How a snapshot marker affects the log. */
 export const SnapshotDetail = {
-  /** It was taken of what the log holds, which goes on. */
+  /** A local snapshot. The log continues unchanged. */
   Taken: 0,
   /**
-   * It came from the leader, and the log begins anew after it. This cannot be told from its place: it
-   * may lie before entries of a deposed leader whose own beginning is gone already.
+   * A snapshot from the leader. The log restarts after it. This cannot be inferred from its index,
+   * which may precede a deposed leader's entries whose start has already been deleted.
    */
   Restart: 1,
 } as const;
 
 export interface Frame {
   readonly type: number;
-  /** An entry's type; a snapshot's meaning; of a commit record, the order of its batch's frames, or 0 where it has none. */
+  /** An entry's type, a {@link SnapshotDetail}, or a commit record's order checksum (0 if none). */
   readonly detail: number;
   readonly term: number;
   readonly index: number;
-  /** A view into what was read. */
+  /** A view of the read buffer. */
   readonly payload: Uint8Array;
   /** Bytes on disk, padding included. */
   readonly size: number;
@@ -74,7 +74,7 @@ export function frameSize(length: number): number {
   return FRAME_HEADER + ((length + 7) & ~7);
 }
 
-/** Frames being gathered for one write; the memory is used again for the next. */
+/** A reusable buffer that collects the frames for one write. */
 export class FrameBuffer {
   #bytes: Uint8Array;
   #view: DataView;
@@ -95,7 +95,7 @@ export class FrameBuffer {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** Forgets the frames; memory beyond `keep` bytes is given back. */
+  /** Empties the buffer and shrinks it to at most `keep` bytes. */
   clear(keep: number): void {
     this.#length = 0;
     this.#order = 0;
@@ -129,7 +129,7 @@ export class FrameBuffer {
     this.#length = at + size;
   }
 
-  /** Ends the batch that the frames are: it is the `batch`th of the log. */
+  /** Ends the batch with a commit record. `batch` is its sequence number in the log. */
   addCommit(nonce: number, batch: number): void {
     this.add(nonce, FrameType.Commit, orderOf(this.#order), this.#length, batch, NO_BYTES);
   }
@@ -162,17 +162,17 @@ export function readFrame(bytes: Uint8Array, at: number, nonce: number | null): 
   };
 }
 
-/** Frames up to the commit record that ends them, or up to where there is no frame. */
+/** The frames up to a commit record, or up to the first invalid frame. */
 export interface Batch {
   readonly frames: readonly { readonly frame: Frame; readonly at: number }[];
   readonly commit: Frame | null;
-  /** Where the commit record begins, or where a frame should. */
+  /** The offset of the commit record, or of the invalid frame. */
   readonly at: number;
-  /** What the commit record should say of the order. */
+  /** The computed order checksum, to compare with the commit record's. */
   readonly order: number;
 }
 
-/** Reads frames from `from` on; `begun` is where their batch begins, before the head of a segment. */
+/** Reads frames from `from` on. `begun` is the batch's start, before any segment header. */
 export function readBatch(bytes: Uint8Array, begun: number, from: number, nonce: number): Batch {
   const frames: { frame: Frame; at: number }[] = [];
   let order = begun < from ? crc32(bytes, begun, begun + 4) : 0;
@@ -189,14 +189,18 @@ export function readBatch(bytes: Uint8Array, begun: number, from: number, nonce:
 }
 
 /**
- * 24 bits of the CRC-32 over the CRCs of a batch's frames; 0 is left to logs that have none.
- * Frames that a misdirected write doubled or exchanged are whole, each by itself, and give another.
+ * Returns the order checksum: 24 bits of the CRC-32 over a batch's frame CRCs. It detects frames
+ * that a misdirected write duplicated or swapped, which are each valid on their own. 0 is reserved
+ * for logs without this checksum.
  */
 function orderOf(crc: number): number {
   return crc >>> 8 || 1;
 }
 
-/** Where a valid commit frame begins at or after `from`, or −1: the witness that damage is not a torn tail. */
+/**
+ * Returns the offset of the first valid commit record at or after `from`, or −1. Such a record is
+ * evidence that damage before it is not a torn tail.
+ */
 export function findCommit(bytes: Uint8Array, from: number, nonce: number): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   for (let at = (from + 7) & ~7; at + FRAME_HEADER <= bytes.length; at += 8) {
@@ -207,9 +211,9 @@ export function findCommit(bytes: Uint8Array, from: number, nonce: number): numb
 }
 
 /**
- * True when the last batch, which begins at `begun` and is damaged at `at`, is what a crash left of a
- * write: its own commit record at `commit` came to the disk, and sectors before it did not. Those read
- * as the zeros of which a segment is made; rot leaves something else.
+ * True if the last batch, which starts at `begun` and is damaged at `at`, is a torn write: its
+ * commit record at `commit` reached the disk, but earlier sectors did not. Unwritten sectors still
+ * hold the preallocated zeros, whereas bit rot leaves other data.
  */
 export function lacksSectors(
   bytes: Uint8Array,
@@ -219,7 +223,7 @@ export function lacksSectors(
   const record = readFrame(bytes, commit, nonce);
   if (record?.term !== commit - begun || !isZero(bytes, commit + record.size)) return false;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  // The length lies in the sector in which the frame begins.
+  // The length field is in the frame's first sector.
   const end = Math.min(at + frameSize(view.getUint32(at + 4, true)), commit);
   for (let sector = at & ~(SECTOR - 1); sector < end; sector += SECTOR) {
     if (isZero(bytes.subarray(sector, sector + SECTOR), 0)) return true;

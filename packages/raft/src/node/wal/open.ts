@@ -6,10 +6,10 @@ import { WalReplay } from "./replay.js";
 import { readSegment, type Segment, segmentName, segmentSequence } from "./segment.js";
 import type { WalIdentity, WalOptions } from "./types.js";
 
-/** A segment's first frame is no longer; a cluster's name would have to be for that. */
+/** Bytes read to get a segment's header. Only a very long cluster ID would exceed this. */
 const HEAD_BYTES_MAX = 4096;
 
-/** The newest segment, where writing goes on. */
+/** The newest segment, which receives the writes. */
 export interface ActiveSegment extends Segment {
   readonly sequence: number;
   readonly nonce: number;
@@ -17,10 +17,10 @@ export interface ActiveSegment extends Segment {
   offset: number;
 }
 
-/** One whose entries are not needed. */
+/** A segment that was skipped because its entries are not needed. */
 interface UnreadSegment {
   readonly sequence: number;
-  /** No entry after it is in there that still counts. */
+  /** The segment has no live entry after this index. */
   readonly lastIndex: number;
 }
 
@@ -43,11 +43,11 @@ export async function openSegments(
   for (const name of names) {
     if (name.endsWith(".tmp")) await disk.remove(`${directory}/${name}`);
   }
-  // An earlier process may have ended before the names that it gave were durable.
+  // An earlier process may have exited before its renames were durable.
   await disk.syncDirectory(directory);
   const replay = new WalReplay(identity, refuseCorrupt, leaveEntries);
   let active: ActiveSegment | null = null;
-  // What is read of a segment is needed no longer where its entries are left on the disk.
+  // With `leaveEntries`, nothing refers to a segment's buffer afterwards, so it is reused.
   let memory: Uint8Array | undefined;
   const sequences = sequencesOf(names, directory, refuseCorrupt);
   const unread = after > 0 ? await findUnneeded(disk, directory, sequences, after) : [];
@@ -69,7 +69,10 @@ export async function openSegments(
   return { replay, unread, active };
 }
 
-/** Each segment's head tells the last entry before it, the hard state and the newest snapshots. */
+/**
+ * Finds the segments that end at or before `after`. They can be skipped because each segment starts
+ * with the preceding entry's index, the hard state and the newest snapshots.
+ */
 async function findUnneeded(
   disk: Disk,
   directory: string,
@@ -78,7 +81,7 @@ async function findUnneeded(
 ): Promise<UnreadSegment[]> {
   for (let at = sequences.length - 1; at > 0; at--) {
     const lastIndex = await indexBefore(disk, `${directory}/${segmentName(sequences[at]!)}`);
-    // What is wrong with it shows when all is read.
+    // Skip nothing, so that the full replay reports the damage.
     if (lastIndex === null) return [];
     if (lastIndex > after) continue;
     return sequences.slice(0, at).map((sequence) => ({ sequence, lastIndex }));
@@ -98,7 +101,7 @@ async function indexBefore(disk: Disk, path: string): Promise<number | null> {
   }
 }
 
-/** Reads all segments of a folder and changes nothing; goes on after what `onDamage` lets pass. */
+/** Reads all segments without modifying them. Continues past damage unless `onDamage` throws. */
 export async function readSegments(
   disk: Disk,
   directory: string,
@@ -120,7 +123,7 @@ export async function readSegments(
   return replay;
 }
 
-/** The segments among the names of a folder, oldest first; one that is missing between is damage. */
+/** Returns the segment sequence numbers, oldest first. A gap is reported as damage. */
 function sequencesOf(
   names: readonly string[],
   directory: string,
@@ -150,9 +153,10 @@ async function openExisting(
 }
 
 /**
- * Makes the last batch durable, whatever became of the process that wrote it: killed before its fsync, it left the
- * batch in the page cache alone, and where the fsync failed the kernel takes lost pages for clean. So it is
- * written once more. A torn tail is zeroed by the same sync: half of it might later look whole.
+ * Rewrites and syncs the last batch, which may not be durable. If its writer was killed before the
+ * fsync, it is only in the page cache. If the fsync failed, the kernel has marked the lost pages
+ * clean. This sync also persists the zeroing of a torn tail, part of which might otherwise look
+ * valid later.
  */
 async function settle(file: DiskFile, batch: Uint8Array, offset: number): Promise<void> {
   await writeAll(file, batch, offset);

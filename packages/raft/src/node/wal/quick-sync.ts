@@ -1,14 +1,16 @@
-/** What syncs may take on average for the thread to wait for them, milliseconds. */
+/** The highest mean sync time, in milliseconds, at which blocking syncs are allowed. */
 const MEAN_MS_MAX = 2;
-/** What one sync counts for in that average, and the most it counts as. */
+/** The weight of one sample in the moving average. Samples are capped at `MS_MAX`. */
 const WEIGHT = 1 / 8;
 const MS_MAX = 100;
 
 /**
- * Whether the thread may wait for a sync itself. Handing it to another thread and being told costs
- * 0.1–0.2 ms, as much as the sync on a good disk, and on a busy machine two waits for a processor, which
- * are more than the sync on a bad one; but the thread that waits does nothing else. So it does only while
- * the disk is quick on average: one sync that takes long is enough to change that for several.
+ * Decides whether a sync may block the main thread.
+ *
+ * A round trip to the thread pool costs 0.1–0.2 ms, as much as a sync on a fast disk. On a busy
+ * machine it also waits twice for a CPU, which takes longer than a sync on a slow disk. But a
+ * blocked thread can do nothing else, so blocking is allowed only while the mean sync time is low.
+ * One slow sync disables it for the next several.
  */
 export class QuickSync {
   #meanMs = 2 * MEAN_MS_MAX;
@@ -17,7 +19,7 @@ export class QuickSync {
     return this.#meanMs <= MEAN_MS_MAX;
   }
 
-  /** A sync took so long, on whichever thread. */
+  /** Records the duration of a sync, blocking or not. */
   took(ms: number): void {
     this.#meanMs += (Math.min(ms, MS_MAX) - this.#meanMs) * WEIGHT;
   }

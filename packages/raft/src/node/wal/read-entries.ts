@@ -5,9 +5,8 @@ import type { Stretch } from "./entry-places.js";
 import { FrameType, readFrame } from "./frame.js";
 
 /**
- * Reads entries from `index` on back from the log. It does not leave the thread, since the core asks for
- * entries in the middle of its work: as much as fits into one message takes a millisecond or two.
- *
+ * Reads entries from `index` on. It is synchronous because the core requests entries in the middle
+ * of a step. One message's worth takes a millisecond or two.
  * @throws RaftError `corrupt` naming file and offset, `storage-failed`
  */
 export function readEntries(disk: Disk, stretch: Stretch, index: number): Entry[] {

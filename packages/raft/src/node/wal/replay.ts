@@ -26,7 +26,7 @@ interface SegmentFile {
   readonly nonce: number;
 }
 
-/** What was read of a segment. */
+/** Statistics of a replayed segment. */
 export interface SegmentSummary {
   readonly path: string;
   readonly sequence: number;
@@ -38,17 +38,19 @@ export interface SegmentSummary {
   /** First and last index of the entries in it; 0 where it holds none. */
   readonly firstIndex: number;
   readonly lastEntry: number;
-  /** Index of the log's last entry at its end. */
+  /** The log's last index after replaying this segment. */
   readonly lastIndex: number;
 }
 
 /**
- * Rebuilds a log from its segments, oldest first. Damage is one of two things: a torn tail, that is a
- * last batch in the newest segment without its commit record or without sectors before that, which a
- * crash can leave and which was never acknowledged; or corruption, which is never guessed over.
+ * Rebuilds a log from its segments, oldest first. It reports two kinds of damage to `onDamage`:
  *
- * `onDamage` is told of both. When it does not throw, reading goes on after the damage, so that all
- * of it is found; the content then is not one to start from.
+ * - A torn tail: the newest segment's last batch lacks its commit record or earlier sectors. A
+ *   crash can cause this, and the batch was never acknowledged.
+ * - Corruption: anything else. It is never repaired.
+ *
+ * If `onDamage` does not throw, replay continues in order to find all damage. A member must not
+ * start from content that was read past corruption.
  */
 export class WalReplay {
   readonly #onDamage: (damage: Damage) => void;
@@ -62,14 +64,14 @@ export class WalReplay {
   #snapshots: SnapshotPoint[] = [];
   #batch = 0;
   #lastTerm = 0;
-  /** Nothing is known of what is before: at the start, and after damage that was passed over. */
+  /** True while the preceding log is unknown: at the start, and after skipping damage. */
   #open = true;
   readonly segments: SegmentSummary[] = [];
   readonly places: EntryPlaces = new EntryPlaces();
 
   /**
-   * `identity`: whose log it must be; null takes that of the first segment. With `leaveEntries` the
-   * content has none, so that a long log takes little memory.
+   * `identity` is the expected owner. If null, the first segment's is used. With `leaveEntries`,
+   * the content omits the entries, so that a long log uses little memory.
    */
   constructor(
     identity: WalIdentity | null,
@@ -81,7 +83,7 @@ export class WalReplay {
     this.#leavesEntries = leaveEntries;
   }
 
-  /** Whose log it is; null where no head could be read. */
+  /** The log's owner, or null if no segment header could be read. */
   get identity(): WalIdentity | null {
     return this.#identity;
   }
@@ -109,8 +111,8 @@ export class WalReplay {
   }
 
   /**
-   * Takes one segment; returns where its last batch begins, where its valid content ends, and its nonce.
-   * What follows there in the newest segment is to be zeroed (`torn`) before anything is written.
+   * Replays one segment. Returns its last batch's offset, the end of its valid content, and its
+   * nonce. If `torn` is set, the caller must zero the rest of the segment before writing to it.
    */
   segment(
     bytes: Uint8Array,
@@ -165,7 +167,7 @@ export class WalReplay {
     }
   }
 
-  /** The log begins anew after an entry. */
+  /** Discards all entries and restarts the log after (index, term). */
   #restart(index: number, term: number): void {
     this.#base = index;
     this.#last = index;
@@ -175,7 +177,7 @@ export class WalReplay {
     this.#entries = [];
   }
 
-  /** Damage at `at` that no crash can have done. */
+  /** Reports damage at `at` that a crash cannot explain. */
   #refuse(path: string, at: number, commit: number, end: number): void {
     const what =
       commit >= 0
@@ -186,7 +188,7 @@ export class WalReplay {
     this.#report("corrupt", path, at, what);
   }
 
-  /** Goes on after the batch that ends with the commit record at `commit`; returns where. */
+  /** Skips the batch whose commit record is at `commit`. Returns the next batch's offset. */
   #skip(bytes: Uint8Array, commit: number, nonce: number): number {
     const frame = readFrame(bytes, commit, nonce)!;
     this.#batch = frame.index;
@@ -216,7 +218,7 @@ export class WalReplay {
     }
   }
 
-  /** Returns what is wrong with it, or null. */
+  /** Applies a frame. Returns a description of the problem if it is invalid, or null. */
   #apply(frame: Frame, file: SegmentFile, at: number): string | null {
     if (!Number.isSafeInteger(frame.term) || !Number.isSafeInteger(frame.index)) {
       return "invalid term or index";
@@ -265,7 +267,10 @@ export class WalReplay {
     return null;
   }
 
-  /** One that the log does not reach or agree with came from the leader as well: older logs do not say so. */
+  /**
+   * Applies a snapshot marker. Older logs lack the Restart detail, so a snapshot beyond the log or
+   * in conflict with it is also treated as coming from the leader.
+   */
   #snapshot({ index, term, detail }: Frame): void {
     const known = this.#snapshots.findIndex((at) => at.index === index && at.term === term);
     if (known < 0) this.#snapshots.push({ index, term });
@@ -275,7 +280,7 @@ export class WalReplay {
     this.#restart(index, term);
   }
 
-  /** The beginning of the segment at `path` shows that the one before it lost its end. */
+  /** Reports that the previous segment lost its tail, as detected at the start of `path`. */
   #reportEnd(what: string, path: string): void {
     const before = this.segments.at(-1);
     this.#report("corrupt", before?.path ?? path, before?.end ?? 0, what);
@@ -286,7 +291,7 @@ export class WalReplay {
   }
 }
 
-/** What a segment holds, in numbers. */
+/** Counts a segment's batches and frames, and tracks its index range. */
 class Counter {
   #batches = 0;
   #frames = 0;

@@ -14,13 +14,13 @@ import type { WalIdentity } from "./types.js";
 
 /** Version of the layout; a newer one is refused. */
 const WAL_VERSION = 3;
-/** Bytes before the cluster's name in a head: version, member, sequence number, size of the file. */
+/** Header bytes before the cluster ID: version, member ID, sequence number and file size. */
 export const HEAD_FIELDS = 32;
 const NAME = /^([0-9a-f]{16})\.wal$/;
 /** Zeros are written in pieces, so that one preallocation does not hold a pool thread for long. */
 const ZEROS: Uint8Array = new Uint8Array(256 * 1024);
 
-/** What to do about files that an earlier release wrote. */
+/** The advice in errors about files in an older format. */
 export const OLDER_RELEASE: string =
   "written by an older release, not damaged; save a snapshot with that release and restore it with this one";
 
@@ -31,7 +31,7 @@ export interface Segment {
   readonly size: number;
 }
 
-/** What the first frame of a segment says. */
+/** The header, which is a segment's first frame. */
 export interface SegmentHead extends WalIdentity {
   readonly sequence: number;
   /** Index and term of the last entry before this segment. */
@@ -52,7 +52,7 @@ export function segmentSequence(name: string): number | null {
   return match ? Number.parseInt(match[1]!, 16) : null;
 }
 
-/** Creates `path` full of durable zeros, so that later writes change no metadata and find room. */
+/** Creates a durable, zero-filled file, so that later writes have space and change no metadata. */
 export async function preallocate(disk: Disk, path: string, size: number): Promise<Segment> {
   await disk.remove(path);
   const file = await disk.open(path, "create");
@@ -92,7 +92,7 @@ export function addHead(
   frames.add(nonce, FrameType.Segment, 0, last.term, last.index, payload);
 }
 
-/** Reads the head, or tells what is wrong with it; `sequence` is the one in the file's name. */
+/** Parses the header, or describes its damage. `sequence` is the number in the file name. */
 export function readHead(
   bytes: Uint8Array,
   sequence: number,
@@ -124,7 +124,7 @@ export function readHead(
   return { clusterId, id, sequence, lastIndex, lastTerm, nonce, size: frame.size };
 }
 
-/** The version that the head of an older log tells: until 2 its checksum was CRC-32C. Null for any other bytes. */
+/** Returns the version of an old header, or null. Up to version 2, the checksum was CRC-32C. */
 function earlierVersion(bytes: Uint8Array): number | null {
   if (bytes.length < FRAME_HEADER + HEAD_FIELDS || bytes[8] !== FrameType.Segment) return null;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -150,7 +150,7 @@ export function checkIdentity(head: WalIdentity, expected: WalIdentity, path: st
   );
 }
 
-/** The whole of a segment, in `memory` where that is large enough. */
+/** Reads a whole segment, reusing `memory` if it is large enough. */
 export async function readSegment(
   file: DiskFile,
   memory: Uint8Array = new Uint8Array(0),

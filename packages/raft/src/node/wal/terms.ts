@@ -1,9 +1,9 @@
-/** The term of each entry of a log, in a few numbers: it changes only with an election. */
+/** The terms of a log's entries, run-length encoded because they change only with elections. */
 export class Terms {
-  /** Each holds from its first entry on, until the next. */
+  /** Each run lasts from its `first` index until the next run. */
   readonly #runs: { readonly first: number; readonly term: number }[] = [];
 
-  /** The entry at `index` is the last now. */
+  /** Records the term of entry `index`, discarding any later entries. */
   set(index: number, term: number): void {
     const runs = this.#runs;
     while (runs.length > 0 && runs[runs.length - 1]!.first >= index) runs.pop();

@@ -83,7 +83,7 @@ export interface DurableLog {
   close(): Promise<void>;
 }
 
-/** For members in memory: everything is "durable" at once, in order. */
+/** A no-op log for in-memory members. Appends resolve immediately and in order. */
 export class VolatileLog implements DurableLog {
   async append(): Promise<void> {}
 

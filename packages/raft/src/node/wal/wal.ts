@@ -34,7 +34,7 @@ import type {
 const FIRST_SEGMENT_BYTES = 1024 * 1024;
 const SEGMENT_BYTES = 32 * 1024 * 1024;
 const BATCH_BYTES = 4 * 1024 * 1024;
-/** Markers kept in the heads: the newest snapshot and the one before. */
+/** Number of snapshot markers repeated at the start of each segment: the two newest. */
 const SNAPSHOTS_KEPT = 2;
 const COMMIT_BYTES = frameSize(0);
 
@@ -180,7 +180,8 @@ export class Wal implements DurableLog {
   async release(index: number): Promise<void> {
     this.#places.release(index);
     const { disk, directory } = this.#options;
-    // Where a new leader replaced entries, a later segment may end at a lower index: it stays, too.
+    // Remove only a prefix. If a new leader replaced entries, a later segment may end at a lower
+    // index, but it must be kept.
     const kept = this.#older.findIndex((segment) => segment.lastIndex > index);
     const gone = this.#older.splice(0, kept < 0 ? this.#older.length : kept);
     if (gone.length === 0) return;
@@ -211,7 +212,7 @@ export class Wal implements DurableLog {
   /** Writes batches until nothing is queued. Runs at most once at a time. */
   async #flush(): Promise<void> {
     this.#flushing = true;
-    // Records given in this turn of the loop share the first batch.
+    // Yield, so that records appended in the current turn share the first batch.
     await Promise.resolve();
     while (this.#queue.length > 0 && !this.#closed && !this.#failure) {
       const batch = this.#take();
@@ -227,7 +228,7 @@ export class Wal implements DurableLog {
     this.#flushing = false;
   }
 
-  /** The next batch: all that is queued, up to the bound. */
+  /** Dequeues the next batch, up to `maxBatchBytes`. */
   #take(): Pending[] {
     let bytes = 0;
     let count = 0;
@@ -294,7 +295,7 @@ export class Wal implements DurableLog {
     this.#hardStateUnsaved = false;
   }
 
-  /** Goes on in a new segment with room for `needed` bytes. */
+  /** Switches to a new segment with room for `needed` bytes. */
   async #rotate(needed: number): Promise<void> {
     const { disk, directory } = this.#options;
     const before = this.#active;
@@ -320,7 +321,7 @@ export class Wal implements DurableLog {
     this.#prepareSpare();
   }
 
-  /** The prepared segment; where there is none or it is too small, one is made, waiting for room. */
+  /** Takes the spare segment. If it is missing or too small, allocates one, waiting for space. */
   async #takeSpare(needed: number): Promise<Segment> {
     const spare = await this.#spare;
     this.#spare = null;
@@ -337,14 +338,14 @@ export class Wal implements DurableLog {
         return segment;
       },
       (error: unknown) => {
-        // Any other error is met again, and reported, when the segment is needed.
+        // Other errors recur, and are reported, when the segment is needed.
         if (isDiskFull(error)) this.#awaitRoom();
         return null;
       },
     );
   }
 
-  /** Tries again for a spare as long as the disk is full. */
+  /** Retries allocating the spare while the disk is full. */
   #awaitRoom(): void {
     this.#setFull(true);
     const timer = setTimeout(() => {
@@ -362,12 +363,13 @@ export class Wal implements DurableLog {
     return Math.min(this.#options.segmentBytes, this.#active.size * 4);
   }
 
-  /** Repeats `work` while it fails for want of room. */
+  /** Retries `work` for as long as it fails because the disk is full. */
   async #untilRoom<T>(work: () => Promise<T>): Promise<T> {
     for (let waited = false; ; waited = true) {
       try {
         const result = await work();
-        // A spare that was there all the time is no more made, which would tell that there is room.
+        // Allocating a spare normally clears the disk-full state. If one already exists, clear it
+        // here.
         if (waited) void this.#spare?.then((spare) => spare !== null && this.#setFull(false));
         return result;
       } catch (error) {
@@ -403,7 +405,10 @@ export class Wal implements DurableLog {
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 
-/** Head, hard state, the snapshot points and a commit record; a UTF-16 unit is at most 3 bytes. */
+/**
+ * An upper bound on a segment's first batch: header, hard state, snapshot markers and commit
+ * record. A UTF-16 code unit takes at most 3 bytes in UTF-8.
+ */
 function headBytes({ clusterId }: WalIdentity): number {
   const head = frameSize(HEAD_FIELDS + 3 * clusterId.length);
   return nextSector(head + frameSize(8) + (SNAPSHOTS_KEPT + 1) * COMMIT_BYTES);

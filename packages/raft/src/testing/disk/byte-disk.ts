@@ -17,7 +17,7 @@ import { cutShort, loseSectors, rotBits } from "./sectors.js";
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 const CLUSTER = "simulated";
-/** Snapshots that are kept, and marked in the head of each segment. */
+/** Number of snapshots kept. Their markers are repeated at the start of each segment. */
 const SNAPSHOTS_KEPT = 2;
 const COMMIT_BYTES = frameSize(0);
 const FRAMES_KEPT_BYTES = 64 * 1024;
@@ -30,20 +30,20 @@ interface Segment {
   offset: number;
 }
 
-/** The batch between its write and its sync. */
+/** A batch that is written but not yet synced. */
 interface Unsynced {
   readonly works: number;
   readonly segment: Segment;
   readonly from: number;
   readonly to: number;
-  /** Its segment was made for it, whose name may not be durable yet. */
+  /** True if the batch started a new segment, whose file name may not be durable yet. */
   readonly rotated: boolean;
 }
 
 /**
- * A disk of sectors that holds the bytes of the real log: frames and segments are written as `Wal`
- * writes them (`src/node/wal`), and read back by its own `WalReplay`. A crash leaves the batch under
- * way short, or without any of its sectors; bits rot.
+ * A simulated disk in the real log format. It writes frames and segments as `Wal` does
+ * (`src/node/wal`) and reads them back with `WalReplay`. A crash can truncate the unsynced batch or
+ * lose any of its sectors. It also simulates bit rot.
  */
 export class ByteDisk implements LogDisk {
   readonly #identity: WalIdentity;
@@ -51,9 +51,9 @@ export class ByteDisk implements LogDisk {
   readonly #frames = new FrameBuffer(1024);
   /** Oldest first; the last is written to. */
   #segments: Segment[] = [];
-  /** By sequence number: the last index in each segment but the newest. */
+  /** The last index of each segment except the newest, by sequence number. */
   readonly #lastIndexes = new Map<number, number>();
-  /** Files of snapshots, and those of them that the log has marked. */
+  /** The snapshot files. `#marks` are recorded in the log, and `#unmarked` are not yet. */
   #files: Snapshot[] = [];
   #marks: SnapshotPoint[] = [];
   #unmarked: SnapshotPoint[] = [];
@@ -153,7 +153,7 @@ export class ByteDisk implements LogDisk {
     const segment = random.pick(this.#segments);
     const { sequence, bytes, offset } = segment;
     if (this.#unsynced !== null || sequence > this.#lastCommit.segment) return false;
-    // A damaged commit record of the last batch looks like a torn write: no log alone can tell.
+    // Spare the last commit record: damage there is indistinguishable from a torn write.
     const end = sequence === this.#lastCommit.segment ? this.#lastCommit.at : offset;
     rotBits(bytes, end, random);
     this.#mayRefuse = true;
@@ -164,7 +164,10 @@ export class ByteDisk implements LogDisk {
     return this.#segments[this.#segments.length - 1]!;
   }
 
-  /** Reads all segments as `Wal.open` does, and repairs a torn tail, perhaps at the second attempt. */
+  /**
+   * Replays all segments as `Wal.open` does, and repairs a torn tail. The repair may be
+   * interrupted.
+   */
   #replay(random: Random): WalReplay {
     for (;;) {
       const replay = new WalReplay(this.#identity);
@@ -179,7 +182,7 @@ export class ByteDisk implements LogDisk {
       }
       if (!torn) return replay;
       const { bytes, offset } = this.#active;
-      // Power may go while the tail is being zeroed.
+      // Simulate a power loss while the tail is being zeroed.
       if (random.chance(0.2)) loseSectors(bytes, offset, bytes.length, random);
       else {
         bytes.fill(0, offset);
@@ -188,7 +191,7 @@ export class ByteDisk implements LogDisk {
     }
   }
 
-  /** What the member starts from: the newest snapshot that the log goes on from, and the entries after. */
+  /** Returns the newest snapshot from which the log continues, and the entries after it. */
   #contentOf({ base, entries, hardState }: WalContent): RecoveredContent {
     const usable = this.#files.filter(({ metadata }) => metadata.index >= base);
     const snapshot = usable.reduce<Snapshot | null>((best, file) => {
@@ -240,7 +243,7 @@ export class ByteDisk implements LogDisk {
     this.#frames.add(nonce, FrameType.HardState, 0, term, commit, payload);
   }
 
-  /** A new segment whose head is durable, with room for `needed` bytes more. */
+  /** Adds a segment with a durable header and room for `needed` more bytes. */
   #addSegment(needed: number): void {
     const before = this.#segments.at(-1);
     const sequence = (before?.sequence ?? 0) + 1;
@@ -261,7 +264,7 @@ export class ByteDisk implements LogDisk {
     this.#segments.push({ sequence, nonce: nonce, bytes, offset: nextSector(frames.length) });
   }
 
-  /** Drops what lies before the older of the snapshots that are kept. */
+  /** Drops the files and segments that precede the older retained snapshot. */
   #release(): void {
     const older = this.#marks[0];
     if (this.#marks.length < SNAPSHOTS_KEPT || older === undefined) return;
@@ -275,7 +278,7 @@ export class ByteDisk implements LogDisk {
   }
 }
 
-/** Differs from segment to segment and from member to member, as the real one's random numbers do. */
+/** A deterministic stand-in for the random nonce, distinct per segment and member. */
 function nonceOf(id: NodeId, batch: number): number {
   return (Math.imul(id, 0x9e3779b1) ^ Math.imul(batch + 1, 0x85ebca6b)) >>> 0;
 }

@@ -1,12 +1,12 @@
 import type { Random } from "../random.js";
 import type { DiskWork, LogDisk, Recovered } from "./log-disk.js";
 
-/** Batches that find room after the disk became full: the spare segment of the real log. */
+/** Batches that still fit once the disk is full. This models the real log's spare segment. */
 const RESERVE_BATCHES = 5;
 
 /**
- * A disk that keeps entries as they are, and so costs next to nothing: of the batch under way a
- * crash leaves any number of works from the first on. Bits do not rot on it.
+ * A fast disk model that does no encoding. A crash keeps a random prefix of the unsynced batch. It
+ * has no bit rot.
  */
 export class EntryDisk implements LogDisk {
   readonly mayRefuse = false;

@@ -2,18 +2,18 @@ import type { MemoryStorage } from "../../core/memory-storage.js";
 import type { Entry, HardState, Snapshot } from "../../core/types.js";
 import type { Random } from "../random.js";
 
-/** One thing that the core wants to be durable. */
+/** One write that the core wants persisted. */
 export interface DiskWork {
   readonly hardState: HardState | null;
   readonly entries: readonly Entry[];
   readonly snapshot: Snapshot | null;
 }
 
-/** What a member finds when it starts. */
+/** The result of reading the disk at startup. */
 export interface Recovered {
-  /** How many works of the batch that was under way at the crash have become durable all the same. */
+  /** How many writes of the unsynced batch survived the crash. */
   readonly survived: number;
-  /** What was read back; null when it is what was written, of which the member keeps account. */
+  /** The content read back. Null if it equals what was written, which the member already tracks. */
   readonly content: RecoveredContent | null;
 }
 
@@ -24,31 +24,31 @@ export interface RecoveredContent {
 }
 
 /**
- * Where a simulated member keeps its log. One batch at a time is under way: from `begin` to `sync`
- * a crash may leave any part of it.
+ * A simulated member's log storage. One batch is in progress at a time. A crash between `begin` and
+ * `sync` may keep any part of it.
  */
 export interface LogDisk {
   begin(batch: readonly DiskWork[]): void;
-  /** The batch under way is durable. */
+  /** Makes the current batch durable. */
   sync(): void;
-  /** The member itself took a snapshot: its file is durable, its mark goes with the next batch. */
+  /** Stores a local snapshot. Its file is durable now, and its marker goes into the next batch. */
   keepSnapshot(snapshot: Snapshot): void;
   /**
-   * Power goes, or an fsync fails. With `mayRefuse` what is left may be such that it cannot be told
-   * from damage, so that the member has to refuse it.
+   * Simulates a power loss or failed fsync. With `mayRefuse`, the result may be indistinguishable
+   * from corruption, so that the member must refuse to start.
    */
   crash(random: Random, mayRefuse: boolean): void;
-  /** Reads what is there. Throws `corrupt`, which is right only if `mayRefuse` is true. */
+  /** Reads the disk. May throw `corrupt`, which is correct only if `mayRefuse` is true. */
   recover(random: Random): Recovered;
-  /** True when a refusal to start is no fault: the disk was damaged. */
+  /** True if the disk was damaged, so that refusing to start is correct. */
   readonly mayRefuse: boolean;
-  /** True when a batch finds room although the disk is full. */
+  /** True if the batch still fits into the reserve of a full disk. */
   hasRoom(batch: readonly DiskWork[]): boolean;
-  /** Bits of what is durable change by themselves; false when there is nothing to change. */
+  /** Corrupts durable data. Returns false if there is nothing to corrupt. */
   rot(random: Random): boolean;
 }
 
-/** Makes a storage of what was read back. */
+/** Loads recovered content into `storage`. */
 export function fill(storage: MemoryStorage, content: RecoveredContent): void {
   if (content.snapshot !== null) storage.applySnapshot(content.snapshot);
   storage.append(content.entries);

@@ -21,9 +21,9 @@ export interface MemberDiskOptions {
   readonly segmentBytes: number;
 }
 
-/** What the disk needs of its member. */
+/** The disk's interface to its member. */
 export interface MemberDiskHost extends Omit<WriteQueueHost, "persisted"> {
-  /** The member as the checks see it. */
+  /** The member, as seen by the invariant checks. */
   readonly watched: Watched;
   newStorage(): MemberStorage;
   /** A snapshot from the leader is durable. */
@@ -32,7 +32,7 @@ export interface MemberDiskHost extends Omit<WriteQueueHost, "persisted"> {
 
 const NOTHING_DURABLE: HardState = { term: 0, vote: 0, commit: 0 };
 
-/** A member's disk with the writes to it, and the account of what is durable there. */
+/** A member's disk and write queue, with a record of its durable state. */
 export class MemberDisk {
   storage: MemberStorage;
   hardState: HardState = NOTHING_DURABLE;
@@ -40,7 +40,7 @@ export class MemberDisk {
   readonly #host: MemberDiskHost;
   readonly #disk: LogDisk;
   readonly #writes: WriteQueue;
-  /** The batch that was under way at the last crash. */
+  /** The batch that was unsynced at the last crash. */
   #torn: readonly DiskWork[] = [];
 
   constructor(options: MemberDiskOptions, invariants: Invariants, host: MemberDiskHost) {
@@ -57,12 +57,12 @@ export class MemberDisk {
     });
   }
 
-  /** What is on it may be damaged, which shows when it is read. */
+  /** True if the disk may be damaged, which only recovery will reveal. */
   get inDoubt(): boolean {
     return this.#disk.mayRefuse;
   }
 
-  /** Puts the snapshot that the group begins with on it. */
+  /** Writes the group's initial snapshot. */
   found(snapshot: Snapshot): void {
     this.#disk.begin([{ hardState: null, entries: [], snapshot }]);
     this.#disk.sync();
@@ -85,18 +85,18 @@ export class MemberDisk {
     this.#writes.setFull(full);
   }
 
-  /** Power goes; see `LogDisk.crash` for `mayRefuse`. */
+  /** Simulates a power loss. See `LogDisk.crash` for `mayRefuse`. */
   crash(random: Random, mayRefuse: () => boolean): void {
     this.#torn = this.#writes.crash();
     this.#disk.crash(random, this.#torn.length > 0 && mayRefuse());
   }
 
-  /** Damages what is durable; false when there is nothing to damage. */
+  /** Corrupts durable data. Returns false if there is nothing to corrupt. */
   rot(random: Random): boolean {
     return this.#disk.rot(random);
   }
 
-  /** Reads it as a restart does. False when it is damaged. */
+  /** Recovers the state, as on a restart. Returns false if the disk is corrupt. */
   recover(random: Random): boolean {
     try {
       const { survived, content } = this.#disk.recover(random);

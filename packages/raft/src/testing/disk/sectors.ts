@@ -1,16 +1,16 @@
 import type { Random } from "../random.js";
 
-/** What a disk writes as a whole or not at all. */
+/** The disk's atomic write unit, in bytes. */
 const SECTOR = 512;
 
-/** A write of `bytes[from, to)` ended after `kept` bytes: the rest is as it was before, zeros. */
+/** Simulates a write of `bytes[from, to)` that stopped after `kept` bytes, by zeroing the rest. */
 export function cutShort(bytes: Uint8Array, from: number, to: number, kept: number): void {
   bytes.fill(0, from + kept, to);
 }
 
 /**
- * Of what was written to `bytes[from, to)`, which begins with a sector, each sector is lost or not,
- * in no order. True when some are lost.
+ * Zeroes random sectors of `bytes[from, to)`, where `from` is a sector boundary. Returns true if
+ * any were lost.
  */
 export function loseSectors(bytes: Uint8Array, from: number, to: number, random: Random): boolean {
   const share = random.pick([0.1, 0.5, 0.9]);
@@ -23,7 +23,7 @@ export function loseSectors(bytes: Uint8Array, from: number, to: number, random:
   return lost;
 }
 
-/** Changes up to three bits of `bytes[0, end)`, or all of one sector that lies in it. */
+/** Flips up to three bits in `bytes[0, end)`, or overwrites one whole sector there. */
 export function rotBits(bytes: Uint8Array, end: number, random: Random): void {
   const sectors = Math.floor(end / SECTOR);
   if (sectors > 0 && random.chance(0.3)) {

@@ -1,35 +1,35 @@
 import type { DiskWork, LogDisk } from "./log-disk.js";
 
-/** A piece of work with what follows from it. */
+/** A write with its completion callback. */
 export interface QueuedWork extends DiskWork {
   /** False when only the commit index moved: it is then written with the next batch. */
   readonly sync: boolean;
-  /** It is durable (or need not be yet). */
+  /** Called once the write is durable, or earlier if it needs no sync. */
   readonly done: () => void;
 }
 
-/** What the queue needs of its member. */
+/** The queue's interface to its member. */
 export interface WriteQueueHost {
-  /** Runs an action when the disk has done its write, unless the member has crashed by then. */
+  /** Runs an action after the simulated write latency, unless the member crashes first. */
   afterWrite(run: () => void): void;
-  /** Work is durable: the member's account of its disk is brought up to date. */
+  /** Called for each durable write, to update the member's record of its disk. */
   persisted(work: QueuedWork): void;
-  /** A batch ended, and with it all that followed from it. */
+  /** Called after a batch and all of its callbacks have completed. */
   written(): void;
-  /** An fsync failed: nothing is known of the batch, and the member has to stop. */
+  /** Called when an fsync fails. The batch's state is unknown, and the member must stop. */
   syncFailed(): void;
 }
 
 /**
- * Writes of one member: all that wait when the disk is free go into the next batch together (group
- * commit), and one batch is under way at a time.
+ * A member's write queue, with group commit: one batch is in progress at a time, and all writes
+ * waiting when it ends form the next.
  */
 export class WriteQueue {
   readonly #disk: LogDisk;
   readonly #host: WriteQueueHost;
   #waiting: QueuedWork[] = [];
   #underWay: QueuedWork[] = [];
-  /** Done already, but written only with the next batch. */
+  /** Writes that needed no sync. They are reported as done, and persisted with the next batch. */
   #carried: QueuedWork[] = [];
   #failNext = false;
   #full = false;
@@ -60,7 +60,7 @@ export class WriteQueue {
     this.#next();
   }
 
-  /** Forgets everything; returns the batch that was under way, of which any part may be durable. */
+  /** Clears the queue. Returns the batch in progress, any part of which may be durable. */
   crash(): readonly DiskWork[] {
     const batch = this.#underWay;
     this.#waiting = [];

@@ -1,7 +1,7 @@
 import type { Fault } from "./fault.js";
 import { startAgain } from "./process-faults.js";
 
-/** The next fsync of a member fails; it is started again after a while, whether or not it stopped. */
+/** Fails a member's next fsync. The member is restarted later if it has stopped by then. */
 export const syncError: Fault = {
   kind: "syncErrorEvery",
   strike(context) {
@@ -11,7 +11,7 @@ export const syncError: Fault = {
   },
 };
 
-/** A disk is full for a while. A member that finds it so hands leadership over. */
+/** Fills a disk temporarily. If it is the leader's, the leader transfers leadership. */
 export const diskFull: Fault = {
   kind: "diskFullEvery",
   strike({ group, random, later }) {
@@ -22,7 +22,7 @@ export const diskFull: Fault = {
   },
 };
 
-/** Bits of a log change while its member is down. At least a majority of good copies is left. */
+/** Stops a member and corrupts its log, provided that a majority of intact copies remains. */
 export const rot: Fault = {
   kind: "rotEvery",
   strike(context) {
@@ -35,7 +35,7 @@ export const rot: Fault = {
   },
 };
 
-/** A member's disk is gone. At least a majority of good copies is left. */
+/** Destroys a member's disk, provided that a majority of intact copies remains. */
 export const wipe: Fault = {
   kind: "wipeEvery",
   strike({ group, random }) {

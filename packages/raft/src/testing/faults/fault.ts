@@ -2,17 +2,19 @@ import type { SimulatedGroup } from "../group/group.js";
 import type { Random } from "../random.js";
 import type { FaultRates, Scenario } from "../scenario/scenario.js";
 
-/** What a fault has to work with. */
+/** The context passed to a fault. */
 export interface FaultContext {
   readonly group: SimulatedGroup;
-  /** This one fault's own, so that leaving out another shifts no draw here. */
+  /**
+   * A generator private to this fault, so that skipping another fault does not change its draws.
+   */
   readonly random: Random;
   readonly scenario: Scenario;
-  /** Does something after a while, unless all has been healed by then. */
+  /** Runs an action after a delay, unless the faults have been healed by then. */
   later(ms: number, run: () => void): void;
 }
 
-/** One kind of fault: its rate in the scenario, and what it does. */
+/** A kind of fault: the key of its rate in the scenario, and the function that injects it. */
 export interface Fault {
   readonly kind: keyof FaultRates;
   strike(context: FaultContext): void;

@@ -1,6 +1,9 @@
 import type { Fault } from "./fault.js";
 
-/** Ways between members are cut for a while: one, both of a pair, a member's, all of a half's. */
+/**
+ * Temporarily cuts a link one way or both ways, isolates a member, clogs a link or splits the
+ * group.
+ */
 export const partition: Fault = {
   kind: "partitionEvery",
   strike({ group, random, later }) {

@@ -13,7 +13,7 @@ import type { Fault } from "./fault.js";
 
 const NO_CONTEXT = new Uint8Array(0);
 
-/** Handing over, forgetting the leader, standing for election: what an operator or a bug may ask. */
+/** Calls `transferLeader`, `forgetLeader` or `campaign`, as an operator or a bug might. */
 export const disturb: Fault = {
   kind: "transferEvery",
   strike({ group, random }) {
@@ -30,7 +30,7 @@ export const disturb: Fault = {
 export const churn: Fault = {
   kind: "churnEvery",
   strike({ group, random, scenario }) {
-    // First comes what is lost; see `replaceLost`.
+    // Lost members must be replaced first. See `replaceLost`.
     if (group.isImpaired()) return;
     const member = random.chance(0.8) ? group.leader() : anyMember(group, random);
     if (member === null) return;
@@ -44,14 +44,14 @@ export const churn: Fault = {
   },
 };
 
-/** Takes a member that was lost for good out of the group, if there is one and a leader. */
+/** Proposes removing a permanently lost member, if there is one and the group has a leader. */
 export function replaceLost(group: SimulatedGroup): void {
   const [nodeId] = group.lostMembers();
   const leader = group.leader();
   if (nodeId === undefined || leader === null) return;
   const changes: ConfChangeSingle[] = [{ type: ConfChangeType.RemoveNode, nodeId }];
   const newest = group.present.at(-1)!;
-  // In the place of a voter comes the member that was added for it, in one joint change.
+  // Swap a lost voter for its replacement in one joint change.
   if (group.confState.voters.includes(nodeId) && !group.confState.voters.includes(newest.id)) {
     changes.push({ type: ConfChangeType.AddNode, nodeId: newest.id });
   }
@@ -91,7 +91,7 @@ function drawChanges(
   }
   // A group needs a voter.
   if (target.size === 0) return [];
-  // With `stepDownOnRemoval` only what its contract allows: see there.
+  // Respect the restrictions documented at `Config.stepDownOnRemoval`.
   const removed = voters.filter((id) => !target.has(id)).length;
   const stepDown = scenario.member.config.stepDownOnRemoval === true;
   return stepDown && removed > (voters.length < 3 ? 0 : 1) ? [] : changes;

@@ -1,6 +1,6 @@
 import type { Fault, FaultContext } from "./fault.js";
 
-/** A member dies, and comes back at once or after a while. */
+/** Crashes a member and restarts it, immediately or after a delay. */
 export const crash: Fault = {
   kind: "crashEvery",
   strike(context) {
@@ -11,7 +11,7 @@ export const crash: Fault = {
   },
 };
 
-/** A member stands still: garbage collection, a stopped virtual machine, swapping. */
+/** Stalls a member, as garbage collection, a suspended virtual machine or swapping would. */
 export const pause: Fault = {
   kind: "pauseEvery",
   strike({ group, random }) {
@@ -19,7 +19,7 @@ export const pause: Fault = {
   },
 };
 
-/** A rolling upgrade takes a member: it stops and comes back as the next version, or the one before. */
+/** One step of a rolling upgrade: restarts a member on the next version, or an earlier one. */
 export const upgrade: Fault = {
   kind: "upgradeEvery",
   strike(context) {
@@ -31,7 +31,7 @@ export const upgrade: Fault = {
   },
 };
 
-/** Starts a member that was stopped, unless another one has its ID by then. */
+/** Schedules a restart of this member instance, but not of a later one that reuses its ID. */
 export function startAgain({ group, random, later }: FaultContext, id: number): void {
   const member = group.members.get(id)!;
   later(random.chance(0.5) ? 0 : random.between(100, 10_000), () => group.start(member));

@@ -23,15 +23,15 @@ const FAULTS: readonly Fault[] = [
 const REPLACE_EVERY_MS = 1_000;
 
 /**
- * What goes wrong, and what operators do meanwhile: each kind at its own random times. Faults are
- * numbered in the order in which they come, so that a run can be repeated with some of them only.
+ * Injects faults and operator actions, each kind at its own random times. Faults are numbered in
+ * order, so that a run can be replayed with a subset of them.
  */
 export class FaultSchedule {
   readonly #group: SimulatedGroup;
   readonly #scenario: Scenario;
   readonly #only: ReadonlySet<number> | null;
   #over = false;
-  /** Faults that came so far, left out or not. */
+  /** Number of faults scheduled so far, including skipped ones. */
   count = 0;
 
   constructor(group: SimulatedGroup, random: Random, scenario: Scenario) {
@@ -43,8 +43,8 @@ export class FaultSchedule {
   }
 
   /**
-   * Ends all faults and puts everything back to work; then, as an operator does, stops the members
-   * that were removed, but only once all that remain know of it: until then they may be needed.
+   * Ends all faults and restarts the members. Like an operator, it stops removed members, but only
+   * once all others have applied the removal, because they may be needed until then.
    */
   heal(): void {
     const { network, confState, confIndex, members } = this.#group;
@@ -87,7 +87,7 @@ export class FaultSchedule {
     fault.strike({ group: this.#group, random, scenario: this.#scenario, later });
   }
 
-  /** An operator sees to it all the time, also after the faults. */
+  /** Periodically replaces lost members, as an operator would, even after healing. */
   #repeatReplacing(): void {
     this.#group.queue.schedule(REPLACE_EVERY_MS, () => {
       replaceLost(this.#group);

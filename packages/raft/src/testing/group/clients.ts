@@ -10,7 +10,7 @@ import { encodeWrite, type Write } from "./register-machine.js";
 
 type RegisterOperation = Operation<RegisterInput, number>;
 
-/** Virtual milliseconds until a client asks another member; each time twice as long. */
+/** Virtual milliseconds before a client's first retry. The delay doubles each time. */
 const RETRY_MS = 250;
 
 interface Waiting {
@@ -19,7 +19,7 @@ interface Waiting {
   readonly call: number;
   readonly data: Uint8Array;
   retryMs: number;
-  /** Whom the client asked last, and who answers; null when nobody took the write so far. */
+  /** The last member asked, which must answer. Null if none has accepted the write yet. */
   member: SimulatedMember | null;
 }
 
@@ -32,9 +32,9 @@ export interface ClientsHost {
 }
 
 /**
- * Clients of the simulated group: each operation goes to some member, which answers a write when it
- * has applied it and a read when ReadIndex allows it. A refused write and a read without an answer
- * are tried elsewhere. What the clients saw must be linearizable.
+ * Simulated clients. Each operation goes to some member, which answers a write once it is applied
+ * and a read once ReadIndex confirms it. Rejected writes and unanswered reads are retried
+ * elsewhere. The resulting history must be linearizable.
  */
 export class Clients {
   readonly #host: ClientsHost;
@@ -45,7 +45,7 @@ export class Clients {
   #last = 0;
   /** Virtual milliseconds between operations on average; null for none. */
   #every: number | null = null;
-  /** Operations that were answered, whose result stayed unknown, and that nobody took. */
+  /** Counts of operations that completed, had an unknown outcome, or were never accepted. */
   completed = 0;
   unknown = 0;
   refused = 0;
@@ -56,7 +56,7 @@ export class Clients {
     this.#scenario = scenario;
   }
 
-  /** From now on operations come at random times, so many virtual milliseconds apart on average. */
+  /** Starts issuing operations at random times, on average `every` virtual milliseconds apart. */
   start(every: number): void {
     const running = this.#every !== null;
     this.#every = every;
@@ -86,7 +86,7 @@ export class Clients {
     this.#attempt(id, waiting);
   }
 
-  /** Asks a member, which may be down; goes on elsewhere after a while if that was of no use. */
+  /** Sends the operation to a member, which may be down, and schedules a retry. */
   #attempt(id: number, waiting: Waiting): void {
     if (this.#waiting.get(id) !== waiting) return;
     const { queue } = this.#host;
@@ -95,7 +95,7 @@ export class Clients {
       this.#giveUp(id, waiting);
       return;
     }
-    // A write that somebody took may still take effect: it must not be proposed twice.
+    // An accepted write may still take effect, so it must not be proposed twice.
     if (isRead || waiting.member === null) this.#ask(id, waiting);
     if (!this.#waiting.has(id)) return;
     queue.schedule(waiting.retryMs, () => this.#attempt(id, waiting));
@@ -121,13 +121,15 @@ export class Clients {
     this.#recordUnknown(waiting);
   }
 
-  /** A read without an answer says nothing, nor does a write that nobody took. */
+  /**
+   * Records a write with an unknown outcome. Reads and unaccepted writes have no effect to record.
+   */
   #recordUnknown(waiting: Waiting): void {
     if (waiting.input.type === "read" || waiting.member === null) return;
     this.#record(waiting, Number.POSITIVE_INFINITY, 0);
   }
 
-  /** A member applied a write; its client, if it asked there, learns of it. */
+  /** Completes a write if `member`, which applied it, is the one that the client asked. */
   applied(member: SimulatedMember, write: Write): void {
     const waiting = this.#waiting.get(write.value);
     if (waiting === undefined || waiting.member !== member) return;
@@ -135,7 +137,7 @@ export class Clients {
     this.#complete(waiting, 0);
   }
 
-  /** A member may serve the read with this context. */
+  /** Completes the read with this context, which `member` may now serve. */
   readable(member: SimulatedMember, context: Uint8Array): void {
     const id = new DataView(context.buffer, context.byteOffset).getFloat64(1);
     const waiting = this.#waiting.get(id);
@@ -158,7 +160,7 @@ export class Clients {
     history.push({ call, return: end, input, output });
   }
 
-  /** Throws unless what the clients saw of each key is linearizable. */
+  /** Throws unless each key's history is linearizable. */
   check(): void {
     for (const waiting of this.#waiting.values()) this.#recordUnknown(waiting);
     this.#waiting.clear();

@@ -1,7 +1,7 @@
 import type { Config } from "../../core/config.js";
 import { RawNode } from "../../core/raw-node.js";
 
-/** What the simulator uses of a {@link RawNode}: that of this package, or of another version of it. */
+/** The part of {@link RawNode} that the simulator uses, from any version of this package. */
 export type Core = Pick<
   RawNode,
   | "tick"

@@ -27,16 +27,16 @@ const NOBODY: ConfState = {
   learnersNext: [],
   autoLeave: false,
 };
-/** Members that may take the place of lost ones in one run. */
+/** Maximum number of lost members that are replaced in one run. */
 const MAX_REPLACED = 12;
-/** Virtual milliseconds after which a change that was proposed is in some log, or is never. */
+/** Virtual milliseconds after which a proposed change has either reached a log or been lost. */
 const CHANGE_UNDER_WAY_MS = 12_000;
 const ROLE_NAMES: readonly string[] = ["follower", "candidate", "leader", "pre-candidate"];
 const TYPE_NAMES = new Map<number, string>(
   Object.entries(MessageType).map(([name, type]) => [type, name]),
 );
 
-/** Everybody who votes or learns in a configuration. */
+/** Returns all voters and learners of a configuration. */
 export function everybody(confState: ConfState): NodeId[] {
   const { voters, learners, votersOutgoing } = confState;
   return [...new Set([...voters, ...learners, ...votersOutgoing])];
@@ -53,11 +53,11 @@ export class SimulatedGroup implements MemberContext {
   readonly invariants: Invariants = new Invariants();
   readonly network: SimulatedNetwork<Uint8Array | null>;
   readonly clients: Clients;
-  /** All that ever were, those that are lost for good too. */
+  /** All members ever added, including permanently lost ones. */
   readonly members: Map<NodeId, SimulatedMember> = new Map();
-  /** Those that are not lost. */
+  /** The members that are not lost. */
   present: SimulatedMember[] = [];
-  /** The newest configuration that anybody applied, and where. */
+  /** The newest configuration that any member has applied, and its index. */
   confState: ConfState = NOBODY;
   confIndex = 0;
   readonly #scenario: Scenario;
@@ -112,7 +112,7 @@ export class SimulatedGroup implements MemberContext {
   #add(id: NodeId): SimulatedMember {
     const { member, priorities } = this.#scenario;
     const priority = priorities[(id - 1) % priorities.length];
-    // Older builds know nothing of leases and would break them.
+    // Older builds do not support leases and would violate them.
     const readOnly = this.#builds.length > 1 ? "safe" : (member.config.readOnly ?? "safe");
     const config = { ...member.config, readOnly, priority: priority ?? 0 };
     const joined = new SimulatedMember({ ...member, config, id }, this);
@@ -148,13 +148,13 @@ export class SimulatedGroup implements MemberContext {
     this.note(member.id, "stop");
   }
 
-  /** The next start of a member is as the next version. */
+  /** Makes a member use the next version when it next starts. */
   upgrade({ id }: SimulatedMember): void {
     const versions = Math.max(2, this.#builds.length);
     this.#versions.set(id, ((this.#versions.get(id) ?? 0) + 1) % versions);
   }
 
-  /** Stops a member's clock and ears for a while, as a stalled process would. */
+  /** Suspends a member's ticks and message delivery, as in a stalled process. */
   pause(id: NodeId, ms: number): void {
     this.#paused.set(id, this.queue.now + ms);
   }
@@ -164,7 +164,7 @@ export class SimulatedGroup implements MemberContext {
     return Math.max(0, (this.#paused.get(id) ?? 0) - this.queue.now);
   }
 
-  /** Gives a member an input, at once or when it goes on. */
+  /** Runs an action on a member now, or when its pause ends. */
   whenAwake(id: NodeId, run: (member: SimulatedMember) => void): void {
     const wait = this.pausedFor(id);
     if (wait > 0) this.queue.schedule(wait, () => run(this.members.get(id)!));
@@ -172,7 +172,7 @@ export class SimulatedGroup implements MemberContext {
   }
 
   send(sent: Message): void {
-    // An older build's messages lack the fields that came later: on the wire they are absent.
+    // Fill in the fields that an older build's messages lack, as decoding would.
     const message = this.#builds.length > 1 ? createMessage(sent) : sent;
     if (this.#trace !== null) this.#noteSent(message);
     const newer = this.#scenario.wire === "bytes" && (this.#versions.get(message.from) ?? 0) > 0;
@@ -199,15 +199,15 @@ export class SimulatedGroup implements MemberContext {
     return leader;
   }
 
-  /** Members of the configuration that are lost for good. */
+  /** Returns the permanently lost members that are still in the configuration. */
   lostMembers(): NodeId[] {
     if (this.present.length === this.members.size) return [];
     return everybody(this.confState).filter((id) => this.members.get(id)!.lost);
   }
 
   /**
-   * True while a member of the configuration is lost, or may turn out to be: nothing but its
-   * replacement may come under way then, since `canLose` counted on the other members to stay.
+   * True while a configured member is lost or may be. No change except its replacement may be
+   * proposed then, because `canLose` assumed that the other members stay.
    */
   isImpaired(): boolean {
     return everybody(this.confState).some((id) => {
@@ -216,12 +216,12 @@ export class SimulatedGroup implements MemberContext {
     });
   }
 
-  /** A change of the configuration is proposed somewhere. */
+  /** Records that a configuration change was proposed. */
   changeProposed(): void {
     this.#changeProposed = this.queue.now;
   }
 
-  /** True without a change under way, when every other voter is well and they are a majority. */
+  /** True if no change is pending, and all other members are healthy and form a majority. */
   canLose(id: NodeId): boolean {
     const { voters, votersOutgoing } = this.confState;
     if (this.#replaced >= MAX_REPLACED || votersOutgoing.length > 0) return false;
@@ -235,7 +235,7 @@ export class SimulatedGroup implements MemberContext {
     return !voters.includes(id) || (voters.length - 1) * 2 > voters.length;
   }
 
-  /** A member loses its data for good, and a new one comes in its place. */
+  /** Destroys a member's data and starts a replacement. */
   lose(member: SimulatedMember): void {
     member.lose();
     this.note(member.id, "lose");

@@ -2,8 +2,8 @@ import { MemoryStorage } from "../../core/memory-storage.js";
 import type { ConfState, Snapshot } from "../../core/types.js";
 
 /**
- * A member's log, whose snapshot is as new as can be: one from before a member joined is of no use
- * to that member, which would ignore it.
+ * A member's log, which refreshes its snapshot before handing it out. A member would ignore a
+ * snapshot taken before it joined.
  */
 export class MemberStorage extends MemoryStorage {
   /** Index of the snapshot on the disk; 0 for none. */

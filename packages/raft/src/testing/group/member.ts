@@ -39,41 +39,41 @@ export interface MemberOptions extends MemberDiskOptions {
   readonly eagerAppends: boolean;
 }
 
-/** What surrounds a member. */
+/** A member's interface to the simulated group. */
 export interface MemberContext {
   readonly queue: EventQueue;
   readonly random: Random;
   readonly invariants: Invariants;
   readonly members: ReadonlyMap<NodeId, Watched>;
-  /** Virtual milliseconds that a member stands still from now on. */
+  /** The virtual milliseconds remaining in a member's pause. */
   pausedFor(id: NodeId): number;
   stepped(member: SimulatedMember): void;
-  /** True when the group can do without this member for good. */
+  /** True if the group can tolerate losing this member permanently. */
   canLose(id: NodeId): boolean;
   send(message: Message): void;
   applied(member: SimulatedMember, entry: Entry, write: Write | null): void;
   readable(member: SimulatedMember, context: Uint8Array): void;
   configured(member: SimulatedMember, index: number, confState: ConfState): void;
-  /** Its fsync failed, so that it stopped; it may be started again. */
+  /** Called when a member's fsync fails, which stops it. It may be restarted. */
   syncFailed(member: SimulatedMember): void;
-  /** It refused to start from its disk, and never will. */
+  /** Called when a member permanently refuses to start from its corrupt disk. */
   refused(member: SimulatedMember): void;
 }
 
-/** Virtual milliseconds that applying takes: less than clients need to propose as much. */
+/** Maximum virtual milliseconds per apply. Low enough that applying keeps up with the clients. */
 const MAX_APPLY_MS = 20;
 
 /**
- * A member in the simulator: a core with its disk and its state machine. Writes take time; a crash
- * loses everything but what was written, and leaves any part of the write under way.
+ * A simulated member: a core with its disk and state machine. Writes take time. A crash keeps only
+ * the synced data and an arbitrary part of the write in progress.
  */
 export class SimulatedMember implements Watched {
   readonly id: NodeId;
   /** Null while the member is down. */
   node: Core | null = null;
-  /** It will never be up again. */
+  /** True once the member is permanently lost. */
   lost = false;
-  /** The disk has no room: proposals are refused. */
+  /** True while the disk is full and proposals are rejected. */
   diskFull = false;
   readonly #options: MemberOptions;
   readonly #context: MemberContext;
@@ -83,7 +83,7 @@ export class SimulatedMember implements Watched {
   #applies: Message[] = [];
   /** With synchronous storage: a Ready is being written. */
   #busy = false;
-  /** Grows with every crash, so that what was under way before is forgotten. */
+  /** Incremented by each crash, which cancels the callbacks scheduled before it. */
   #life = 0;
 
   constructor(options: MemberOptions, context: MemberContext) {
@@ -127,17 +127,17 @@ export class SimulatedMember implements Watched {
     return this.node?.logTerm(index) ?? -1;
   }
 
-  /** What is on its disk may be damaged, which shows when it starts. */
+  /** True if the member is down and its disk may be damaged, which only a start will reveal. */
   get inDoubt(): boolean {
     return this.node === null && this.#disk.inDoubt;
   }
 
-  /** Puts the snapshot that the group begins with on the disk. */
+  /** Writes the group's initial snapshot to the disk. */
   found(snapshot: Snapshot): void {
     this.#disk.found(snapshot);
   }
 
-  /** Starts a version of the core with what is on the disk. */
+  /** Recovers from the disk and starts the given build of the core. */
   start(build: CoreBuild): void {
     if (this.node !== null || this.lost) return;
     if (!this.#disk.recover(this.#random)) {
@@ -160,7 +160,7 @@ export class SimulatedMember implements Watched {
     }
   }
 
-  /** Stops at once. */
+  /** Stops the member immediately, as on a power loss. */
   crash(): void {
     if (this.node === null) return;
     this.#disk.crash(this.#random, () => this.#context.canLose(this.id));
@@ -172,13 +172,13 @@ export class SimulatedMember implements Watched {
     this.diskFull = false;
   }
 
-  /** Loses its data; what it had made durable is remembered for the checks alone. */
+  /** Loses the member permanently. Its durable state is kept only for the invariant checks. */
   lose(): void {
     this.crash();
     this.lost = true;
   }
 
-  /** Damages what is durable while the member is down; false when there is nothing to damage. */
+  /** Corrupts a stopped member's disk. Returns false if there is nothing to corrupt. */
   rot(): boolean {
     return this.node === null && this.#disk.rot(this.#random);
   }
@@ -235,7 +235,7 @@ export class SimulatedMember implements Watched {
     this.#run((node) => node.reportSnapshot(id, ok));
   }
 
-  /** Gives the core an input, then does the work that comes of it. False when it was refused. */
+  /** Gives the core an input and processes its output. Returns false if the input was rejected. */
   #run(input: (node: Core) => void): boolean {
     const { node } = this;
     if (node === null) return false;
@@ -255,7 +255,7 @@ export class SimulatedMember implements Watched {
     this.#context.stepped(this);
   }
 
-  /** Takes what the core wants done, until it waits for something. */
+  /** Processes Ready output until there is none, or a write is pending. */
   #goOn(): void {
     const { node } = this;
     if (node === null) return;
@@ -330,7 +330,7 @@ export class SimulatedMember implements Watched {
     });
   }
 
-  /** Runs something after a while, unless the member crashes; later still while it is paused. */
+  /** Runs an action after a random delay, extended by any pause. A crash cancels it. */
   #after(min: number, max: number, run: () => void): void {
     const life = this.#life;
     const due = (): void => {
@@ -353,13 +353,13 @@ export class SimulatedMember implements Watched {
     try {
       this.node!.step(response);
     } catch (error) {
-      // A member that was removed is a stranger to itself, too.
+      // A removed member rejects even its own responses as coming from a non-member.
       if (!RaftError.is(error) || error.code !== "step-peer-not-found") throw error;
     }
   }
 
   #restored(snapshot: Snapshot): void {
-    // What survived a crash is taken up when the member starts.
+    // During recovery, `start` loads the snapshot instead.
     if (this.node === null) return;
     this.#replica.restore(snapshot);
     this.#context.invariants.restored(this.id, snapshot, this.machine.digest);

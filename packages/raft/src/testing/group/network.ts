@@ -23,18 +23,18 @@ export const QUIET_NETWORK: NetworkFaults = {
   stall: 0,
 };
 
-/** What the network tells the members. `wire` is whatever `send` was given. */
+/** The network's callbacks. `wire` is the value passed to `send`. */
 export interface NetworkHandlers<Wire> {
   deliver(message: Message, wire: Wire): void;
   lost(message: Message): void;
-  /** A snapshot arrived, or was lost on its way. */
+  /** Reports whether a snapshot was delivered. */
   snapshotSent(from: NodeId, to: NodeId, ok: boolean): void;
   unreachable(from: NodeId, to: NodeId): void;
 }
 
 /**
- * A network between simulated members: it loses, doubles, delays and reorders messages, splits, and
- * clogs.
+ * A simulated network that drops, duplicates, delays and reorders messages, and has partitions and
+ * clogged links.
  */
 export class SimulatedNetwork<Wire> {
   readonly #queue: EventQueue;
@@ -42,9 +42,9 @@ export class SimulatedNetwork<Wire> {
   readonly #handlers: NetworkHandlers<Wire>;
   #faults: NetworkFaults;
   readonly #cuts = new Set<number>();
-  /** Links that carry nothing until a time, and then all at once. */
+  /** Per clogged link, the time until which its messages are held back. */
   readonly #clogs = new Map<number, number>();
-  /** Messages taken so far, and how many of them were lost. */
+  /** Counts of messages sent and lost. */
   sent = 0;
   lost = 0;
 
@@ -60,7 +60,7 @@ export class SimulatedNetwork<Wire> {
     this.#handlers = handlers;
   }
 
-  /** Cuts the way from one member to another; the other direction is left as it is. */
+  /** Cuts the link from one member to another, in that direction only. */
   cut(from: NodeId, to: NodeId): void {
     this.#cuts.add(link(from, to));
   }
@@ -75,7 +75,7 @@ export class SimulatedNetwork<Wire> {
     }
   }
 
-  /** What goes from one member to another in the next while arrives after it. */
+  /** Holds back messages from one member to another for the next `ms` milliseconds. */
   clog(from: NodeId, to: NodeId, ms: number): void {
     this.#clogs.set(link(from, to), this.#queue.now + ms);
   }
@@ -97,7 +97,7 @@ export class SimulatedNetwork<Wire> {
       return;
     }
     this.#carry(message, wire);
-    // A forwarded proposal has no identity: doubled it would be a second proposal.
+    // The core does not deduplicate proposals, so a duplicate would be applied twice.
     if (message.type === MessageType.Prop) return;
     if (random.chance(this.#faults.duplicate)) this.#carry(message, wire);
   }
@@ -110,7 +110,7 @@ export class SimulatedNetwork<Wire> {
     this.lost++;
     const { type, from, to } = message;
     this.#handlers.lost(message);
-    // A sender learns of a lost snapshot for sure, of other losses only sometimes.
+    // A lost snapshot is always reported to the sender, other losses only sometimes.
     if (type === MessageType.Snap) {
       this.#queue.schedule(this.#delay(), () => this.#handlers.snapshotSent(from, to, false));
     } else if (this.#random.chance(0.1)) {
@@ -143,7 +143,7 @@ export class SimulatedNetwork<Wire> {
   }
 }
 
-/** Members' numbers are small in a simulation. */
+/** Packs a directed link into one number. Simulated member IDs are small. */
 function link(from: NodeId, to: NodeId): number {
   return from * 65_536 + to;
 }

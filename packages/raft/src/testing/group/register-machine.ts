@@ -1,6 +1,6 @@
 import type { Entry } from "../../core/types.js";
 
-/** What the simulator proposes: a unique value for a key. */
+/** The command that the simulator proposes: a unique value for a key. */
 export interface Write {
   readonly key: number;
   readonly value: number;

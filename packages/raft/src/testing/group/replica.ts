@@ -3,9 +3,9 @@ import type { ConfState, Entry, ReadState, Snapshot } from "../../core/types.js"
 import { EntryType } from "../../core/types.js";
 import { RegisterMachine, type Write } from "./register-machine.js";
 
-/** What the state machine's side tells its member. */
+/** Callbacks from a replica to its member. */
 export interface ReplicaHost {
-  /** A configuration change is applied; returns the configuration from then on. */
+  /** Applies a configuration change and returns the new configuration. */
   configure(entry: Entry): ConfState;
   applied(entry: Entry, write: Write | null): void;
   /** A read may be served. */
@@ -13,14 +13,16 @@ export interface ReplicaHost {
   tookSnapshot(snapshot: Snapshot): void;
 }
 
-/** What a member has applied: its state machine, its configuration, and the reads that wait for it. */
+/** A member's applied state: the state machine, the configuration and the waiting reads. */
 export class Replica {
   readonly machine: RegisterMachine = new RegisterMachine();
   appliedIndex = 0;
   confState: ConfState | null = null;
   readonly #host: ReplicaHost;
   #reads: ReadState[] = [];
-  /** A snapshot is on its way to the disk: the configuration is of its index, not of the machine's. */
+  /**
+   * True while a snapshot is being written. The core's configuration is then ahead of the state.
+   */
   #restoring = false;
 
   constructor(host: ReplicaHost, snapshot: Snapshot | null) {
@@ -47,7 +49,7 @@ export class Replica {
 
   apply(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      // A snapshot was taken over while these entries waited for the apply thread.
+      // Skip entries covered by a snapshot that was restored while they were queued.
       if (entry.index <= this.appliedIndex) continue;
       const isWrite = entry.type === EntryType.Normal && entry.data.length > 0;
       const write = this.machine.apply(entry, isWrite);
@@ -73,7 +75,9 @@ export class Replica {
     }
   }
 
-  /** Takes a snapshot when so many entries were applied since the last, and keeps so many before it. */
+  /**
+   * Takes a snapshot once `every` entries were applied since `last`, and compacts to `keepEntries`.
+   */
   maybeSnapshot(storage: MemoryStorage, last: number, every: number, keepEntries: number): void {
     const index = this.appliedIndex;
     if (index < last + every || this.confState === null || this.#restoring) return;

@@ -2,16 +2,18 @@ import type { Message } from "../../core/types.js";
 import { fromCbor, toCbor } from "../../node/transport/cbor.js";
 import { decodeEnvelope, encodeEnvelope } from "../../node/transport/wire.js";
 
-/** Fields that this version does not know, at the end of an array. */
+/** Extra fields appended to arrays to imitate a newer version. */
 const UNKNOWN: readonly unknown[] = ["of a later version", [1, 2]];
 
-/** Places of an envelope's and a message's fields that are looked into; see `transport/wire.ts`. */
+/** Positions of the nested fields to extend. See `transport/wire.ts`. */
 const MESSAGES = 5;
 const ENTRIES = 6;
 const SNAPSHOT = 9;
 const CONF_STATE = 2;
 
-/** A message as bytes on the real wire; a `newer` member's arrays have fields that others ignore. */
+/**
+ * Encodes a message in the real wire format. With `newer`, adds fields that decoders must ignore.
+ */
 export function toWire(message: Message, newer: boolean): Uint8Array {
   const { from, to } = message;
   const bytes = encodeEnvelope({ clusterId: "simulated", group: 0, from, to, messages: [message] });

@@ -6,12 +6,12 @@ interface Committed {
   readonly term: number;
   /** The term of the leader that was first seen to have committed it. */
   readonly since: number;
-  /** The entry and the digest of the state after it, once somebody has applied it. */
+  /** The entry and the resulting state digest, set when the first member applies it. */
   entry: Entry | null;
   digest: number;
 }
 
-/** What the group has committed, by index: it only grows, and every member must agree with it. */
+/** The group's committed entries, by index. It only grows, and every member must agree with it. */
 export class CommittedLog {
   readonly #log: (Committed | undefined)[] = [];
   #last = 0;
@@ -21,12 +21,12 @@ export class CommittedLog {
     return this.#last;
   }
 
-  /** The group begins with a snapshot at this index. */
+  /** Records the index of the group's initial snapshot. */
   founded(index: number): void {
     this.#last = Math.max(this.#last, index);
   }
 
-  /** A leader's commit index moved. */
+  /** Records and checks the entries in (from, to], which a leader has just committed. */
   committed(leader: Watched, term: number, from: number, to: number): void {
     for (let index = from + 1; index <= to; index++) {
       const own = leader.logTerm(index);
@@ -43,7 +43,7 @@ export class CommittedLog {
     this.#last = Math.max(this.#last, to);
   }
 
-  /** A member that does not lead learned that its log is committed up to here. */
+  /** Checks a non-leader's new commit index against the committed log. */
   learned(member: Watched, to: number): void {
     if (to > this.#last) {
       violated("what is committed was committed by a leader", `${member.id} at ${to}`);
@@ -58,14 +58,14 @@ export class CommittedLog {
     }
   }
 
-  /** A leader of a new term holds everything that was committed in earlier ones (paper, 5.4). */
+  /** Checks leader completeness: a new leader has all entries committed earlier (paper, 5.4). */
   elected(leader: Watched, term: number): void {
     for (let index = this.#last; index > 0; index--) {
       const committed = this.#log[index];
       const own = leader.logTerm(index);
-      // From here on down its log was compacted: that was applied, and so has been compared.
+      // Earlier entries were compacted. They were already checked when they were applied.
       if (committed === undefined || (own < 0 && index < this.#last)) return;
-      // Late votes may yet elect a leader of a term that is over; it will commit nothing.
+      // Late votes can elect a leader for an obsolete term. It cannot commit anything.
       if (committed.since >= term || own === committed.term) continue;
       violated(
         "a leader holds every committed entry",
@@ -74,7 +74,7 @@ export class CommittedLog {
     }
   }
 
-  /** Entries go over the end of a durable log: what is committed there must stay. */
+  /** Checks that writing `entries` does not overwrite or truncate a durable committed entry. */
   replacing(member: Watched, entries: readonly Entry[]): void {
     const first = entries[0]!;
     if (first.index > this.#last || first.index > member.storage.lastIndex()) return;
@@ -92,7 +92,7 @@ export class CommittedLog {
     );
   }
 
-  /** A member applied an entry; `digest` is of its whole state. */
+  /** Checks an applied entry and the digest of the resulting state against the other members. */
   applied(id: NodeId, entry: Entry, digest: number): void {
     const known = this.#log[entry.index];
     if (known === undefined) {
@@ -113,7 +113,7 @@ export class CommittedLog {
     }
   }
 
-  /** A member took over a snapshot. */
+  /** Checks that a restored snapshot matches the committed state. */
   restored(id: NodeId, { metadata }: Snapshot, digest: number): void {
     const known = this.#log[metadata.index];
     if (known === undefined) return;

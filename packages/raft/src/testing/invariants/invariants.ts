@@ -16,29 +16,28 @@ import { durableTerm, sameEntry, type Watched } from "./watched.js";
 const NOTHING_DURABLE: HardState = { term: 0, vote: 0, commit: 0 };
 
 /**
- * Watches all members of a group and stops the run at the first event that breaks a safety
- * property of Raft (paper, figure 3, and what follows from it). Every check costs about as much
- * as what it watches.
+ * Observes all members and stops the run at the first event that violates a Raft safety property
+ * (paper, figure 3, and its consequences). Each check costs about as much as the event itself.
  *
- * - one leader a term; one vote a term; term, vote, commit and applied never go back, nor does what
- *   is durable, over restarts either
- * - log matching; a leader holds every committed entry
- * - members apply the same entries and reach the same state; a snapshot is of committed state
- * - committed entries never change, are never replaced on a disk, and lie on a durable quorum when
- *   their leader commits them
- * - votes and acknowledgements are durable before they are sent
- * - purged ≤ snapshot ≤ applied ≤ commit ≤ last
- * - one configuration change at a time
- * - no two valid leases
+ * - One leader and one vote per term. Term, vote, commit index, applied index and durable state
+ *   never regress, even across restarts.
+ * - Log matching, and leader completeness.
+ * - Members apply the same entries and reach the same state. Snapshots hold committed state.
+ * - Committed entries never change, are never replaced on disk, and are durable on a quorum when
+ *   their leader commits them.
+ * - Votes and acknowledgements are durable before they are sent.
+ * - purged ≤ snapshot ≤ applied ≤ commit ≤ last.
+ * - At most one configuration change is pending.
+ * - At most one lease is valid.
  */
 export class Invariants {
   readonly #leaders = new Map<number, NodeId>();
   readonly #entries = new KnownEntries();
   readonly #committed = new CommittedLog();
   readonly #statuses = new Map<NodeId, BasicStatus>();
-  /** Leaders that would answer a read without asking anybody. */
+  /** Leaders that hold a read lease. */
   readonly #leases = new Set<NodeId>();
-  /** By member's ID, whoever bears it. */
+  /** Durable hard state by member ID. It carries over to a replacement that reuses the ID. */
   readonly #durable = new Map<NodeId, HardState>();
 
   /** The highest index that is known to be committed. */
@@ -46,12 +45,12 @@ export class Invariants {
     return this.#committed.last;
   }
 
-  /** What a member was when it last took a step; undefined before it first started. */
+  /** A member's status after its last step, or undefined if it has never started. */
   status(id: NodeId): BasicStatus | undefined {
     return this.#statuses.get(id);
   }
 
-  /** The group begins with a snapshot at this index. */
+  /** Records the index of the group's initial snapshot. */
   founded(index: number): void {
     this.#committed.founded(index);
   }
@@ -61,7 +60,7 @@ export class Invariants {
     return this.#entries.changePending(after);
   }
 
-  /** A member starts, from what is on its disk. */
+  /** Checks that a starting member has not lost durable state. */
   started(status: BasicStatus): void {
     const { id, term, vote, commit } = status;
     const durable = this.#durable.get(id) ?? NOTHING_DURABLE;
@@ -76,12 +75,12 @@ export class Invariants {
     this.#statuses.set(id, status);
   }
 
-  /** A member stopped. */
+  /** Releases a stopped member's lease. */
   stopped(id: NodeId): void {
     this.#leases.delete(id);
   }
 
-  /** A member took a step; `members` are all of them. */
+  /** Checks a member after each step. `members` is the whole group. */
   stepped(status: BasicStatus, member: Watched, members: ReadonlyMap<NodeId, Watched>): void {
     const before = this.#statuses.get(status.id)!;
     this.#statuses.set(status.id, status);
@@ -152,7 +151,9 @@ export class Invariants {
     this.#committed.elected(member, term);
   }
 
-  /** What a leader commits lies on the disks of a majority of each half of its configuration. */
+  /**
+   * Checks that a newly committed entry is durable on a majority of each half of the configuration.
+   */
   #onDurableQuorum(
     { id, term, commit }: BasicStatus,
     { confState }: Watched,
@@ -176,12 +177,12 @@ export class Invariants {
     }
   }
 
-  /** Entries came into a member's log, not durable yet. */
+  /** Checks entries that were added to a member's log and are not yet durable. */
   logged(id: NodeId, entries: readonly Entry[]): void {
     this.#entries.logged(id, entries, this.#committed.last);
   }
 
-  /** A member is about to change what it has on its disk. */
+  /** Checks a write before it is applied to a member's disk. */
   persisting(
     member: Watched,
     hardState: HardState | null,
@@ -209,7 +210,7 @@ export class Invariants {
     }
   }
 
-  /** What a member read from its disk is what it had made durable. */
+  /** Checks that the recovered state equals what the member had made durable. */
   recovered(before: Watched, storage: Watched["storage"], hardState: HardState): void {
     const { id, term, vote, commit } = { id: before.id, ...before.hardState };
     if (hardState.term !== term || hardState.vote !== vote || hardState.commit < commit) {
@@ -230,17 +231,17 @@ export class Invariants {
     }
   }
 
-  /** A member applied an entry; `digest` is of its whole state. */
+  /** See `CommittedLog.applied`. */
   applied(id: NodeId, entry: Entry, digest: number): void {
     this.#committed.applied(id, entry, digest);
   }
 
-  /** A member took over a snapshot. */
+  /** See `CommittedLog.restored`. */
   restored(id: NodeId, snapshot: Snapshot, digest: number): void {
     this.#committed.restored(id, snapshot, digest);
   }
 
-  /** A member is about to send a message. */
+  /** Checks that a vote or acknowledgement is durable before it is sent. */
   sending(member: Watched, message: Message): void {
     const { type, term, from, to, index } = message;
     if (message.reject) return;
@@ -250,13 +251,13 @@ export class Invariants {
       violated("a vote is durable before it is sent", `${from} for ${to} in term ${term}`);
     }
     if (type !== MessageType.AppResp || hardState.term > term) return;
-    // One for an older term may speak of entries that a newer leader replaced while all of it
-    // waited for one write. That is harmless: without this member's vote that leader has won
-    // a majority of which none can have acknowledged them.
+    // An acknowledgement for an older term may cover entries that a newer leader replaced while the
+    // same write was pending. That is harmless: that leader won a majority without this member's
+    // vote, and no member of that majority can have acknowledged them.
     const last = member.storage.lastIndex();
     const replaced = this.#statuses.get(from)!.term > term;
     const compacted = index < member.storage.firstIndex();
-    // −1 where a snapshot is on its way to the disk that holds the entry.
+    // `logTerm` is −1 if the entry is covered by a snapshot that is being written.
     const expected = replaced || compacted ? -1 : member.logTerm(index);
     const same = expected < 0 || durableTerm(member, index) === expected;
     if (hardState.term === term && index <= last && same) return;

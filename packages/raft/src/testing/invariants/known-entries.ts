@@ -7,14 +7,19 @@ interface KnownEntry {
   readonly entry: Entry;
 }
 
-/** Every entry that some log ever held: two of the same index and term are equal (paper, 5.3). */
+/**
+ * All entries ever logged, to check that the same index and term mean the same entry (paper, 5.3).
+ */
 export class KnownEntries {
-  /** By index; of each, one for each term. */
+  /** By index, with one entry per term. */
   readonly #entries: (KnownEntry[] | undefined)[] = [];
   /** By member: indexes of the configuration changes in its log. */
   readonly #changes = new Map<NodeId, number[]>();
 
-  /** A member is about to write entries, which follow one of this term (−1: not known). */
+  /**
+   * Checks entries about to be written. `termBefore` is the preceding entry's term, or −1 if
+   * unknown.
+   */
   logMatching(id: NodeId, termBefore: number, entries: readonly Entry[]): void {
     let previousTerm = termBefore;
     for (const entry of entries) {
@@ -42,7 +47,7 @@ export class KnownEntries {
     terms.push({ previousTerm, entry });
   }
 
-  /** Entries came into a member's log: it holds one change that is not committed at most. */
+  /** Checks that a member's log has at most one uncommitted configuration change. */
   logged(id: NodeId, entries: readonly Entry[], committed: number): void {
     const first = entries[0];
     if (first === undefined) return;

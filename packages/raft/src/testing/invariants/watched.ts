@@ -1,9 +1,9 @@
 import type { ConfState, Entry, HardState, NodeId, Storage } from "../../core/types.js";
 
-/** A member as far as it is watched. */
+/** The view of a member that the invariant checks use. */
 export interface Watched {
   readonly id: NodeId;
-  /** What is durable. A member that was lost for good leaves here what it had made durable. */
+  /** The durable log. It remains available after the member is permanently lost. */
   readonly storage: Storage & { readonly snapshotIndex: number };
   readonly hardState: HardState;
   /** The configuration and the last entry that its state machine has applied. */

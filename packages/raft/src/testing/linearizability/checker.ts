@@ -127,13 +127,13 @@ interface Event<Input, Output> {
   readonly operation: number;
   readonly time: number;
   readonly source: Operation<Input, Output>;
-  /** Of a call, its return; null marks a return. */
+  /** For a call, its return event. Null for a return. */
   readonly match: Event<Input, Output> | null;
   previous: Event<Input, Output> | null;
   next: Event<Input, Output> | null;
 }
 
-/** Depth-first: takes calls into the order one by one, and goes back where a return is reached. */
+/** A depth-first search that linearizes calls one by one, and backtracks on reaching a return. */
 class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #maxSteps: number;
@@ -170,7 +170,7 @@ class Search<State, Input, Output> {
         }
         continue;
       }
-      // A return before its operation has its place: go back on the last choice.
+      // Reached the return of an operation that is not linearized yet: backtrack.
       const last = this.#giveBack();
       if (last === null) return { result: "not-linearizable", longest: this.#longest };
       state = last.state;
@@ -179,7 +179,9 @@ class Search<State, Input, Output> {
     return { result: "linearizable", longest: this.#order() };
   }
 
-  /** Gives a call the next place in the order, unless that is impossible or was tried. */
+  /**
+   * Linearizes a call next. Returns null if the model rejects it or this state was already tried.
+   */
   #take(call: Event<Input, Output>, state: State): { readonly state: State } | null {
     const { source, operation } = call;
     const known = source.return !== Infinity;
@@ -206,7 +208,7 @@ class Search<State, Input, Output> {
   }
 }
 
-/** The calls and returns in their order, after a head. */
+/** Builds a time-ordered linked list of calls and returns, and returns its sentinel head. */
 function link<Input, Output>(
   operations: readonly Operation<Input, Output>[],
 ): Event<Input, Output> | null {
@@ -217,7 +219,7 @@ function link<Input, Output>(
     events.push({ ...base, time: source.call, match: end }, end);
   }
   if (events.length === 0) return null;
-  // At one time calls come first: such operations count as overlapping.
+  // At equal times, calls sort first, so that such operations count as overlapping.
   events.sort((a, b) => a.time - b.time || Number(b.match !== null) - Number(a.match !== null));
   const head = { ...events[0]!, match: null, previous: null };
   let last: Event<Input, Output> = head;
@@ -239,7 +241,7 @@ function unlink<Input, Output>(event: Event<Input, Output>): void {
   if (event.next !== null) event.next.previous = event.previous;
 }
 
-/** Puts back what was lifted last. */
+/** Undoes the most recent `lift`. */
 function unlift<Input, Output>(call: Event<Input, Output>): void {
   relink(call.match!);
   relink(call);

@@ -1,10 +1,12 @@
-/** What was tried: a set of operations that have their place, with the states they led to. */
+/**
+ * Memoizes the visited search states: pairs of a set of linearized operations and a model state.
+ */
 export class MemoTable<State> {
   readonly #equal: (a: State, b: State) => boolean;
   readonly #done: Uint32Array;
-  /** By a hash of the set; sets of equal hash are told apart by their words. */
+  /** Keyed by the set's hash. Collisions are resolved by comparing the bit sets. */
   readonly #seen = new Map<number, { readonly done: Uint32Array; readonly state: State }[]>();
-  /** Grows and shrinks with the set: each operation has a random-looking share in it. */
+  /** The current set's hash, maintained incrementally as the XOR of its operations' hashes. */
   #hash = 0;
 
   constructor(operations: number, equal: (a: State, b: State) => boolean) {
@@ -12,7 +14,9 @@ export class MemoTable<State> {
     this.#done = new Uint32Array(Math.ceil(operations / 32));
   }
 
-  /** Adds an operation to the set; false, and nothing is added, if that led to this state before. */
+  /**
+   * Adds an operation to the set. Returns false, adding nothing, if the result was visited before.
+   */
   enter(operation: number, state: State): boolean {
     this.#toggle(operation);
     const known = this.#seen.get(this.#hash);
@@ -43,7 +47,7 @@ export class MemoTable<State> {
   }
 }
 
-/** 32 bits that differ from number to number (the finish of MurmurHash3). */
+/** Hashes an operation number with MurmurHash3's 32-bit finalizer. */
 function share(operation: number): number {
   let hash = operation + 1;
   hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);

@@ -5,9 +5,9 @@ import type { RegisterInput } from "./register-model.js";
 interface Cluster {
   readonly value: number;
   writeCall: number;
-  /** Until here the value may not have been written at the latest: its first return. */
+  /** The earliest return of these operations. The value must have been written by then. */
   firstReturn: number;
-  /** Here somebody still began to use it: its last call. */
+  /** The latest call of these operations. The register held the value at or after this time. */
   lastCall: number;
 }
 

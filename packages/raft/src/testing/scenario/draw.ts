@@ -15,7 +15,7 @@ export function drawScenario(random: Random): Scenario {
   const voters = random.pick([1, 2, 3, 3, 3, 4, 5, 5, 5]);
   const member = drawMember(random);
   const faults = drawFaults(random);
-  // Leases trust clocks.
+  // Leases need bounded clock drift and no pauses.
   const leased = member.config.readOnly === "lease";
   return {
     voters,
