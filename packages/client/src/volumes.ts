@@ -1,8 +1,11 @@
 import type { IncomingMessage } from "node:http";
 import type {
   BackupQuery,
+  MachinePath,
   MoveResult,
+  PathIdentity,
   PostMove,
+  PutVolume,
   RemoveVolumeQuery,
   RestoreQuery,
   VolumeInfo,
@@ -26,6 +29,22 @@ export class VolumeClient {
   /** Lists all copies of all volumes. */
   list(options: CallOptions = {}): Promise<VolumeInfo[]> {
     return call(this.#connection, "GET /flotilla/v1/volumes", options);
+  }
+
+  /** Creates an empty volume, unless it exists. */
+  async create(name: string, { signal, ...body }: PutVolume & CallOptions = {}): Promise<void> {
+    const input = { ...(signal && { signal }), parameters: { name }, body };
+    await call(this.#connection, "PUT /flotilla/v1/volumes/:name", input);
+  }
+
+  /** Makes a machine's own file or directory the volume. Rejects if the volume has other data. */
+  link(name: string, body: MachinePath, options?: CallOptions): Promise<MoveResult> {
+    return this.#move(pathOf("POST /flotilla/v1/volumes/:name/link", { name }), body, options);
+  }
+
+  /** Identifies a file or directory of a machine. */
+  identify(body: MachinePath, options: CallOptions = {}): Promise<PathIdentity> {
+    return call(this.#connection, "POST /flotilla/v1/path-identity", { ...options, body });
   }
 
   /** Deletes a volume and its data. Rejects with `volume-conflict` while a unit uses it. */
@@ -68,7 +87,7 @@ export class VolumeClient {
     return this.#move(pathOf("POST /flotilla/v1/units/:name/move", { name }), body, options);
   }
 
-  async #move(path: string, body: PostMove, { signal }: CallOptions = {}): Promise<MoveResult> {
+  async #move(path: string, body: object, { signal }: CallOptions = {}): Promise<MoveResult> {
     return readOutcome(await this.#connection.open({ method: "POST", path, body, signal }));
   }
 }

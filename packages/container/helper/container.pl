@@ -159,19 +159,30 @@ sub clone_tree {
   return $tree >= 0 ? $tree : die "cannot mount $path: $!\n";
 }
 
+# Checks and mounts one descriptor, because another container may replace a directory at any time.
+sub clone_exact_tree {
+  my ($path, $recursive) = @_;
+  my $path_only = 010000000;
+  sysopen(my $handle, $path, $path_only) or die "cannot mount $path: $!\n";
+  my $opened = '/proc/self/fd/' . fileno $handle;
+  readlink($opened) eq $path or die "cannot mount $path: it leads through a symbolic link\n";
+  return clone_tree($opened, $recursive);
+}
+
 sub set_attributes {
   my ($fd, $path, $flags, $set, $clear) = @_;
   my $attributes = pack 'Q4', $set, $clear, 0, $set & $ID_MAP ? fileno $user_namespace : 0;
   return call('mount_setattr', $fd, $path, $flags | $AT_EMPTY_PATH, $attributes, 32) == 0;
 }
 
-# Flags: m ID-mapped, r read-only, d no devices, x executable, R with the mounts below it.
+# Flags: m ID-mapped, r read-only, d no devices, x executable, R with the mounts below it,
+# L only if the source leads through no symbolic link.
 sub bind_mount {
   my ($source, $target, $flags) = @_;
   my %has = map { $_ => 1 } split //, $flags;
   die "cannot create a user namespace\n" if $has{m} && !$user_namespace;
   my $recursive = $has{R} ? $AT_RECURSIVE : 0;
-  my $tree = clone_tree($source, $recursive);
+  my $tree = $has{L} ? clone_exact_tree($source, $recursive) : clone_tree($source, $recursive);
   my $set = ($has{m} ? $ID_MAP : 0) | ($has{r} ? $READ_ONLY : 0) | ($has{d} ? $NO_DEV : 0);
   my $from_descriptor = 4;
   set_attributes($tree, '', $recursive, $set, $has{x} ? $NO_EXEC : 0)

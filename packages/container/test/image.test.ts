@@ -264,6 +264,17 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
     expect(await text("", { mounts, process: { path: "/tool" } })).toBe("volume\n");
   });
 
+  test("mounts a source with noLinks only if it leads through no symbolic link", async () => {
+    const volume = await layerOf("mkdir -p real/a; echo seen >real/a/f; ln -s real link");
+    const { text } = await observeImage({ oci });
+    const read = (inner: string) =>
+      text("cat /a/f", {
+        mounts: [{ kind: "bind", source: `${volume}/${inner}/a`, path: "/a", noLinks: true }],
+      });
+    expect(await read("real")).toBe("seen\n");
+    await expect(read("link")).rejects.toThrow(/leads through a symbolic link/);
+  });
+
   test("leaves no process, mount or bundle when its sandbox is deleted", async () => {
     const { sandbox, start, directory, root, runtime } = await observeImage({ oci });
     const main = await start({}, "trap '' TERM; sleep 1000 & echo ready; wait");

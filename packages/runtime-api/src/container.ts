@@ -136,6 +136,8 @@ export type ContainerMount =
       readonly readOnly?: boolean;
       /** If `source` is an empty directory, first copies the image's content, owner and mode to it. */
       readonly populate?: boolean;
+      /** Fails if `source` leads through a symbolic link when it is mounted. An engine ignores this. */
+      readonly noLinks?: boolean;
     }
   | {
       readonly kind: "tmpfs";

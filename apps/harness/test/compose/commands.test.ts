@@ -114,7 +114,8 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
       ...(await cluster.api.secrets.list("config")),
     ];
     expect(left.filter(({ name }) => name.includes("files."))).toEqual([]);
-    expect(readFileSync(join(app.directory, "state.db"), "utf8")).toBe("state");
+    expect(readFileSync(join(app.directory, "state.db"), "utf8")).toBe("state2\n");
+    expect(readFileSync(join(app.directory, "data/z"), "utf8")).toBe("1\n");
   });
 
   it("changes only what differs, and leaves dependants running", async () => {

@@ -17,7 +17,7 @@ import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";
 import { isClusterTimer } from "../state/launch.js";
-import { dataLossWarning, STICKY_HINT } from "../state/local-data.js";
+import { dataLossWarning, stickyHint } from "../state/local-data.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
 import { staysPut, whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
@@ -158,7 +158,7 @@ export function checkUnit(name: UnitName, content: string): string[] {
   const risks = [{ model, content, file: fileOf(name, content) }, ...containers].flatMap((one) => {
     const risk = dataLossWarning(one.model, one.content);
     return risk
-      ? `${one.file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${STICKY_HINT}`
+      ? `${one.file}: warning: ${risk} [stateful-unit-can-move]\n  hint: ${stickyHint(one.content)}`
       : [];
   });
   return [...warnings, ...risks];

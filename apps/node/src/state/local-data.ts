@@ -10,9 +10,22 @@ const NOT_DATA = /^(?:\/(?:dev|etc|proc|run|sys|tmp|var\/run|var\/tmp)|%[tTCEV])
 /** Containers share sockets and scratch files in volumes at these paths. */
 const TEMPORARY = /^(?:\/var)?\/(?:run|tmp)(?:\/|$)/;
 
-/** The advice for a unit that would leave its data behind. */
-export const STICKY_HINT =
-  "add Sticky=yes to [X-Flotilla] to wait for the machine, or Sticky=no to accept this";
+/** Tells whether a path of the host may hold lasting data. */
+export function isDataPath(path: string): boolean {
+  return !NOT_DATA.test(path);
+}
+
+/** Tells whether `flotilla compose` generated a unit file. */
+export function isFromCompose(content: string): boolean {
+  return /^\[X-Compose\]$/m.test(content);
+}
+
+/** Returns the advice for a unit that would leave its data behind, in the terms of its source file. */
+export function stickyHint(content: string): string {
+  return isFromCompose(content)
+    ? "mount a named volume under the service's volumes, or set its x-flotilla.sticky: true waits for the machine, and false accepts this"
+    : "add Sticky=yes to [X-Flotilla] to wait for the machine, or Sticky=no to accept this";
+}
 
 /** Describes the directories of the host that a unit keeps data in. Flotilla never copies them. */
 export function hostDataOf(model: UnitModel, content: string): string[] {
@@ -21,7 +34,7 @@ export function hostDataOf(model: UnitModel, content: string): string[] {
     : [];
   const state = given.slice(given.lastIndexOf("") + 1).map((value) => `StateDirectory=${value}`);
   const binds = ((model.pod ?? model.container)?.binds ?? [])
-    .filter(({ source, readOnly }) => !readOnly && !NOT_DATA.test(source))
+    .filter(({ source, readOnly }) => !readOnly && isDataPath(source))
     .map(({ source }) => source);
   return [...state, ...binds];
 }

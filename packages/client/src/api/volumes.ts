@@ -5,7 +5,7 @@ export interface VolumeInfo {
   readonly id: string;
   /** It belongs to one unit, and does not keep that unit on the machine. */
   readonly anonymous: boolean;
-  /** The machine's ID. */
+  /** The machine's ID. It is empty for a new volume that goes to the machine of its first unit. */
   readonly machine: string;
   readonly machineName: string;
   readonly machineUp: boolean;
@@ -18,6 +18,28 @@ export interface VolumeInfo {
   readonly units: string[];
   /** The path of an anonymous volume in its container. */
   readonly destination?: string;
+  /** Present if the copy is this file or directory of the machine. Flotilla never deletes that. */
+  readonly path?: string;
+}
+
+/** A request to create an empty volume. */
+export interface PutVolume {
+  /** The name or ID of its machine. By default, it goes to the machine of its first unit. */
+  readonly machine?: string;
+}
+
+/** A file or directory of a machine. */
+export interface MachinePath {
+  /** The name or ID of the machine. */
+  readonly machine: string;
+  /** An absolute path. */
+  readonly path: string;
+}
+
+/** The identity of a file or directory, which tells a client whether it sees the same one. */
+export interface PathIdentity {
+  /** `DEVICE:INODE`. Absent if the path does not exist. */
+  readonly identity?: string;
 }
 
 /** Selects the copies to delete. The default is all of them. */
@@ -76,6 +98,20 @@ export type MoveEvent =
 export interface VolumeRoutes {
   /** Lists all copies of all volumes, by name. */
   "GET /flotilla/v1/volumes": { role: "read"; gives: VolumeInfo[] };
+  /** Creates an empty volume, unless it exists. */
+  "PUT /flotilla/v1/volumes/:name": { role: "deploy"; takes: PutVolume; gives: null };
+  /**
+   * Makes a machine's own path the volume, and creates it as a directory if it is missing. An existing
+   * volume must be such a path too; its units restart if the path is another one.
+   */
+  "POST /flotilla/v1/volumes/:name/link": {
+    role: "deploy";
+    takes: MachinePath;
+    gives: MoveEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Identifies a path of a machine that has the capability `volume-links`. It changes nothing. */
+  "POST /flotilla/v1/path-identity": { role: "deploy"; takes: MachinePath; gives: PathIdentity };
   /** Deletes a volume and its data. */
   "DELETE /flotilla/v1/volumes/:name": { role: "deploy"; query: RemoveVolumeQuery; gives: null };
   /** Streams a volume as a tar archive. The connection is cut if the archive is incomplete. */

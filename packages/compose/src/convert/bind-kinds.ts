@@ -32,8 +32,8 @@ const PLACEHOLDER = /^\.(git)?(keep|ignore)$|^\.DS_Store$/;
  * pinning configuration only misses later edits, so a doubtful directory is pinned.
  */
 export function classifyBind({ shown, facts, writableTargets, isSource }: BindUse): BindKind {
-  if (facts === undefined) return ["pin", "it does not exist"];
   if (writableTargets.length === 0) return ["upload", "it is mounted read-only"];
+  if (facts === undefined) return ["pin", "it does not exist"];
   const name = shown.slice(shown.lastIndexOf("/") + 1);
   if (facts.kind === "file") {
     if (facts.size === 0) return ["pin", "it is empty and writable"];
@@ -47,7 +47,7 @@ export function classifyBind({ shown, facts, writableTargets, isSource }: BindUs
   const looksLikeData = (target: string): boolean =>
     DATA_TARGET.test(target) || DATA_NAME.test(target.slice(target.lastIndexOf("/")));
   if (writableTargets.some(looksLikeData)) return ["pin", "its target suggests data"];
-  if (writableTargets.every((target) => /^\/(etc\/|docker-entrypoint)/.test(target))) {
+  if (writableTargets.every(isConfigTarget)) {
     const isConfig = entries.some((entry) => CONFIG_FILE.test(entry)) || !DATA_NAME.test(shown);
     if (isConfig) return ["upload", "its target suggests configuration"];
   }
@@ -58,4 +58,9 @@ export function classifyBind({ shown, facts, writableTargets, isSource }: BindUs
   }
   if (entries.includes("index.html")) return ["upload", "it looks like a static site"];
   return ["pin", "it is writable, and may hold data"];
+}
+
+/** Tells whether a container's path is a usual place for configuration. */
+export function isConfigTarget(target: string): boolean {
+  return /^\/(etc\/|docker-entrypoint)/.test(target);
 }

@@ -1,64 +1,42 @@
 import { relative, resolve } from "node:path";
 import type { KeyPath, Project } from "../model/project.js";
 import type { Mount } from "../model/service.js";
-import { classifyBind } from "./bind-kinds.js";
+import { type Choice, chooseBind, needsSeveralMachines, needsSharing } from "./bind-choice.js";
+import { BindVolumes, OUTER } from "./bind-volumes.js";
+import type { ProjectContext } from "./context.js";
 import { readMapping } from "./extension.js";
-import { bindVolumePrefix, labelOf } from "./names.js";
-import type { Report } from "./report.js";
-import type { BindPlan, ConvertOptions } from "./types.js";
+import {
+  inspectPaths,
+  isInside,
+  type LocalPath,
+  usesBySource,
+  viewsThrough,
+} from "./local-paths.js";
+import { Report } from "./report.js";
+import { serviceMounts } from "./service-mounts.js";
+import type { BindContent, BindPlan } from "./types.js";
 
-interface Use {
-  readonly service: string;
-  readonly mount: Mount;
-  readonly path: KeyPath;
+/** The treatment of a project's local paths. */
+export interface Binds {
+  /** By absolute local path. */
+  readonly plans: ReadonlyMap<string, BindPlan>;
+  /** By service: the mounts that put a path's own volume in its place in an enclosing directory. */
+  readonly overlays: ReadonlyMap<string, readonly Overlay[]>;
 }
+
+type Overlay = readonly [mount: Mount, path: KeyPath];
+type Inputs = Pick<
+  ProjectContext,
+  "project" | "options" | "mounts" | "deployed" | "uploads" | "report"
+>;
 
 const ACTIONS = ["upload", "pin", "host"] as const;
 
 /** Decides the treatment of each local path that is mounted. All services get the same one. */
-export async function planBinds(
-  project: Project,
-  { files, existingVolumes }: ConvertOptions,
-  report: Report,
-): Promise<ReadonlyMap<string, BindPlan>> {
+export async function planBinds(inputs: Inputs): Promise<Binds> {
+  const { project, options, mounts, deployed, uploads, report } = inputs;
   const overrides = readOverrides(project, report);
-  const uses = usesBySource(project);
-  const plans = new Map<string, BindPlan>();
-  for (const [source, all] of uses) {
-    const override = overrides.get(source);
-    const isLocal = all.some(({ path }) => project.isRelativePath(path));
-    if (override === undefined && !isLocal && !isInside(project.directory, source)) continue;
-    const facts = await files.inspect(source);
-    const shown = relative(project.directory, source).replace(/^(?!\.\.(\/|$))/, "./");
-    const volume = bindVolumePrefix(project.name) + labelOf(shown.replace(/^\.\//, ""));
-    const writable = all.filter(({ mount }) => !mount.read_only);
-    const isSource = all.some(({ service }) => {
-      const context = project.services[service]?.build?.context;
-      return context !== undefined && isInside(context, source);
-    });
-    const writableTargets = writable.map(({ mount }) => mount.target);
-    const [action, reason] =
-      override !== undefined
-        ? [override.action, "x-flotilla.binds says so"]
-        : existingVolumes?.has(volume)
-          ? (["pin", "its volume exists"] as const)
-          : classifyBind({ shown, facts, writableTargets, isSource });
-    const at = all[0]?.path ?? [];
-    const mustExist = action === "upload" || all.some(({ mount }) => !mayCreate(mount));
-    if (action !== "host" && facts?.kind === "other") {
-      const hint = `to mount the machine's own, set x-flotilla.binds: { ${shown}: host }`;
-      report.refuse(at, `${shown} is neither a file nor a directory`, hint);
-    } else if (action !== "host" && facts === undefined) {
-      if (mustExist && !existingVolumes?.has(volume)) report.refuse(at, `${shown} does not exist`);
-      else if (/\.[a-z]{2,6}$/.test(shown) && !existingVolumes?.has(volume)) {
-        report.warn(at, `${shown} does not exist, so it is mounted as an empty directory`);
-      }
-    }
-    const isFile = facts?.kind === "file";
-    const hasContent = isFile || (facts !== undefined && facts.entries?.length !== 0);
-    const services = [...new Set(all.map(({ service }) => service))];
-    plans.set(source, { source, shown, action, reason, isFile, volume, hasContent, services });
-  }
+  const uses = usesBySource(mounts);
   for (const [source, { path }] of overrides) {
     if (uses.has(source) || project.disabledServices.length > 0) continue;
     report.refuse(
@@ -67,7 +45,53 @@ export async function planBinds(
       "write it relative to the project directory",
     );
   }
-  return plans;
+  const local = [...uses].filter(
+    ([source, all]) =>
+      overrides.has(source) ||
+      isInside(project.directory, source) ||
+      all.some(({ path }) => project.isRelativePath(path)),
+  );
+  const paths = await inspectPaths(project, options.files, local);
+  const volumes = new BindVolumes(project.name, paths, options.existingVolumes, deployed);
+  const enclosing = new Set(paths.flatMap((path) => (volumes.own(path) ? path.parents : [])));
+  const { wholeProject: whole } = options;
+  const everyUse = whole && usesBySource(serviceMounts(whole, new Report(whole)));
+  const chosen = new Map<LocalPath, Choice>();
+  for (const path of paths) {
+    const all = everyUse?.get(path.source) ?? [];
+    const choice = await chooseBind(path, {
+      ...{ project, options, mounts, volumes, chosen },
+      override: overrides.get(path.source)?.action,
+      dormant: all.filter(({ service }) => !mounts.has(service)),
+      enclosesVolume: enclosing.has(path),
+      isTooLarge: () => uploads.isTooLarge(path.source),
+    });
+    chosen.set(path, choice);
+  }
+
+  const { contents, overlays } = nest(chosen, inputs);
+  const plans = new Map<string, BindPlan>();
+  for (const [path, choice] of chosen) {
+    const { source, shown, facts, uses } = path;
+    const { root, subpath, inPlace = false, isShared = false, action, reason } = choice;
+    const content = contents.get(path)!;
+    let volume = plans.get(root?.source ?? "")?.volume ?? choice.volume;
+    if (isShared && root === undefined) volume += `.v${await uploads.versionOf(path, content)}`;
+    // Another checkout of the project may lack the file that a volume was made from.
+    const mounted = uses
+      .map((use) => volumes.deployedAt(use))
+      .find((one) => one?.source === volume);
+    const isFile =
+      subpath === undefined && mounted ? mounted.subpath !== undefined : facts?.kind === "file";
+    const hasContent = isFile || (facts !== undefined && facts.entries?.length !== 0);
+    const services = [...new Set(uses.map(({ service }) => service))];
+    const isWritable = uses.some(({ mount }) => !mount.read_only);
+    const plan = { source, shown, action, reason, isFile, volume, hasContent, services };
+    plans.set(source, { ...plan, isWritable, inPlace, isShared, subpath, content });
+    checkPath(path, plans.get(source)!, inputs);
+  }
+  // The order of the Compose file.
+  return { plans: new Map(local.map(([source]) => [source, plans.get(source)!])), overlays };
 }
 
 /** Returns false if a bind mount's source must exist. */
@@ -75,21 +99,76 @@ export function mayCreate({ bind }: Mount): boolean {
   return bind?.create_host_path !== false;
 }
 
-function isInside(directory: string, path: string): boolean {
-  return directory !== "/" && `${path}/`.startsWith(`${directory}/`);
-}
-
-function usesBySource({ services }: Project): ReadonlyMap<string, readonly Use[]> {
-  const uses = new Map<string, Use[]>();
-  for (const [service, { volumes = [] }] of Object.entries(services)) {
-    for (const [index, mount] of volumes.entries()) {
-      if (mount.type !== "bind" || mount.source === undefined) continue;
-      const source = resolve(mount.source);
-      const use = { service, mount, path: ["services", service, "volumes", index] };
-      uses.set(source, [...(uses.get(source) ?? []), use]);
+/** Makes each path visible through the mounts of enclosing directories, or warns that it is not. */
+function nest(
+  chosen: ReadonlyMap<LocalPath, Choice>,
+  { project, mounts, report }: Inputs,
+): Pick<Binds, "overlays"> & { readonly contents: ReadonlyMap<LocalPath, BindContent> } {
+  const contents = new Map(
+    [...chosen.keys()].map((path) => [path, { skip: [] as string[], create: [] as string[] }]),
+  );
+  const overlays = new Map<string, Overlay[]>();
+  for (const [path, { action, isShared, root, volume }] of chosen) {
+    const hasVolume = action === "pin" || isShared;
+    for (const outer of action === "host" ? [] : path.parents) {
+      const above = chosen.get(outer)!;
+      const inner = relative(outer.real, path.real);
+      const { skip, create } = contents.get(outer)!;
+      const views = viewsThrough(outer, path, mounts);
+      if (above.action === "host" || (!hasVolume && above.action === "upload")) continue;
+      if (path.facts === undefined) create.push(inner);
+      if (hasVolume && volume === above.volume) continue;
+      const takesOverlay =
+        hasVolume &&
+        inner !== "" &&
+        (above.action === "upload" || above.volume.endsWith(OUTER)) &&
+        !views.some(({ service }) => needsSeveralMachines(project, service));
+      if (!takesOverlay) {
+        if (views.length === 0) continue;
+        const place = hasVolume ? `in volume ${volume}` : "uploaded";
+        const message = `${path.shown} is ${place}, so ${views[0]?.service} sees another copy of it in ${outer.shown}`;
+        report.warn(path.uses[0]!.path, message);
+      } else if (root === undefined || outer.parents.includes(root)) {
+        skip.push(inner);
+        for (const { service, mount, path: at } of views) {
+          const overlay = [{ ...mount, source: path.source }, at.slice(2)] as const;
+          if (!overlays.get(service)?.push(overlay)) overlays.set(service, [overlay]);
+        }
+      }
     }
   }
-  return uses;
+  return { contents, overlays };
+}
+
+function checkPath(path: LocalPath, plan: BindPlan, inputs: Inputs): void {
+  const { options, report } = inputs;
+  const { shown, facts, uses } = path;
+  const at = uses[0]?.path ?? [];
+  if (plan.action === "host") return;
+  const exists = plan.action === "pin" && options.existingVolumes?.has(plan.volume);
+  if (facts?.kind === "other") {
+    const hint = `to mount the machine's own, set x-flotilla.binds: { ${shown}: host }`;
+    report.refuse(at, `${shown} is neither a file nor a directory`, hint);
+  } else if (facts === undefined && !exists) {
+    const isRequired =
+      plan.action === "upload" && options.files.archive === undefined
+        ? true
+        : uses.some(({ mount }) => !mayCreate(mount));
+    if (isRequired) report.refuse(at, `${shown} does not exist`);
+    else if (/\.[a-z]{2,6}$/.test(shown)) {
+      report.warn(at, `${shown} does not exist, so it is mounted as an empty directory`);
+    }
+  } else if (exists && !plan.inPlace && !plan.isWritable && plan.hasContent && !plan.subpath) {
+    const fix = `to send them, set x-flotilla.binds: { ${shown}: upload }`;
+    report.warn(at, `containers see volume ${plan.volume}, not the files in ${shown}; ${fix}`);
+  } else if (plan.action === "upload" && !plan.isShared && !plan.isFile) {
+    if (!needsSharing(path, uses, inputs)) return;
+    const fix = `to share it, set x-flotilla.binds: { ${shown}: pin }`;
+    report.warn(
+      at,
+      `each container has its own copy of ${shown}, and sees no other's writes; ${fix}`,
+    );
+  }
 }
 
 function readOverrides(

@@ -1,16 +1,32 @@
 import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
+import type { Binds } from "./binds.js";
+import type { Deployed } from "./deployed.js";
 import type { Extension } from "./extension.js";
+import type { HostPaths } from "./host-paths.js";
 import type { PodWriter } from "./pods.js";
 import type { Report } from "./report.js";
 import type { ServiceMounts } from "./service-mounts.js";
-import type { BindPlan, ConvertedService, External, StoredFile } from "./types.js";
+import type { ConvertedService, ConvertOptions, External, StoredFile } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
 import type { Uploads } from "./uploads.js";
 
-/** The inputs and outputs of converting one service. */
-export interface ServiceContext {
+/** The inputs that all services of a project share. */
+export interface ProjectContext {
   readonly project: Project;
+  readonly options: ConvertOptions;
+  readonly mounts: ServiceMounts;
+  readonly deployed: Deployed;
+  readonly binds: Binds;
+  readonly hostPaths: HostPaths;
+  readonly uploads: Uploads;
+  readonly report: Report;
+  /** Write the unit as the first converter did, to recognise a deployed service that is unchanged. */
+  readonly legacy: boolean;
+}
+
+/** The inputs and outputs of converting one service. */
+export interface ServiceContext extends ProjectContext {
   readonly name: string;
   readonly service: Service;
   readonly extension: Extension;
@@ -18,13 +34,6 @@ export interface ServiceContext {
   readonly replicas: number;
   /** The pod that the service shares with others. */
   readonly pod: PodWriter | undefined;
-  readonly mounts: ServiceMounts;
-  /** By absolute local path. */
-  readonly binds: ReadonlyMap<string, BindPlan>;
-  readonly uploads: Uploads;
-  readonly report: Report;
-  /** Write the unit as the first converter did, to recognise a deployed service that is unchanged. */
-  readonly legacy: boolean;
   readonly unit: UnitWriter;
   readonly needs: {
     readonly files: StoredFile[];

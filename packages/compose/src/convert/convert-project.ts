@@ -3,8 +3,10 @@ import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import { writeAutoscale } from "./autoscale.js";
 import { planBinds } from "./binds.js";
-import { replicasOf, type ServiceContext } from "./context.js";
+import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
+import { readDeployed } from "./deployed.js";
 import { readExtension, writeIngress } from "./extension.js";
+import { planHostPaths } from "./host-paths.js";
 import { writeImage } from "./image.js";
 import { checkProjectKeys, checkServiceKeys } from "./key-support.js";
 import { writeLabels } from "./labels.js";
@@ -45,24 +47,36 @@ export async function convertProject(
   const report = new Report(project);
   checkProjectKeys(project, report);
   const mounts = serviceMounts(project, report);
-  const binds = await planBinds(project, options, report);
-  const shared = { project, mounts, binds, report, uploads: new Uploads(project, options, report) };
-  const services = await convertServices({ ...shared, legacy: false }, options);
+  const deployed = readDeployed(options.deployed);
+  const inputs = {
+    project,
+    options,
+    mounts,
+    deployed,
+    report,
+    uploads: new Uploads(project, options, report),
+  };
+  const binds = await planBinds(inputs);
+  const hostPaths = planHostPaths(mounts, binds);
+  const shared = { ...inputs, binds, hostPaths };
+  const current = await convertServices({ ...shared, legacy: false });
   report.check();
-  const kept = await keepLegacyUnits(services, options, report, () => {
+  const services = await keepLegacyUnits(current, options, report, () => {
     const silent = new Report(project);
     const uploads = new Uploads(project, options, silent);
-    return convertServices({ ...shared, report: silent, uploads, legacy: true }, options);
+    return convertServices({ ...shared, report: silent, uploads, legacy: true });
   });
-  const { notices } = report;
-  return { project: project.name, services: kept, binds: [...binds.values()], notices };
+  return {
+    project: project.name,
+    services,
+    binds: [...binds.plans.values()],
+    hostPaths: [...new Set(hostPaths.values())],
+    notices: report.notices,
+  };
 }
 
-async function convertServices(
-  shared: Pick<ServiceContext, "project" | "mounts" | "binds" | "uploads" | "report" | "legacy">,
-  { deployed }: ConvertOptions,
-): Promise<ConvertedService[]> {
-  const { project, report, legacy } = shared;
+async function convertServices(shared: ProjectContext): Promise<ConvertedService[]> {
+  const { project, options, report, legacy } = shared;
   const pods = PodWriter.plan(project, report);
   const awaited = awaitedJobs(project);
   const services: ConvertedService[] = [];
@@ -70,7 +84,7 @@ async function convertServices(
     const service = project.services[name]!;
     const pod = pods.get(name);
     const unit = new UnitWriter(report, name, pod && ((...line) => pod.take(name, ...line)));
-    if (deployed !== undefined && !legacy) writeFormat(unit);
+    if (options.deployed !== undefined && !legacy) writeFormat(unit);
     const extension = readExtension(service, unit);
     const mode = modeOf(service, awaited.has(name) || extension.job === true);
     const needs = { files: [], externals: [], volumes: new Set<string>() };

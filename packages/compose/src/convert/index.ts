@@ -1,3 +1,3 @@
 export { convertProject } from "./convert-project.js";
-export { bindVolumePrefix, storedFilePrefix } from "./names.js";
+export { bindVolumePrefix, isSharedUploadVolume, storedFilePrefix } from "./names.js";
 export type * from "./types.js";

@@ -1,37 +1,35 @@
 import { posix } from "node:path";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
-import { mayCreate } from "./binds.js";
 import type { ServiceContext } from "./context.js";
+import { writeHome, writeHostPath } from "./host-paths.js";
+import { bindVolumePrefix } from "./names.js";
+import type { BindPlan } from "./types.js";
 import { writeUpload } from "./upload-mounts.js";
 import { writeVolume } from "./volume-line.js";
 
-/** Paths that every machine has its own version of. Writing to them ties a unit to no machine. */
-const SYSTEM_PATH =
-  /^\/(dev|proc|sys|tmp|(var\/)?run|lib\/modules|etc\/(localtime|timezone))(\/|$)/;
-
 /** Converts `volumes`, `volumes_from`, `tmpfs`, `devices` and the root's settings. */
 export async function writeMounts(context: ServiceContext): Promise<void> {
-  const { service, binds, unit } = context;
-  const mounts = context.mounts.get(context.name) ?? [];
+  const { name, service, binds, legacy, unit } = context;
+  const overlays = legacy ? [] : (binds.overlays.get(name) ?? []);
+  const mounts = [...(context.mounts.get(name) ?? []), ...overlays];
   const targets = mounts.map(([{ target }]) => target);
-  let isSticky = false;
+  const ofHost: Mount[] = [];
   for (const [mount, path] of mounts) {
-    const plan = mount.type === "bind" ? binds.get(posix.resolve(mount.source ?? "")) : undefined;
+    const source = posix.resolve(mount.source ?? "");
+    const plan = mount.type === "bind" ? binds.plans.get(source) : undefined;
     if (mount.type === "volume") writeNamed(context, mount, path);
     else if (mount.type === "tmpfs") writeTmpfs(context, mount, path);
     else if (mount.type !== "bind") unit.refuse(path, `the type ${mount.type} is not supported`);
+    else if (plan?.action === "pin" || plan?.isShared) writeBindVolume(context, plan, mount, path);
     else if (plan?.action === "upload") await writeUpload(context, plan, mount, targets, path);
-    else if (plan?.action === "pin") {
-      const subpath = plan.isFile ? "content" : undefined;
-      writeVolume(unit, plan.volume, mount, { subpath, nocopy: plan.hasContent }, path);
-      context.needs.volumes.add(plan.volume);
-    } else isSticky = writeHostPath(context, mount, path) || isSticky;
+    else {
+      writeHostPath(context, mount, path);
+      ofHost.push(mount);
+    }
   }
-  const { sticky = isSticky || undefined } = context.extension;
-  if (sticky !== undefined && context.mode !== "global") {
-    unit.raw("X-Flotilla.Sticky", sticky ? "yes" : "no");
-  }
+  writeHome(context, ofHost);
+  warnOfLeftVolumes(context);
   for (const [index, entry] of (service.tmpfs ?? []).entries()) {
     unit.plain("Container.Tmpfs", entry, ["tmpfs", index]);
   }
@@ -64,22 +62,28 @@ function writeTmpfs({ unit }: ServiceContext, mount: Mount, path: KeyPath): void
   unit.plain("Container.Tmpfs", text, path);
 }
 
-/** Returns true if the container may keep data in the path. */
-function writeHostPath({ unit }: ServiceContext, mount: Mount, path: KeyPath): boolean {
-  const source = posix.resolve(mount.source ?? "");
-  const { propagation = "rprivate", recursive = "enabled" } = mount.bind ?? {};
-  if (!/^r?private$/.test(propagation)) {
-    unit.warn(path, `${propagation} is ignored: later mounts below ${source} are not propagated`);
-  }
-  if (recursive !== "enabled") unit.refuse([...path, "bind", "recursive"], "not supported");
-  if (source.endsWith("/docker.sock")) {
-    unit.warn(path, "the machine must run Docker, whose API does not show Flotilla's containers");
-  }
-  writeVolume(unit, source, mount, {}, path);
-  if (SYSTEM_PATH.test(source) && !source.startsWith("/tmp/")) return false;
-  if (mayCreate(mount)) {
-    const command = ["/bin/sh", "-c", 'test -e "$0" || mkdir -p "$0"', source];
-    unit.arguments("Service.ExecStartPre", command, path);
-  }
-  return !mount.read_only;
+function writeBindVolume(
+  { unit, needs, legacy }: ServiceContext,
+  { volume, subpath, isFile, hasContent }: BindPlan,
+  mount: Mount,
+  path: KeyPath,
+): void {
+  const part = subpath || (isFile ? "content" : undefined);
+  // Docker never copies the image's files to a bind mount.
+  writeVolume(unit, volume, mount, { subpath: part, nocopy: hasContent || !legacy }, path);
+  needs.volumes.add(volume);
+}
+
+/** Names the volumes of local paths that a deployed service will no longer mount. */
+function warnOfLeftVolumes({ project, name, deployed, needs, unit }: ServiceContext): void {
+  const mounts = [...(deployed.get(name)?.mounts.values() ?? [])];
+  const left = [...new Set(mounts.map(({ source }) => source))].filter(
+    (source) => source.startsWith(bindVolumePrefix(project.name)) && !needs.volumes.has(source),
+  );
+  const kept = left.filter((one) => !needs.externals.some(({ name }) => name === one)).join(" ");
+  if (kept === "") return;
+  unit.warn(
+    ["volumes"],
+    `it no longer sees what was written to ${kept}; that data stays until flotilla volume rm ${kept}`,
+  );
 }

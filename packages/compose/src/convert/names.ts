@@ -26,3 +26,8 @@ export function labelOf(text: string): string {
 export function bindVolumePrefix(project: string): string {
   return `${project}.bind.`;
 }
+
+/** Tells whether a volume holds one version of an upload that a project's services share. */
+export function isSharedUploadVolume(project: string, volume: string): boolean {
+  return volume.startsWith(bindVolumePrefix(project)) && /\.v[0-9a-f]{16}$/.test(volume);
+}

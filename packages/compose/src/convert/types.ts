@@ -1,4 +1,5 @@
 import type { SourceLocation } from "../errors.js";
+import type { Project } from "../model/project.js";
 import type { Mapping } from "../model/values.js";
 
 /** The facts about a local path that decide how it is mounted. */
@@ -9,6 +10,8 @@ export interface PathFacts {
   readonly executable: boolean;
   /** The names in a directory. Undefined if it cannot be listed. */
   readonly entries?: readonly string[] | undefined;
+  /** The owner and permission bits that containers should see. */
+  readonly attributes?: { readonly uid: number; readonly gid: number; readonly mode: number };
 }
 
 /** The converter's only access to the machine that has the Compose file. Paths are absolute. */
@@ -22,6 +25,25 @@ export interface LocalFiles {
    * undefined if the archive would exceed `bytesMax`.
    */
   pack(path: string, skip: readonly string[], bytesMax: number): Promise<Uint8Array | undefined>;
+  /**
+   * Like `pack`, but keeps owners and modes, and with `times` also modification times. A missing path
+   * is packed as an empty directory. Without this method, uploads belong to root.
+   */
+  archive?(
+    path: string,
+    content: BindContent & { readonly times: boolean },
+    bytesMax: number,
+  ): Promise<Uint8Array | undefined>;
+  /** Resolves the symbolic links in the part of a path that exists. */
+  resolve?(path: string): Promise<string>;
+}
+
+/** The differences between a local directory and its copy. Paths are relative to the directory. */
+export interface BindContent {
+  /** Other mounts provide these, so they are copied as empty. */
+  readonly skip: readonly string[];
+  /** Directories that the copy must have, even if the original lacks them. */
+  readonly create: readonly string[];
 }
 
 /** Options of `convertProject`. */
@@ -34,6 +56,14 @@ export interface ConvertOptions {
   readonly fingerprint?: ((value: Uint8Array) => string) | undefined;
   /** The cluster's volumes. A bind mount that already has one stays pinned. */
   readonly existingVolumes?: ReadonlySet<string> | undefined;
+  /** The volumes among them that are a machine's own path. */
+  readonly linkedVolumes?: ReadonlySet<string> | undefined;
+  /** The machine of the cluster that has the local files, if there is one. */
+  readonly localMachine?:
+    | { readonly id: string; readonly canRun: (service: string) => boolean }
+    | undefined;
+  /** The project with all profiles. A service that is not selected may write to a mounted path. */
+  readonly wholeProject?: Project | undefined;
   /** The files of the project's deployed templates and global units, without pins, by unit name. */
   readonly deployed?: ReadonlyMap<string, string> | undefined;
   /** Tells whether a service is recreated anyway, so that it need not keep an older unit's text. */
@@ -46,6 +76,8 @@ export interface Conversion {
   /** Each service comes after those that it depends on. */
   readonly services: readonly ConvertedService[];
   readonly binds: readonly BindPlan[];
+  /** The machines' own paths that may hold data. */
+  readonly hostPaths: readonly HostPath[];
   readonly notices: readonly Notice[];
 }
 
@@ -167,7 +199,7 @@ export interface External {
 export interface BindPlan {
   /** The absolute local path. */
   readonly source: string;
-  /** The path relative to the project directory. */
+  /** The path relative to the project directory, or to `~` if it was written so. */
   readonly shown: string;
   /** `upload` copies it at each `up`, `pin` keeps it in a volume, `host` mounts the machine's path. */
   readonly action: "upload" | "pin" | "host";
@@ -178,6 +210,24 @@ export interface BindPlan {
   /** The path has content that a new volume must start with. */
   readonly hasContent: boolean;
   readonly services: readonly string[];
+  /** Some service mounts it writable. */
+  readonly isWritable: boolean;
+  /** The path is or becomes the volume itself, on the machine that has it. Nothing is copied. */
+  readonly inPlace: boolean;
+  /** An upload that services share through `volume`. Each version of it has its own volume. */
+  readonly isShared: boolean;
+  /** Present if `volume` belongs to an enclosing directory: the path's place in it. */
+  readonly subpath?: string | undefined;
+  /** The content of a new volume. */
+  readonly content: BindContent;
+}
+
+/** A path of the machines, with the paths below it, and the services that mount one of them. */
+export interface HostPath {
+  readonly path: string;
+  readonly services: readonly string[];
+  /** Some service mounts it writable. */
+  readonly isWritable: boolean;
 }
 
 /** A key that has no effect, or another effect than in Docker. */

@@ -1,10 +1,31 @@
 import type { KeyPath, Project } from "../model/project.js";
+import type { LocalPath } from "./local-paths.js";
 import { labelOf, storedFilePrefix } from "./names.js";
 import type { Report } from "./report.js";
-import type { ConvertOptions, LocalFiles, StoredFile } from "./types.js";
+import type { BindContent, ConvertOptions, LocalFiles, StoredFile } from "./types.js";
 
 /** The cluster's limit for a secret or config file. */
 export const VALUE_BYTES_MAX: number = 500 * 1024;
+
+/** Uploads are kept in the store, which every manager holds in memory. */
+const ARCHIVE_BYTES_MAX = 8 * 1024 * 1024;
+
+/** An archive as config files. `files` is empty if the cluster has them. */
+export interface StoredArchive {
+  readonly names: readonly string[];
+  readonly files: readonly StoredFile[];
+}
+
+/** A local path to store, and the key to report its problems at. */
+interface Upload {
+  readonly source: string;
+  readonly shown: string;
+  readonly content: BindContent;
+  readonly at: KeyPath;
+}
+
+/** The attributes that an archive keeps. `owners` includes modes, and `all` also times. */
+type Attributes = "none" | "owners" | "all";
 
 const NOTHING = new Uint8Array();
 
@@ -48,12 +69,50 @@ export class Uploads {
     return value;
   }
 
-  /** Packs a path once for all services that mount it alike. */
-  pack(path: string, skip: readonly string[], bytesMax: number): Promise<Uint8Array | undefined> {
-    const key = [path, ...skip].join("\0");
-    const archive = this.#archives.get(key) ?? this.files.pack(path, skip, bytesMax);
-    this.#archives.set(key, archive);
-    return archive;
+  /** Tells whether a path exceeds the limit for uploads. */
+  async isTooLarge(source: string): Promise<boolean> {
+    const packed = this.#pack(source, { skip: [], create: [] }, "owners");
+    return (await packed.catch(() => NOTHING)) === undefined;
+  }
+
+  /** Returns a text that changes with a directory's content, owners and modes. */
+  async versionOf({ source, shown, uses }: LocalPath, content: BindContent): Promise<string> {
+    const archive = await this.#archive(source, shown, content, "owners", uses[0]?.path ?? []);
+    return this.#fingerprint?.(archive) ?? "0";
+  }
+
+  /** Stores a path without its attributes. Equal content gives equal names. */
+  async storePlain({ source, shown, content, at }: Upload): Promise<StoredArchive> {
+    const parts = split(await this.#archive(source, shown, content, "none", at));
+    const files = parts.map((part, i) => this.store("config", partKey(i, shown), shown, part));
+    return { names: files.map(({ name }) => name), files };
+  }
+
+  /**
+   * Stores a path with its attributes. The suffix of the names has two halves, and the first does not
+   * depend on modification times. If `deployed` has such names, they stay: a fresh checkout of the same
+   * files must restart nothing.
+   */
+  async storeExact(
+    { source, shown, content, at }: Upload,
+    deployed: readonly string[],
+  ): Promise<StoredArchive> {
+    const half = (archive: Uint8Array): string => this.#fingerprint?.(archive).slice(0, 8) ?? "";
+    const identity = half(await this.#archive(source, shown, content, "owners", at));
+    const stem = (i: number): string =>
+      `${storedFilePrefix(this.#project.name)}${labelOf(partKey(i, shown))}${identity && "."}${identity}`;
+    const known = deployed.find((name) => name.startsWith(stem(0)))?.slice(stem(0).length);
+    if (known !== undefined) {
+      const names: string[] = [];
+      while (deployed.includes(stem(names.length) + known)) names.push(stem(names.length) + known);
+      return { names, files: [] };
+    }
+    const archive = await this.#archive(source, shown, content, "all", at);
+    const suffix = half(archive);
+    const files = split(archive).map(
+      (value, i): StoredFile => ({ kind: "config", name: stem(i) + suffix, value, origin: shown }),
+    );
+    return { names: files.map(({ name }) => name), files };
   }
 
   /** Runs a read, and reports its failure at `path`. */
@@ -66,6 +125,38 @@ export class Uploads {
     }
   }
 
+  /** Returns an archive. After reporting a problem, it is empty. */
+  async #archive(
+    source: string,
+    shown: string,
+    content: BindContent,
+    attributes: Attributes,
+    at: KeyPath,
+  ): Promise<Uint8Array> {
+    const archive = await this.attempt(this.#pack(source, content, attributes), at);
+    if (archive !== undefined) return archive;
+    const hint = `copy it into the image, or set x-flotilla.binds: { ${shown}: pin }`;
+    this.#report.refuse(at, `cannot upload ${shown}: it exceeds 8 MiB after compression`, hint);
+    return NOTHING;
+  }
+
+  /** Packs a path once for all services that mount it alike. */
+  #pack(
+    path: string,
+    content: BindContent,
+    attributes: Attributes,
+  ): Promise<Uint8Array | undefined> {
+    const { files } = this;
+    const key = JSON.stringify([path, content, attributes]);
+    const archive =
+      this.#archives.get(key) ??
+      (attributes === "none" || files.archive === undefined
+        ? files.pack(path, content.skip, ARCHIVE_BYTES_MAX)
+        : files.archive(path, { ...content, times: attributes === "all" }, ARCHIVE_BYTES_MAX));
+    this.#archives.set(key, archive);
+    return archive;
+  }
+
   async #read(file: string, path: KeyPath): Promise<Uint8Array> {
     const facts = await this.files.inspect(file);
     if (facts?.kind === "file" && facts.size <= VALUE_BYTES_MAX) {
@@ -75,4 +166,14 @@ export class Uploads {
     this.#report.refuse(path, `${file} ${facts === undefined ? "does not exist" : problem}`);
     return NOTHING;
   }
+}
+
+function partKey(index: number, shown: string): string {
+  return `archive${index}.${shown.replace(/^\.\//, "")}`;
+}
+
+function split(archive: Uint8Array): Uint8Array[] {
+  return Array.from({ length: Math.ceil(archive.length / VALUE_BYTES_MAX) }, (_, i) =>
+    archive.subarray(i * VALUE_BYTES_MAX, (i + 1) * VALUE_BYTES_MAX),
+  );
 }

@@ -4,11 +4,11 @@ import type { Mount } from "../model/service.js";
 import { quotePath } from "./quoting.js";
 import type { UnitWriter } from "./unit-writer.js";
 
-/** The directory on a machine, below /var/cache, that holds a unit's unpacked uploads. */
-export const UPLOADS = "flotilla-compose/%n";
+/** The directory on a machine, below /var/cache, that holds unpacked uploads. */
+export const UPLOAD_DIRECTORY = "flotilla-compose";
 
-/** A host path, a volume's name, an upload's number, or undefined for an anonymous volume. */
-type Source = string | number | undefined;
+/** A host path, a volume's name, an upload's directory, or undefined for an anonymous volume. */
+type Source = string | { readonly upload: string } | undefined;
 
 /** Writes Volume=, or Mount= if a path contains one of the former's separators. */
 export function writeVolume(
@@ -20,7 +20,7 @@ export function writeVolume(
 ): void {
   const destination = posix.resolve("/", target);
   const flags = [readOnly && "ro", subpath && `subpath=${subpath}`].filter((flag) => !!flag);
-  const upload = typeof source === "number" ? `%C/${UPLOADS}/${source}/content` : undefined;
+  const upload = typeof source === "object" ? `${source.upload}/content` : undefined;
   const given = typeof source === "string" ? source : undefined;
   if (!/[^\w./@+-]/.test(`${given ?? ""}${destination}${subpath ?? ""}`)) {
     const options = [...flags, ...(nocopy ? ["nocopy"] : [])].join(",");

@@ -23,6 +23,8 @@ export interface Scalar extends Located {
   readonly source?: string;
   /** Whether the scalar is a path that was written as relative, or with `~`. */
   readonly wasRelative?: boolean;
+  /** The path in normal form, such as `~/data`, if it was written with `~`. */
+  readonly fromHome?: string;
   /** If the scalar names a variable, its value in the project that defines the scalar. */
   readonly resolved?: string;
 }

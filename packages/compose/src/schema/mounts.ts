@@ -38,6 +38,9 @@ const mount: Shape = {
     entries.set("source", {
       ...scalar(absolute, source.at),
       wasRelative: absolute !== source.text,
+      ...(source.text.startsWith("~") && {
+        fromHome: `~/${posix.relative(absolutePath("~", scope), absolute)}`,
+      }),
     });
     return result;
   },

@@ -11,7 +11,7 @@ export function memoryFiles(entries: Record<string, string>): LocalFiles {
     executable: name.endsWith("*"),
   }));
   const below = (path: string) => all.filter((one) => `${one.path}/`.startsWith(`${path}/`));
-  return {
+  const files: LocalFiles = {
     async inspect(path) {
       const file = all.find((one) => one.path === path);
       if (file) return { kind: "file", size: file.text.length, executable: file.executable };
@@ -27,7 +27,9 @@ export function memoryFiles(entries: Record<string, string>): LocalFiles {
       const archive = Buffer.from(kept.map(({ text }) => text).join(""));
       return archive.length > bytesMax ? undefined : archive;
     },
+    archive: (path, { skip }, bytesMax) => files.pack(path, skip, bytesMax),
   };
+  return files;
 }
 
 /** Loads a Compose file of the project `shop`. */

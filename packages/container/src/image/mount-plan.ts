@@ -119,13 +119,13 @@ export class MountPlan {
     this.#mounts.push(mount);
   }
 
-  async #addBind({ source, path, readOnly }: MountOf<"bind">): Promise<void> {
+  async #addBind({ source, path, readOnly, noLinks }: MountOf<"bind">): Promise<void> {
     const entry = await stat(source);
     const destination = await this.#mountPoint(path, entry.isDirectory() ? "directory" : "file");
     const isMapped = this.#firstId > 0 && this.#view.mappable.has(source);
     // A volume may hold device nodes that were copied from the image.
     const allowsDevices = isDevice(entry) || isWithin(resolve(source), "/dev");
-    const flags = ["R", isMapped && "m", readOnly && "r", !allowsDevices && "d"];
+    const flags = ["R", noLinks && "L", isMapped && "m", readOnly && "r", !allowsDevices && "d"];
     this.addHostPath(source, destination, flags.filter(Boolean).join(""));
   }
 

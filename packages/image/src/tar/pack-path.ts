@@ -15,7 +15,16 @@ export interface PackPathOptions {
   readonly reproducible?: boolean;
   /** If false, a path that is itself a symbolic link is packed as that link. Default: true. */
   readonly follow?: boolean;
+  /** Keeps owners and modes, but gives every entry the same time. */
+  readonly fixedTimes?: boolean;
+  /** Gives every user the owner's access, and makes root the owner. */
+  readonly openToAll?: boolean;
+  /** Relative paths that are packed as empty directories if they are missing. `""` is the path itself. */
+  readonly create?: readonly string[];
 }
+
+/** The attributes of a directory that is created. */
+const CREATED = { mode: 0o755, uid: 0, gid: 0 };
 
 /** Some programs take a time of 0 for a missing file. */
 const FIXED_MTIME = 946_684_800;
@@ -26,14 +35,37 @@ const FIXED_MTIME = 946_684_800;
  */
 export async function* packPath(
   path: string,
-  { name = ".", skip = [], reproducible = false, follow = true }: PackPathOptions = {},
+  options: PackPathOptions = {},
 ): AsyncGenerator<Uint8Array> {
-  const root = toBytes(follow ? await realpath(path) : path);
+  const { name = ".", skip = [], create = [], follow = true } = options;
+  const ifCreated = (error: NodeJS.ErrnoException): undefined => {
+    if (error.code !== "ENOENT" || create.length === 0) throw error;
+  };
+  const root = toBytes((follow && (await realpath(path).catch(ifCreated))) || path);
   const skipped = new Set(skip.map((inner) => `${root}/${toBytes(inner)}`));
+  const created = create.map((inner) => `${root}/${toBytes(inner)}`);
+  async function* packChildren(
+    from: ByteString,
+    to: ByteString,
+    found: ByteString[],
+  ): AsyncGenerator<Uint8Array> {
+    const wanted = created
+      .filter((one) => one.startsWith(`${from}/`))
+      .flatMap((one) => one.slice(from.length + 1).split("/", 1)[0] || []);
+    for (const child of [...new Set([...found, ...wanted])].sort()) {
+      yield* pack(`${from}/${child}`, `${to}/${child}`);
+    }
+  }
   async function* pack(from: ByteString, to: ByteString): AsyncGenerator<Uint8Array> {
-    const stats = await lstat(fsPath(from));
-    const header = { ...attributesOf(stats, reproducible), path: to, size: 0 };
-    if (stats.isSymbolicLink()) {
+    const stats = await lstat(fsPath(from)).catch((error: NodeJS.ErrnoException) => {
+      if (!created.some((one) => `${one}/`.startsWith(`${from}/`))) throw error;
+      return ifCreated(error);
+    });
+    const header = { ...attributesOf(stats, options), path: to, size: 0 };
+    if (stats === undefined) {
+      yield encodeHeader({ ...header, type: "directory" });
+      yield* packChildren(from, to, []);
+    } else if (stats.isSymbolicLink()) {
       const linkTarget = await readlink(fsPath(from), "latin1");
       yield encodeHeader({ ...header, type: "symlink", linkTarget });
     } else if (stats.isFile()) {
@@ -43,7 +75,7 @@ export async function* packPath(
     } else if (stats.isDirectory()) {
       yield encodeHeader({ ...header, type: "directory" });
       const names = skipped.has(from) ? [] : await readdir(fsPath(from), "latin1");
-      for (const child of names.sort()) yield* pack(`${from}/${child}`, `${to}/${child}`);
+      yield* packChildren(from, to, names);
     }
   }
   yield* pack(root, toBytes(name));
@@ -51,13 +83,17 @@ export async function* packPath(
 }
 
 function attributesOf(
-  stats: Stats,
-  reproducible: boolean,
+  stats: Stats | undefined,
+  { reproducible, fixedTimes, openToAll }: PackPathOptions,
 ): Pick<TarHeader, "mode" | "uid" | "gid" | "mtime"> {
-  const { mode, uid, gid, mtimeMs } = stats;
-  if (!reproducible) return { mode: mode & 0o7777, uid, gid, mtime: Math.floor(mtimeMs / 1_000) };
-  const isExecutable = stats.isDirectory() || (mode & 0o111) !== 0;
-  return { mode: isExecutable ? 0o755 : 0o644, uid: 0, gid: 0, mtime: FIXED_MTIME };
+  const { mode, uid, gid } = stats ?? CREATED;
+  if (reproducible) {
+    const isExecutable = stats?.isDirectory() || (mode & 0o111) !== 0;
+    return { mode: isExecutable ? 0o755 : 0o644, uid: 0, gid: 0, mtime: FIXED_MTIME };
+  }
+  const mtime = stats && !fixedTimes ? Math.floor(stats.mtimeMs / 1_000) : FIXED_MTIME;
+  if (openToAll) return { mode: ((mode >> 6) & 0o7) * 0o111, uid: 0, gid: 0, mtime };
+  return { mode: mode & 0o7777, uid, gid, mtime };
 }
 
 async function* contentOf(path: ByteString, size: number): AsyncGenerator<Uint8Array> {

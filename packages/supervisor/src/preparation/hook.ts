@@ -102,6 +102,8 @@ export interface PreparedVolume {
   readonly readOnly: boolean;
   /** If `source` is empty, it is filled from the image first. */
   readonly populate: boolean;
+  /** The start fails if `source` leads through a symbolic link by then. */
+  readonly noLinks?: boolean;
 }
 
 /** The result of a hook. Its contents never appear in the journal or the handover state. */

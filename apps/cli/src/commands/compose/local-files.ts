@@ -1,28 +1,52 @@
-import { readdir, readFile, stat } from "node:fs/promises";
+import { readdir, readFile, realpath, stat } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import type { LocalFiles, PathFacts } from "@flotilla/compose/convert";
-import { packPath } from "@flotilla/image/build/context";
+import type { BindContent, LocalFiles, PathFacts } from "@flotilla/compose/convert";
+import { type PackPathOptions, packPath } from "@flotilla/image/build/context";
 
 /** Archives are unpacked on every start, so bound their size before compression too. */
 const UNPACKED_FACTOR = 16;
 
+/** On macOS and Windows, Docker lets every user of a container use a mounted path. */
+export const OPEN_TO_ALL: boolean = process.platform !== "linux";
+
 /** The file system of the machine that runs the command. */
-export const localFiles: LocalFiles = { inspect, read: (path) => readFile(path), pack };
+export const localFiles: LocalFiles = {
+  inspect,
+  resolve,
+  read: (path) => readFile(path),
+  pack: (path, skip, bytesMax) => pack(path, { skip, reproducible: true }, bytesMax),
+  archive: (path, { times, ...content }, bytesMax) =>
+    pack(path, { ...copyOptions(content), fixedTimes: !times }, bytesMax),
+};
+
+/** Returns the options that pack a local path as a container should see it. */
+export function copyOptions({ skip, create }: BindContent): PackPathOptions {
+  return { skip, create: ["", ...create], openToAll: OPEN_TO_ALL };
+}
+
+async function resolve(path: string): Promise<string> {
+  const real = await realpath(path).catch(() => undefined);
+  if (real !== undefined || dirname(path) === path) return real ?? path;
+  return join(await resolve(dirname(path)), basename(path));
+}
 
 async function inspect(path: string): Promise<PathFacts | undefined> {
   const stats = await stat(path).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT" && error.code !== "ENOTDIR") throw error;
   });
   if (stats === undefined) return undefined;
-  const facts = { size: stats.size, executable: (stats.mode & 0o111) !== 0 };
+  const { size, uid, gid, mode } = stats;
+  const attributes = !OPEN_TO_ALL && { attributes: { uid, gid, mode: mode & 0o777 } };
+  const facts = { size, executable: (mode & 0o111) !== 0, ...attributes };
   if (!stats.isDirectory()) return { ...facts, kind: stats.isFile() ? "file" : "other" };
   return { ...facts, kind: "directory", entries: await readdir(path).catch(() => undefined) };
 }
 
 async function pack(
   path: string,
-  skip: readonly string[],
+  { skip = [], ...options }: PackPathOptions,
   bytesMax: number,
 ): Promise<Uint8Array | undefined> {
   const gzip = createGzip();
@@ -30,7 +54,7 @@ async function pack(
   const chunks: Buffer[] = [];
   let bytes = 0;
   try {
-    const tar = packPath(path, { name: "content", skip: [".git", ...skip], reproducible: true });
+    const tar = packPath(path, { ...options, name: "content", skip: [".git", ...skip] });
     await pipeline(tar, gzip, async (compressed: AsyncIterable<Buffer>) => {
       for await (const chunk of compressed) {
         bytes += chunk.length;

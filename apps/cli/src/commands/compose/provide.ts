@@ -1,12 +1,12 @@
 import type { Project } from "@flotilla/compose";
-import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { printable } from "../../output/printable.js";
+import { ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
-import { localFiles } from "./local-files.js";
 import { StoredFiles } from "./stored-files.js";
 import { fetchImage, type ImageOptions, planImages } from "./up/images.js";
 import { checkCluster } from "./up/preflight.js";
-import { seedVolume, volumeNames } from "./volumes.js";
 
 /**
  * Converts one service, and gives the cluster its image, secrets, uploads and pinned paths. If it
@@ -21,18 +21,15 @@ export async function provideService(
 ): Promise<ConvertedService> {
   const { context } = invocation;
   const { api } = context;
-  const [stored, volumes, machines, images, units] = await Promise.all([
+  const [stored, machines, images, units, states] = await Promise.all([
     StoredFiles.open(api, project.name),
-    volumeNames(api),
     api.machines(),
     api.images.list(),
     api.units(),
+    api.states(),
   ]);
-  const { services, binds } = await convertProject(project, {
-    files: localFiles,
-    fingerprint: stored.fingerprint,
-    existingVolumes: volumes,
-  });
+  const data = await ProjectData.open(invocation, project, { stored, machines, units, states });
+  const { services } = data.conversion;
   const service = services.find((one) => one.service === name)!;
   if (/^Sticky=/m.test(service.content) && !deployedServices(units, project.name).has(name)) {
     await pin();
@@ -42,18 +39,25 @@ export async function provideService(
   }
   checkCluster(project, [service], [], {
     ...{ machines, units: [] },
-    has: (one) => (one.kind === "volume" ? volumes.has(one.name) : stored.has(one.kind, one.name)),
+    has: (one) =>
+      one.kind === "volume" ? data.hasVolume(one.name) : stored.has(one.kind, one.name),
   });
+  data.check([name]);
   // Another service may be the one that builds the image.
   const users = services.filter(({ image }) => image.reference === service.image.reference);
   for (const image of planImages(users, images, options)) {
     await fetchImage(invocation, image, users, options);
   }
   await stored.store(service.files);
-  for (const bind of binds.filter((one) => one.services.includes(name))) {
-    if (bind.action === "pin" && bind.hasContent && !volumes.has(bind.volume)) {
-      await seedVolume(context, bind);
-    }
+  const binds = await data.binds([service]);
+  for (const { action, isShared, isWritable, isFile, shown } of binds) {
+    if (action !== "upload" || isShared || !isWritable || isFile) continue;
+    context.warn(
+      printable(
+        `warning: ${shown} is uploaded, so the service will not see this container's writes to it`,
+      ),
+    );
   }
+  await data.createVolumes(binds, { isSubmitted: false });
   return service;
 }

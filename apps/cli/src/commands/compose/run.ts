@@ -103,7 +103,8 @@ async function place(
     ...externals.flatMap((one) => (one.kind === "volume" ? one.name : [])),
   ];
   required ??= (await context.api.volumes.list()).find(
-    ({ name, state }) => names.includes(name) && (state === "ready" || state === "pending"),
+    ({ name, state, machine }) =>
+      names.includes(name) && machine && (state === "ready" || state === "pending"),
   )?.machine;
   const targets = (project.services[service]?.volumes ?? []).map(({ target }) => target);
   return planMounts(context, mounts, { own: await ownMachine(context), required, targets });

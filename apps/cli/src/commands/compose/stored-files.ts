@@ -1,6 +1,6 @@
 import { createHmac, randomBytes } from "node:crypto";
 import { type Client, ClientError, type SecretInfo } from "@flotilla/client";
-import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
+import { isSharedUploadVolume, type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
 
 type Kind = StoredFile["kind"];
 
@@ -50,13 +50,19 @@ export class StoredFiles {
 
   /** Stores the files that the cluster lacks. */
   async store(files: readonly StoredFile[]): Promise<void> {
-    if (files.length === 0) return;
-    const key = { kind: "config", name: `${this.#prefix}key`, value: this.#key } as const;
-    for (const { kind, name, value } of [key, ...files]) {
-      if (this.has(kind, name)) continue;
-      await this.#api.secrets.set(kind, name, value);
-      this.#known[kind].add(name);
-    }
+    if (files.length > 0) await this.storeKey();
+    for (const file of files) await this.#set(file);
+  }
+
+  /** Stores the key, so that the next fingerprints are the same. */
+  storeKey(): Promise<void> {
+    return this.#set({ kind: "config", name: `${this.#prefix}key`, value: this.#key });
+  }
+
+  async #set({ kind, name, value }: Omit<StoredFile, "origin">): Promise<void> {
+    if (this.has(kind, name)) return;
+    await this.#api.secrets.set(kind, name, value);
+    this.#known[kind].add(name);
   }
 }
 
@@ -80,5 +86,10 @@ export async function removeUnusedFiles(api: Client, project: string): Promise<v
       else if (file.units.length > 0 || !(await remove(kind, file))) isEmpty = false;
     }
   }
-  if (hasKey && isEmpty) await remove("config", { name: `${prefix}key` });
+  if (!hasKey || !isEmpty) return;
+  // The name of a shared upload's volume has a fingerprint too.
+  const hasUpload = (await api.volumes.list()).some(
+    ({ name, state }) => state !== "deleting" && isSharedUploadVolume(project, name),
+  );
+  if (!hasUpload) await remove("config", { name: `${prefix}key` });
 }

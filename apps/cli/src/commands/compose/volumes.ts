@@ -1,4 +1,4 @@
-import type { Client } from "@flotilla/client";
+import { type Client, ClientError } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { type BindPlan, bindVolumePrefix } from "@flotilla/compose/convert";
 import { packPath } from "@flotilla/image/build/context";
@@ -7,25 +7,30 @@ import { CliError, messageOf } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../images/progress.js";
 import type { DeployedService } from "./deployed.js";
+import { copyOptions } from "./local-files.js";
 
-/** Returns the names of the volumes that exist on some machine. */
-export async function volumeNames(api: Client): Promise<ReadonlySet<string>> {
-  const volumes = await api.volumes.list();
-  const existing = volumes.filter(({ state }) => state !== "pending" && state !== "deleting");
-  return new Set(existing.map(({ name }) => name));
-}
-
-/** Creates the volume of a pinned bind mount as a copy of the local path, with its owners. */
-export async function seedVolume({ api, output }: Context, bind: BindPlan): Promise<void> {
-  const { source, shown, volume, isFile } = bind;
-  await output.say(`Copying ${printable(shown)} to volume ${volume}\n`);
-  using progress = new TransferProgress(process.stderr);
-  const archive = packPath(source, isFile ? { name: "content" } : {});
+/**
+ * Creates the volume of a local path as a copy of it, with its owners, modes and times. Returns the ID
+ * of its machine, which the cluster chooses if none is given.
+ */
+export async function seedVolume(
+  { api, output }: Context,
+  { source, shown, volume, isFile, isShared, hasContent, content }: BindPlan,
+  machine: string | undefined,
+): Promise<string> {
+  if (hasContent) await output.say(`Copying ${printable(shown)} to volume ${volume}\n`);
+  using progress = new TransferProgress(process.stderr, { quiet: !hasContent });
+  const skip = isShared ? [".git", ...content.skip] : content.skip;
+  const name = isFile ? "content" : ".";
+  const archive = packPath(source, { ...copyOptions({ ...content, skip }), name });
   try {
-    await api.volumes.restore(volume, progress.count("copying", archive));
+    const options = machine === undefined ? {} : { machine };
+    return (await api.volumes.restore(volume, progress.count("copying", archive), options)).machine;
   } catch (error) {
+    const unreadable =
+      "run up as a user who can read it, or move it away to start with an empty volume";
     throw new CliError(`cannot copy ${shown} to volume ${volume}: ${messageOf(error)}`, {
-      hint: "run up as a user who can read it, or move it away to start with an empty volume",
+      hint: (ClientError.is(error) && error.status !== undefined && error.hint) || unreadable,
       cause: error,
     });
   }
@@ -73,5 +78,7 @@ export async function projectVolumes(
 export function keptText(kept: readonly string[]): string {
   if (kept.length === 0) return "";
   const command = `flotilla volume rm ${kept.join(" ")}`;
-  return `The data of bind mounts is kept, as in Docker. To delete it:\n  ${command}\n`;
+  const text =
+    "The data of bind mounts is kept, as in Docker. To delete it, except for a machine's own paths:";
+  return `${text}\n  ${command}\n`;
 }

@@ -5,6 +5,7 @@ import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { openArchive, writeArchive } from "../images/archives.js";
 import { TransferProgress } from "../images/progress.js";
+import { unlinkedText } from "./unlinked.js";
 
 interface Quiet {
   readonly quiet?: boolean;
@@ -49,11 +50,16 @@ export async function restore(
   try {
     using progress = new TransferProgress(process.stderr, { quiet });
     const archive = decompressed(progress.count("sending", source, file?.size));
+    const before = replace ? await api.volumes.list() : [];
     const result = await api.volumes.restore(name, archive, {
       replace,
       ...(machine && { machine }),
     });
-    await output.show(result, ({ machineName }) => `Restored volume ${name} on ${machineName}\n`);
+    await output.show(
+      result,
+      ({ machineName }) =>
+        `Restored volume ${name} on ${machineName}\n${unlinkedText(before, [name])}`,
+    );
   } finally {
     source.destroy();
   }

@@ -1,9 +1,16 @@
-import type { MoveResult, PostMove, RemoveVolumeQuery, VolumeInfo } from "@flotilla/client";
-import type { Command } from "commander";
+import type {
+  MoveResult,
+  PostMove,
+  PutVolume,
+  RemoveVolumeQuery,
+  VolumeInfo,
+} from "@flotilla/client";
+import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { unitArgument } from "../../units/unit-source.js";
+import { unlinkedText } from "./unlinked.js";
 
 /** Adds `flotilla volume` and `flotilla move`. */
 export function addVolumes(program: Command, context: ContextOf): void {
@@ -19,6 +26,17 @@ export function addVolumes(program: Command, context: ContextOf): void {
       list(context(command), fields.split(",")),
     );
   volume
+    .command("create <name>")
+    .description("create an empty volume, unless it exists")
+    .option("--machine <machine>", "its machine; default: that of the first unit that mounts it")
+    .addOption(new Option("-d, --driver <name>").choices(["local"]).hideHelp())
+    .addOption(formatOption())
+    .action(async (name: string, { machine }: PutVolume, command: Command) => {
+      const { api, output } = context(command);
+      await api.volumes.create(name, machine === undefined ? {} : { machine });
+      await output.show({ name }, () => `${name}\n`);
+    });
+  volume
     .command("rm <names...>")
     .alias("remove")
     .description("delete volumes and their data")
@@ -30,6 +48,7 @@ export function addVolumes(program: Command, context: ContextOf): void {
       const { api, output } = context(command);
       const { machine, orphaned = false, force = false } = given;
       await using outcomes = output.outcomes<{ name: string; result: "removed" }>();
+      const before = await api.volumes.list();
       for (const name of new Set(names)) {
         await api.volumes.remove(name, {
           orphaned,
@@ -37,7 +56,8 @@ export function addVolumes(program: Command, context: ContextOf): void {
           ...(machine !== undefined && { machine }),
         });
         const what = orphaned || machine !== undefined ? "copies of volume" : "volume";
-        await outcomes.add({ name, result: "removed" }, `Removed ${what} ${name}\n`);
+        const kept = what === "volume" ? unlinkedText(before, [name]) : "";
+        await outcomes.add({ name, result: "removed" }, `Removed ${what} ${name}\n${kept}`);
       }
     });
   volume
@@ -81,8 +101,12 @@ function addMove(command: Command, method: "move" | "moveUnit", context: Context
       const { api, output } = context(command);
       const { copy = true, force } = options;
       const name = method === "move" ? given : unitArgument(given).name.name;
+      const before = await api.volumes.list();
       const result = await api.volumes[method](name, { machine, copy, ...(force && { force }) });
-      await output.show(result, (moved) => moveText(name, moved, copy));
+      await output.show(
+        result,
+        (moved) => moveText(name, moved, copy) + unlinkedText(before, moved.volumes),
+      );
     });
 }
 
@@ -106,8 +130,10 @@ async function list({ api, output }: Context, fields: string[]): Promise<void> {
   const columns: Columns<VolumeInfo> = {
     name: ({ name }) => name,
     id: ({ id }) => id,
-    machine: ({ machineName, machineUp }) => (machineUp ? machineName : `${machineName} (down)`),
+    machine: ({ machineName, machineUp }) =>
+      machineUp ? machineName || "-" : `${machineName} (down)`,
     state: ({ state }) => state,
+    path: ({ path = "" }) => path,
     units: ({ units, destination }) =>
       units.map((unit) => (destination ? `${unit}:${destination}` : unit)).join(", "),
   };

@@ -15,8 +15,9 @@ const METADATA = [
 const END_BYTES = 1_024;
 
 /** Returns the command that writes a directory as a POSIX tar archive, in a fixed order. */
-export function packCommand(directory: string): string[] {
+export function packCommand(directory: string, dereference = false): string[] {
   const format = ["--format=posix", "--sort=name", "--blocking-factor=128", ...METADATA];
+  if (dereference) format.push("--dereference");
   return ["tar", "--create", "--file=-", ...format, `--directory=${directory}`, "."];
 }
 
@@ -28,8 +29,10 @@ export async function* pack(
   directory: string,
   signal: AbortSignal,
   isLive = false,
+  dereference = false,
 ): AsyncGenerator<Uint8Array> {
-  const tar = startProgram([...packCommand(directory), "--sparse"], signal, isLive ? [0, 1] : [0]);
+  const command = [...packCommand(directory, dereference), "--sparse"];
+  const tar = startProgram(command, signal, isLive ? [0, 1] : [0]);
   tar.stdin.end();
   yield* tar.stdout;
   await tar.done;
@@ -74,7 +77,12 @@ export async function unpack(
 }
 
 /** Hashes the contents and metadata of a directory, in another process. */
-export function digestOf(directory: string, signal: AbortSignal): Promise<string> {
+export function digestOf(
+  directory: string,
+  signal: AbortSignal,
+  dereference = false,
+): Promise<string> {
   const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
-  return runProgram([process.execPath, join(root, "dist/volume-digest.js"), directory], signal);
+  const program = join(root, "dist/volume-digest.js");
+  return runProgram([process.execPath, program, directory, String(dereference)], signal);
 }

@@ -20,9 +20,9 @@ export function listVolumes(known: Known): VolumeInfo[] {
   const { view } = known;
   const users = usersByVolume(allModels(known));
   const copies = allCopies(view).filter((copy) => !copy.error && !isStaged(view, copy));
-  type Place = Pick<VolumeCopy, "name" | "id" | "machine" | "unit" | "destination">;
+  type Place = Pick<VolumeCopy, "name" | "id" | "machine" | "unit" | "destination" | "path">;
   const describe = (copy: Place, state: VolumeInfo["state"]): VolumeInfo => {
-    const { name, id, machine, unit, destination } = copy;
+    const { name, id, machine, unit, destination, path } = copy;
     const isCurrent = state === "ready" || state === "pending";
     const isMoving = isCurrent && activeMove(view, { units: [], volumes: [name] }) !== undefined;
     const named = (users.get(name) ?? []).map((model) => model.name.name);
@@ -31,11 +31,12 @@ export function listVolumes(known: Known): VolumeInfo[] {
       id,
       anonymous: unit !== undefined,
       machine,
-      machineName: nameOfMachine(view, machine),
-      machineUp: view.machines.has(machine),
+      machineName: machine && nameOfMachine(view, machine),
+      machineUp: machine === "" || view.machines.has(machine),
       state: isMoving ? "moving" : state,
       units: unit === undefined ? named.sort() : [unit],
       ...(destination && { destination }),
+      ...(path && { path }),
     };
   };
   const seen = new Set<string>();
@@ -51,6 +52,10 @@ export function listVolumes(known: Known): VolumeInfo[] {
   });
   for (const [name, { value }] of view.records.volume) {
     if (!seen.has(`${name}/${value.machine}`)) list.push(describe({ ...value, name }, "pending"));
+  }
+  const listed = new Set(list.flatMap(({ name, state }) => (state === "deleting" ? [] : name)));
+  for (const name of view.records.volumeName.keys()) {
+    if (!listed.has(name)) list.push(describe({ name, id: "", machine: "" }, "pending"));
   }
   return list.sort((a, b) => a.name.localeCompare(b.name) || a.id.localeCompare(b.id));
 }
@@ -82,7 +87,13 @@ export function newerOrphan(volumes: readonly VolumeInfo[], name: string): Volum
 
 /** The advice for a volume whose directory is gone. */
 export function missingHint(known: Known, name: string): string {
-  const other = newerOrphan(listVolumes(known), name)?.machineName;
+  const volumes = listVolumes(known);
+  const { path, machineName } =
+    volumes.find((one) => one.name === name && one.state === "ready") ?? {};
+  if (path !== undefined) {
+    return `put ${path} back, or run flotilla compose up in the project's directory on ${machineName}`;
+  }
+  const other = newerOrphan(volumes, name)?.machineName;
   return other === undefined
     ? `mount its disk, or run flotilla volume restore --replace ${name}; flotilla volume rm --force ${name} starts it empty`
     : `${other} has a newer copy; flotilla volume move --no-copy ${name} ${other} switches to it`;

@@ -1,6 +1,6 @@
 import type { Finding } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
-import { dataLossWarning, STICKY_HINT } from "../../state/local-data.js";
+import { dataLossWarning, stickyHint } from "../../state/local-data.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { modelOf, staysPut, tieOf, volumesOf } from "../../state/ties.js";
 import { allModels, listVolumes, missingHint, newerOrphan } from "./catalog.js";
@@ -21,14 +21,15 @@ export function clusterFindings(context: VolumeContext): Finding[] {
     const paths = anonymous.flatMap(({ unit, destination = [] }) =>
       unit === where ? destination : [],
     );
-    const what = dataLossWarning(model, view.units.get(where)?.value.content ?? "", paths);
+    const content = view.units.get(where)?.value.content ?? "";
+    const what = dataLossWarning(model, content, paths);
     if (what === undefined || followsFixedUnit(model, context)) continue;
     findings.push({
       severity: "warning",
       code: "stateful-unit-can-move",
       where,
       what,
-      hint: STICKY_HINT,
+      hint: stickyHint(content),
     });
   }
   for (const { value: move } of view.records.volumeMove.values()) {
@@ -97,7 +98,7 @@ export async function machineFindings(
       severity: "error",
       code: "volume-missing",
       where: copy.name,
-      what: `its data is missing from ${disk.pathOf(copy)} on ${nameOfMachine(view, machineId)}`,
+      what: `its data is missing from ${copy.path ?? disk.pathOf(copy)} on ${nameOfMachine(view, machineId)}`,
       hint: missingHint(context, copy.name),
     });
   }

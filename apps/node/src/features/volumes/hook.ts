@@ -1,4 +1,4 @@
-import { realpath } from "node:fs/promises";
+import { realpath, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type {
   PreparationHook,
@@ -8,12 +8,15 @@ import type {
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
 import { messageOf } from "../../errors.js";
+import { isFromCompose } from "../../state/local-data.js";
 import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
 import { ONE_OFF_LABEL } from "../images/index.js";
 import { conflict, type VolumeContext, waitUntil } from "./context.js";
 import { anonymousName, type CopyName, isStaged, keptCopies, newCopyId } from "./copies.js";
 import type { LocalVolumes, Use } from "./local-volumes.js";
 import { activeMove } from "./placement.js";
+import { createSubpath } from "./subpath.js";
+import { FILE_ENTRY } from "./volume-disk.js";
 
 /**
  * Provides a unit's volumes. It is also the machine's own check of the placement: a unit with data
@@ -52,7 +55,10 @@ export class VolumeHook implements PreparationHook {
       });
       this.#checkMachine(model);
       const uses: Use[] = [];
-      for (const volume of wanted) uses.push({ ...volume, ...(await this.#provide(unit, volume)) });
+      const mayNest = isFromCompose(request.content);
+      for (const volume of wanted) {
+        uses.push({ ...volume, ...(await this.#provide(unit, volume)), mayNest });
+      }
       // A move or a backup may have begun meanwhile. From here on, they see this unit.
       const isStale = uses.some((use) => this.#local.recordOf(use)?.discard);
       if (isStale || this.#obstacle(model, names) !== undefined) continue;
@@ -70,7 +76,7 @@ export class VolumeHook implements PreparationHook {
   }
 
   /** Notes the volumes of a unit that an earlier daemon left running. */
-  noteAdopted(model: UnitModel): void {
+  noteAdopted(model: UnitModel, content: string): void {
     const { view, machineId } = this.#context;
     const unit = model.name.name;
     const uses = [...view.records.volumeCopy].flatMap(([key, { value }]): Use[] => {
@@ -79,7 +85,7 @@ export class VolumeHook implements PreparationHook {
       if (value.unit === unit) return [{ name, id }];
       const mounted =
         (model.pod ?? model.container)?.volumes.filter((volume) => volume.name === name) ?? [];
-      return mounted.map((volume) => ({ ...volume, name, id }));
+      return mounted.map((volume) => ({ ...volume, name, id, mayNest: isFromCompose(content) }));
     });
     if (uses.length > 0 && !this.#local.uses.has(unit)) this.#local.uses.set(unit, uses);
   }
@@ -154,12 +160,16 @@ export class VolumeHook implements PreparationHook {
     return copy;
   }
 
-  /** A container that can write above a subpath could swap it for a link to the host's files. */
+  /**
+   * A container that can write above a subpath could swap it for a link to the host's files. The
+   * built-in runtime detects that, but the Docker engine does not.
+   */
   #checkSubpaths(unit: string, uses: readonly Use[]): void {
     const controls = (above: Use, below: Use): boolean =>
       above.name === below.name &&
       !above.readOnly &&
       below.subpath !== undefined &&
+      !below.mayNest &&
       (above.subpath === undefined || below.subpath.startsWith(`${above.subpath}/`));
     for (const [other, theirs] of this.#local.uses) {
       const clash = uses.find((own) =>
@@ -173,17 +183,23 @@ export class VolumeHook implements PreparationHook {
     }
   }
 
-  async #mount(volume: ContainerVolume, copy: CopyName): Promise<PreparedVolume> {
+  async #mount(volume: ContainerVolume, copy: Use): Promise<PreparedVolume> {
     const { destination, readOnly, subpath } = volume;
     const root = await realpath(this.#local.disk.pathOf(copy));
-    const source = join(root, subpath ?? "");
+    const isLinkedFile = subpath === FILE_ENTRY && !(await stat(root)).isDirectory();
+    const source = isLinkedFile ? root : join(root, subpath ?? "");
+    // Docker creates the missing source of a bind mount.
+    const isBind = copy.mayNest === true && copy.name.includes(".bind.");
+    if (isBind && subpath !== undefined && !isLinkedFile) await createSubpath(root, subpath);
     if ((await realpath(source).catch(() => undefined)) !== source) {
       throw conflict(
         `cannot mount ${subpath} of volume ${copy.name}: it does not exist or is a symbolic link`,
         "create it in the volume first",
       );
     }
-    return { source, destination, readOnly, populate: volume.copy && subpath === undefined };
+    if (subpath !== undefined)
+      return { source, destination, readOnly, populate: false, noLinks: true };
+    return { source, destination, readOnly, populate: volume.copy };
   }
 }
 

@@ -12,8 +12,9 @@ import { Fetcher } from "./fetcher.js";
 import { clusterFindings, machineFindings } from "./findings.js";
 import { VolumeHook } from "./hook.js";
 import { LocalVolumes } from "./local-volumes.js";
-import { dataConstraint } from "./placement.js";
+import { dataConstraint, refuseSplitUpdate } from "./placement.js";
 import { VOLUME_KINDS } from "./records.js";
+import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
 import { copySource, volumePeerRoutes } from "./routes/peer-routes.js";
 import { volumeRoutes } from "./routes/volume-routes.js";
 import { VolumeDisk } from "./volume-disk.js";
@@ -36,9 +37,12 @@ async function openVolumes(given: FeatureContext): Promise<Feature> {
   const binder = new Binder(context);
   return {
     beforePlan: (leadership) => binder.run(leadership),
-    capabilities: ["volumes"],
+    capabilities: ["volumes", LINK_CAPABILITY],
     hooks: [hook],
-    resolver: async (request) => requiredPins(request, view),
+    resolver: async (request) => {
+      refuseSplitUpdate(request, view);
+      return requiredPins(request, view);
+    },
     checks: {
       cluster: () => clusterFindings(context),
       machine: () => machineFindings(context, local),
@@ -51,11 +55,12 @@ async function openVolumes(given: FeatureContext): Promise<Feature> {
         const isRunning = mainPid > 0 || active === "deactivating";
         const model =
           isRunning && content.includes("[Container]") && parseUnit(name, content).model;
-        if (model) hook.noteAdopted(model);
+        if (model) hook.noteAdopted(model, content);
       }
       const parts = { ...context, local };
       volumePeerRoutes(router, parts);
       volumeRoutes(router, parts);
+      linkRoutes(router, parts);
       running.engine?.addDuty("moves", new MoveDuty(context));
       local.start();
       new Fetcher(context, local, copySource(parts)).start(closing.signal);

@@ -13,6 +13,8 @@ import type { VolumeDisk } from "./volume-disk.js";
 export interface Use extends CopyName {
   readonly subpath?: string | undefined;
   readonly readOnly?: boolean;
+  /** The unit is a Compose service. As in Docker, others may write above its subpath. */
+  readonly mayNest?: boolean;
 }
 
 const UPKEEP_MS = 2_000;
@@ -71,9 +73,15 @@ export class LocalVolumes implements AsyncDisposable {
     // The scan at startup cannot tell the owner of an anonymous volume.
     if (known !== undefined && (known.value.unit !== undefined || !record.unit)) return;
     const key = keys.of("volumeCopy", name);
+    const path = await this.disk.targetOf(copy);
     const { revision } = await store.txn({
       compare: [unchanged(key, known?.modRevision ?? 0)],
-      success: [putOp(key, encodeRecord("volumeCopy", { ...known?.value, ...record }))],
+      success: [
+        putOp(
+          key,
+          encodeRecord("volumeCopy", { ...known?.value, ...record, ...(path && { path }) }),
+        ),
+      ],
     });
     await view.reaches(revision);
   }
@@ -82,7 +90,8 @@ export class LocalVolumes implements AsyncDisposable {
   async expect(copy: CopyName): Promise<string> {
     const path = this.disk.pathOf(copy);
     if (await this.disk.has(copy)) return path;
-    throw new NodeError("not-found", `the data of volume ${copy.name} is missing from ${path}`, {
+    const place = (await this.disk.targetOf(copy)) ?? path;
+    throw new NodeError("not-found", `the data of volume ${copy.name} is missing from ${place}`, {
       hint: missingHint(this.#context, copy.name),
     });
   }
@@ -93,8 +102,10 @@ export class LocalVolumes implements AsyncDisposable {
     { signal, isLive }: { readonly signal: AbortSignal; readonly isLive: boolean },
     send: (archive: AsyncIterable<Uint8Array>) => Promise<void>,
   ): Promise<void> {
-    const path = await this.expect(copy);
-    if (isLive) return send(pack(path, signal, true));
+    await this.expect(copy);
+    await using tree = await this.disk.tree(copy);
+    const { directory, dereference } = tree;
+    if (isLive) return await send(pack(directory, signal, true, dereference));
     const users = this.usersOf(copy);
     if (users.length > 0) {
       const hint = `run flotilla stop ${users.join(" ")} first, or use --live and accept that files may change while they are read`;
@@ -103,10 +114,16 @@ export class LocalVolumes implements AsyncDisposable {
     }
     this.#frozen.push(copy.name);
     try {
-      await send(pack(path, signal));
+      await send(pack(directory, signal, false, dereference));
     } finally {
       this.#frozen.splice(this.#frozen.indexOf(copy.name), 1);
     }
+  }
+
+  /** Hashes a copy. */
+  async digest(copy: CopyName, signal: AbortSignal): Promise<string> {
+    await using tree = await this.disk.tree(copy);
+    return await digestOf(tree.directory, signal, tree.dereference);
   }
 
   /** Creates a copy from a tar archive. With `expected`, it is kept only if it has that digest. */

@@ -4,6 +4,8 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { PlacementConstraint } from "../../state/placement-constraint.js";
 import type { Records } from "../../state/records.js";
 import { hasHome, isSticky, volumesOf } from "../../state/ties.js";
+import type { ResolveRequest } from "../../state/unit-resolver.js";
+import { conflict } from "./context.js";
 
 /** A move or restore of volumes, or a move of sticky units. */
 export type VolumeMove = Records["volumeMove"];
@@ -61,6 +63,24 @@ function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
   const [first] = homes;
   const other = homes.find(({ machine }) => machine !== first?.machine);
   return other === undefined ? first : { reason: `${first?.reason}, but ${other.reason}` };
+}
+
+/** Refuses a new file for a running unit if its volumes are apart: the unit would stop and not start. */
+export function refuseSplitUpdate({ name, model }: ResolveRequest, view: ClusterView): void {
+  const homes = volumesOf(model).flatMap((volume) => {
+    const home = view.records.volume.get(volume)?.value;
+    return home ? { ...home, volume } : [];
+  });
+  const [first] = homes;
+  const other = homes.find(({ machine }) => machine !== first?.machine);
+  if (first === undefined || other === undefined) return;
+  const isAffected = (unit: string): boolean =>
+    unit === name || unit.replace(/@.+\./, "@.") === name;
+  if (![...view.schedule.keys()].some(isAffected)) return;
+  throw conflict(
+    `cannot update ${name}: volume ${first.volume} is on ${first.machineName}, but ${other.volume} is on ${other.machineName}`,
+    `run flotilla volume move ${other.volume} ${first.machineName} first`,
+  );
 }
 
 /** Returns the units that name each volume. */

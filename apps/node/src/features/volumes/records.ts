@@ -17,6 +17,8 @@ const volumeCopy = fields({
   /** The owner of an anonymous volume, and the path in its container. */
   unit: v.exactOptional(v.string()),
   destination: v.exactOptional(v.string()),
+  /** The copy is a link to this path of the machine. Discarding it deletes only the link. */
+  path: v.exactOptional(v.string()),
   /** The reason why a move could not make this copy. It has no data. */
   error: v.exactOptional(v.string()),
   /** The machine is to delete the copy, and then this record. Nothing else deletes data. */
@@ -55,6 +57,8 @@ const sticky = fields({
 export const VOLUME_KINDS = {
   /** By name. Anonymous volumes have none: each machine uses its newest copy. */
   volume: { folder: "volumes", schema: volume, writer: "manager", replans: "tied" },
+  /** By name: a volume that was created without a machine. Its `volume` record takes precedence. */
+  volumeName: { folder: "volume-names", schema: fields({}), writer: "manager" },
   /** By `NAME@ID/MACHINE`. It is written once the directory is on the disk. */
   volumeCopy: { folder: "volume-copies", schema: volumeCopy, writer: "machine" },
   /** By a random ID. It is deleted in the transaction that completes the move. */

@@ -1,5 +1,17 @@
 import { randomBytes } from "node:crypto";
-import { chmod, mkdir, open, readdir, rename, rmdir, stat } from "node:fs/promises";
+import {
+  chmod,
+  lstat,
+  mkdir,
+  open,
+  readdir,
+  readlink,
+  rename,
+  rmdir,
+  stat,
+  symlink,
+  utimes,
+} from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { type CopyName, isCopyName } from "./copies.js";
 import { runProgram } from "./run-program.js";
@@ -7,9 +19,20 @@ import { runProgram } from "./run-program.js";
 /** Holds copies that are incomplete or half deleted. No volume name starts with a dot. */
 const SCRATCH = ".scratch";
 
+/** The entry that holds the file in a volume that stands for a single file. */
+export const FILE_ENTRY = "content";
+
+/** A copy as a directory to pack. */
+export interface Tree extends AsyncDisposable {
+  readonly directory: string;
+  /** Its entry is a link that stands for a file. */
+  readonly dereference: boolean;
+}
+
 /**
  * The volumes on this machine's disk, as `NAME/ID`. A copy appears and disappears by one rename, so a
- * crash never leaves a partial copy under its name.
+ * crash never leaves a partial copy under its name. A copy may be a symbolic link to a path of the
+ * machine, which is never deleted.
  */
 export class VolumeDisk {
   readonly #root: string;
@@ -59,9 +82,43 @@ export class VolumeDisk {
     await Promise.all([dirname(path), this.#root, dirname(this.#root)].map(syncDirectory));
   }
 
-  async delete(copy: CopyName): Promise<void> {
-    if (!(await this.has(copy))) return;
+  /** Makes a copy a link to a path of the machine. A missing path becomes a directory, as in Docker. */
+  async link(copy: CopyName, target: string): Promise<void> {
+    if ((await stat(target).catch(ifMissing(undefined))) === undefined) {
+      await mkdir(target, { recursive: true, mode: 0o755 });
+      await chmod(target, 0o755);
+      await syncDirectory(dirname(target));
+    }
+    if ((await this.targetOf(copy)) === target) return;
     const path = this.pathOf(copy);
+    await mkdir(dirname(path), { recursive: true });
+    await symlink(target, path);
+    await Promise.all([dirname(path), this.#root, dirname(this.#root)].map(syncDirectory));
+  }
+
+  /** Returns the path that a copy is a link to, if it is a link. */
+  async targetOf(copy: CopyName): Promise<string | undefined> {
+    const entry = await lstat(this.pathOf(copy)).catch(ifMissing(undefined));
+    return entry?.isSymbolicLink() ? readlink(this.pathOf(copy)) : undefined;
+  }
+
+  /** Returns a copy as a directory. A linked file gets a temporary one, with constant attributes. */
+  async tree(copy: CopyName): Promise<Tree> {
+    const path = this.pathOf(copy);
+    if ((await stat(path)).isDirectory()) {
+      return { directory: path, dereference: false, [Symbol.asyncDispose]: async () => {} };
+    }
+    const directory = await this.#newScratchPath();
+    await mkdir(directory);
+    await symlink(path, join(directory, FILE_ENTRY));
+    await chmod(directory, 0o755);
+    await utimes(directory, 0, 0);
+    return { directory, dereference: true, [Symbol.asyncDispose]: () => this.#erase(directory) };
+  }
+
+  async delete(copy: CopyName): Promise<void> {
+    const path = this.pathOf(copy);
+    if ((await lstat(path).catch(ifMissing(undefined))) === undefined) return;
     const scratch = await this.#newScratchPath();
     await rename(path, scratch);
     await syncDirectory(dirname(path));

@@ -1,25 +1,23 @@
 import type { ImageInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
+import type { ConvertedService } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
 import { numberOption } from "../../../number-option.js";
 import { hostNames } from "../../../output/machine-names.js";
 import { spanOption } from "../../../span-option.js";
 import { autoscalersOf } from "../../autoscale/lookup.js";
-import { deployedFiles } from "../conversion.js";
 import { createStopped } from "../create.js";
+import { ProjectData } from "../data/index.js";
 import { deployedServices, isInOthersPod } from "../deployed.js";
 import { removeServices } from "../down.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
-import { localFiles } from "../local-files.js";
 import { printNotices } from "../notices.js";
 import { removeUnusedFiles, StoredFiles } from "../stored-files.js";
-import { seedVolume, volumeNames } from "../volumes.js";
 import { applyPlans, submitNew } from "./apply.js";
 import { withLiveCount } from "./autoscaled.js";
 import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js";
 import { containerChanges } from "./container-changes.js";
-import { fetchImage, type ImageOptions, planImages } from "./images.js";
+import { digestOf, fetchImage, type ImageOptions, planImages } from "./images.js";
 import { planServices } from "./plan-services.js";
 import { containersText, type ProjectPlan, planText } from "./plan-text.js";
 import { deploymentsOf, regroupedUnits, withPodMates } from "./pods.js";
@@ -51,24 +49,22 @@ export async function up(
   const timeoutMs = waitTimeout === undefined ? 0 : spanOption("--wait-timeout", waitTimeout);
   const loaded = await loadWithSelection(invocation, names);
   const project = scaled(loaded.project, options.scale ?? []);
-  const [stored, volumes, machines, images, snapshot, autoscalers] = await Promise.all([
+  const [stored, machines, images, snapshot, autoscalers] = await Promise.all([
     StoredFiles.open(api, project.name),
-    volumeNames(api),
     api.machines(),
     api.images.list(),
     readSnapshot(api),
     autoscalersOf(api),
   ]);
   const isNamed = (service: string): boolean => names.length === 0 || names.includes(service);
-  const recreates = (service: string): boolean =>
-    options.forceRecreate === true && isNamed(service);
-  const conversion = await convertProject(project, {
-    files: localFiles,
-    fingerprint: stored.fingerprint,
-    existingVolumes: volumes,
-    deployed: await deployedFiles(api, project.name, snapshot.units),
-    recreates,
+  const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
+  const data = await ProjectData.open(invocation, project, {
+    ...snapshot,
+    stored,
+    machines,
+    recreates: isForced,
   });
+  const { conversion } = data;
   const selected = withPodMates(conversion.services, (service) =>
     options.deps ? loaded.selected.has(service) : isNamed(service),
   );
@@ -79,6 +75,9 @@ export async function up(
       return withLiveCount(service, { units, autoscalers, asked });
     });
   let services = servicesAt(snapshot);
+  const binds = await data.binds(services);
+  const relinked = data.usersOfRelinked(binds);
+  const recreates = (service: string): boolean => isForced(service) || relinked.has(service);
   const regrouped = regroupedUnits(snapshot.units, project.name, services);
   const withoutRegrouped = (now: Snapshot): Snapshot => ({
     ...now,
@@ -117,28 +116,30 @@ export async function up(
     project: project.name,
     images: planImages(services, images, options),
     uploads: [...new Set(missing.map(({ origin }) => origin))],
-    binds: conversion.binds
-      .filter((bind) => services.some(({ service }) => bind.services.includes(service)))
-      .map((bind) => ({ ...bind, isNew: bind.action === "pin" && !volumes.has(bind.volume) })),
+    binds,
     ...(await planAll(snapshot, images)),
     orphans: orphans.map(({ service }) => ({ service, remove: options.removeOrphans === true })),
   };
   checkCluster(project, deploymentsOf(services), plan.services, {
     machines,
     units: snapshot.units,
-    has: ({ kind, name }) => (kind === "volume" ? volumes.has(name) : stored.has(kind, name)),
+    has: ({ kind, name }) => (kind === "volume" ? data.hasVolume(name) : stored.has(kind, name)),
   });
+  data.check(plan.services.flatMap(({ service, action }) => (action === "none" ? [] : service)));
+  await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
+  data.warnOfSplitPaths(services);
   if (orphans.length > 0 && !options.removeOrphans) {
     const list = orphans.map(({ service }) => service).join(", ");
     context.warn(`warning: not in the Compose file: ${list}; --remove-orphans removes them`);
   }
-  await output.say(planText(plan, deploymentsOf(services)));
+  await output.say(planText(plan, deploymentsOf(services), data.hostPathRows(services)));
   if (options.dryRun)
     return output.show(plan, () => `${containersText(plan)}Dry run: nothing was changed.\n`);
 
   let initial = snapshot;
   if (plan.images.length > 0) {
     for (const image of plan.images) await fetchImage(invocation, image, services, options);
+    await data.warnOfAnonymousVolumes(services, () => true);
     initial = await readSnapshot(api);
     services = servicesAt(initial);
     plan = { ...plan, ...(await planAll(initial, await api.images.list())) };
@@ -153,9 +154,7 @@ export async function up(
       : one,
   );
   await submitNew(api, deployments, plan.services);
-  for (const bind of plan.binds.filter(({ isNew, hasContent }) => isNew && hasContent)) {
-    await seedVolume(context, bind);
-  }
+  await data.createVolumes(plan.binds);
   if (options.start === false) {
     await createStopped(context, deployments, plan.services, poller);
     return output.show(plan, () => "");
@@ -164,6 +163,7 @@ export async function up(
     ...{ context, poller, initial, machineName: hostNames(context) },
     timeoutMs: timeoutMs || undefined,
   });
+  if (conversion.hostPaths.length > 0) data.warnOfSplitPaths(services, await readSnapshot(api));
   const isChanged = plan.services.some(({ action }) => action !== "none");
   const isCleaned = options.removeOrphans === true && orphans.length > 0;
   if (isChanged || isCleaned) await removeUnusedFiles(api, project.name);

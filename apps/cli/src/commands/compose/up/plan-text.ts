@@ -1,5 +1,6 @@
-import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
+import type { ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../../output/printable.js";
+import { bindRow, type PlannedBind } from "../data/bind-rows.js";
 import { isTimer } from "../deployed.js";
 import type { ContainerChange } from "./container-changes.js";
 import type { ImageAction } from "./images.js";
@@ -11,7 +12,7 @@ export interface ProjectPlan {
   readonly images: readonly ImageAction[];
   /** The secrets, config files and uploads that the cluster lacks. */
   readonly uploads: readonly string[];
-  readonly binds: readonly (BindPlan & { readonly isNew: boolean })[];
+  readonly binds: readonly PlannedBind[];
   readonly services: readonly ServicePlan[];
   /** The effect of `services` and `orphans` on each container, with the images that the cluster has. */
   readonly containers: readonly ContainerChange[];
@@ -19,7 +20,11 @@ export interface ProjectPlan {
 }
 
 /** Formats a plan as aligned lines: verb, object, explanation. */
-export function planText(plan: ProjectPlan, services: readonly ConvertedService[]): string {
+export function planText(
+  plan: ProjectPlan,
+  services: readonly ConvertedService[],
+  hostPaths: readonly string[][] = [],
+): string {
   const fetched = new Set(plan.images.flatMap((image) => image.services));
   const mounted = new Set(plan.binds.map(({ shown }) => shown));
   const rows = [
@@ -32,6 +37,7 @@ export function planText(plan: ProjectPlan, services: readonly ConvertedService[
     ]),
     ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
     ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown))),
+    ...hostPaths,
     ...plan.orphans
       .filter(({ remove }) => remove)
       .map(({ service }) => ["remove", service, "orphan"]),
@@ -54,18 +60,6 @@ export function containersText({ containers }: ProjectPlan): string {
     return names.length === 0 ? [] : `  ${verb.padEnd(8)} ${printable(names.join(", "))}\n`;
   });
   return lines.length === 0 ? "" : `Containers:\n${lines.join("")}`;
-}
-
-function bindRow(bind: ProjectPlan["binds"][number], isChanged: boolean): string[] {
-  const { action, shown, reason, volume, source, isNew, hasContent } = bind;
-  if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
-  if (action === "upload") {
-    const text = `${reason}; writes are not kept`;
-    return isChanged ? ["upload", shown, text] : ["keep", shown, "uploaded, unchanged"];
-  }
-  if (!isNew) return ["keep", shown, `pinned in volume ${volume}; the local path is not read`];
-  const start = hasContent ? ", which starts as a copy" : "";
-  return ["pin", shown, `${reason}; kept on one machine in volume ${volume}${start}`];
 }
 
 function serviceRow(

@@ -35,7 +35,7 @@ export function checkCluster(
     }
     for (const external of externals.filter((one) => !has(one))) {
       const { kind, name, location } = external;
-      const hint = `create it with flotilla ${kind} ${kind === "volume" ? "restore" : "set"} ${name}`;
+      const hint = `create it with flotilla ${kind} ${kind === "volume" ? "create" : "set"} ${name}`;
       problems.set(
         `${formatLocation(location)}: the external ${kind} ${name} does not exist`,
         hint,

@@ -10,8 +10,8 @@ import { hasHome, isSticky, modelOf, volumesOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import { keptCopies, newCopyId } from "../copies.js";
-import { activeMove, connectedGroup, usersByVolume } from "../placement.js";
-import { homeOfGroup, machineForAll, volumeMachines } from "./homes.js";
+import { activeMove } from "../placement.js";
+import { chooseHome } from "./homes.js";
 
 /** The parts that the volume controllers depend on. */
 export interface VolumeControllerOptions {
@@ -82,11 +82,7 @@ export class Binder {
     const { view, planner } = this.#options;
     const all = [...this.#withHome.current()].flatMap((name) => this.#model(name) ?? []);
     const own = { units: [model.name.name], volumes: volumesOf(model) };
-    const group = connectedGroup(own, usersByVolume(all));
-    const home = homeOfGroup(view, own) ?? homeOfGroup(view, group);
-    if (home !== undefined || group.units.length === 1) return home ?? placed;
-    const candidates = [placed, ...volumeMachines(view)];
-    return machineForAll(planner.current(), group.units, candidates) ?? placed;
+    return chooseHome(view, planner.current(), own, all, placed) ?? placed;
   }
 
   #isUnbound(kind: "volume" | "sticky", name: string): boolean {

@@ -1,12 +1,55 @@
 import type { Scheduler } from "@flotilla/scheduler";
+import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import type { DataGroup } from "../placement.js";
+import { connectedGroup, type DataGroup, usersByVolume } from "../placement.js";
+import { withHostPathSharers } from "./host-path-sharers.js";
 
 /** Refusals that no change of other units can lift. */
 const LASTING: readonly string[] = ["MachineID", "MachineMetadata"];
 
+/**
+ * Returns the machine for new data: the one that has the data it must stay with, or else one that suits
+ * all units concerned. `placed` is the scheduler's choice for the first of them, if it has made one.
+ */
+export function chooseHome(
+  view: ClusterView,
+  scheduler: Scheduler,
+  start: DataGroup,
+  all: readonly UnitModel[],
+  placed: string | undefined,
+): string | undefined {
+  const own = homeOfGroup(view, start);
+  if (own !== undefined) return own;
+  const users = usersByVolume(all);
+  const tied = connectedGroup(start, users);
+  const home = homeOfGroup(view, tied);
+  if (home !== undefined) return home;
+  const { group, preferred } = withHostPathSharers(view, tied, all, users);
+  const shared = homeOfGroup(view, group);
+  if (placed !== undefined && group.units.length === 1 && preferred.length === 0) return placed;
+  const open = volumeMachines(view);
+  const wanted = [shared, ...preferred.filter((one) => open.includes(one)), placed];
+  if (group.units.length === 0)
+    wanted.push(...homesOfNamesakes(view, start.volumes[0] ?? "", open));
+  const refusals = (units: readonly string[], counts: (option: string) => boolean) =>
+    new Set(
+      units
+        .flatMap((unit) => scheduler.explain(unit))
+        .filter(({ refusals }) => refusals.some(({ option }) => counts(option)))
+        .map(({ machine }) => machine),
+    );
+  // A machine that lacks a port or memory now is the last resort.
+  const busy = refusals(tied.units, () => true);
+  const candidates = [...wanted, ...open.filter((one) => !busy.has(one)), ...open];
+  const suiting = ({ units }: DataGroup): string | undefined => {
+    const refused = refusals(units, (option) => LASTING.includes(option));
+    return candidates.find((machine) => machine !== undefined && !refused.has(machine));
+  };
+  return suiting(group) ?? suiting(tied);
+}
+
 /** Returns the machine that already has some of a group's data. */
-export function homeOfGroup(view: ClusterView, { volumes, units }: DataGroup): string | undefined {
+function homeOfGroup(view: ClusterView, { volumes, units }: DataGroup): string | undefined {
   const { volume, sticky } = view.records;
   const homes = [
     ...volumes.map((name) => volume.get(name)),
@@ -15,25 +58,20 @@ export function homeOfGroup(view: ClusterView, { volumes, units }: DataGroup): s
   return homes.find((home) => home !== undefined)?.value.machine;
 }
 
-/** Returns the first of the candidates that the files of all these units allow. */
-export function machineForAll(
-  scheduler: Scheduler,
-  units: readonly string[],
-  candidates: readonly string[],
-): string | undefined {
-  const refused = new Set(
-    units.flatMap((unit) =>
-      scheduler
-        .explain(unit)
-        .filter(({ refusals }) => refusals.some(({ option }) => LASTING.includes(option)))
-        .map(({ machine }) => machine),
-    ),
-  );
-  return candidates.find((machine) => !refused.has(machine));
+/**
+ * Returns the machines of the volumes whose names start alike, as those of one Compose project do.
+ * They may be restored before any unit names them.
+ */
+function homesOfNamesakes(view: ClusterView, name: string, open: readonly string[]): string[] {
+  const stemOf = (one: string): string | undefined => /^(.+?)(?:_|\.bind\.)/.exec(one)?.[1];
+  return [...view.records.volume]
+    .filter(([other]) => stemOf(name) !== undefined && stemOf(other) === stemOf(name))
+    .map(([, { value }]) => value.machine)
+    .filter((machine) => open.includes(machine));
 }
 
 /** Returns the machines that accept new volumes, those with the fewest first. */
-export function volumeMachines(view: ClusterView): string[] {
+function volumeMachines(view: ClusterView): string[] {
   const counts = new Map<string, number>();
   for (const { value } of view.records.volume.values()) {
     counts.set(value.machine, (counts.get(value.machine) ?? 0) + 1);

@@ -1,11 +1,12 @@
-/** Prints the digest of the directory that its argument names. */
+/** Prints the digest of the directory that its first argument names. `true` follows its links. */
 import { messageOf } from "../../../errors.js";
 import { packCommand } from "../archive.js";
 import { startProgram } from "../run-program.js";
 import { digestArchive } from "./digest-archive.js";
 
 try {
-  const tar = startProgram(packCommand(process.argv[2] ?? ""), new AbortController().signal);
+  const command = packCommand(process.argv[2] ?? "", process.argv[3] === "true");
+  const tar = startProgram(command, new AbortController().signal);
   const [digest] = await Promise.all([digestArchive(tar.stdout), tar.done]);
   process.stdout.write(`${digest}\n`);
 } catch (error) {

@@ -5,7 +5,6 @@ import type { Peers } from "../../../api/peers.js";
 import { numberOption } from "../../../api/query.js";
 import type { Call, Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { digestOf } from "../archive.js";
 import { type VolumeContext, waitUntil } from "../context.js";
 import { type CopyName, isCopyName } from "../copies.js";
 import type { CopySource } from "../fetcher.js";
@@ -66,8 +65,9 @@ export function volumePeerRoutes(router: Router, context: PeerContext): void {
     .on(
       `GET ${BASE}/:name/:id/digest`,
       async (call) => {
-        const path = await local.expect(await beingMoved(call));
-        await streamJob(call.response, () => digestOf(path, call.signal));
+        const copy = await beingMoved(call);
+        await local.expect(copy);
+        await streamJob(call.response, () => local.digest(copy, call.signal));
       },
       workers,
     );
@@ -117,7 +117,8 @@ export async function storeArchive(
   await readOutcome(await peers.open(machine, { route, upload, signal, timeoutMs: RESPONSE_MS }));
 }
 
-function copyOf({ parameters: { name = "", id = "" } }: Call): CopyName {
+/** Returns the copy that the path of a call names. */
+export function copyOf({ parameters: { name = "", id = "" } }: Call): CopyName {
   if (isCopyName({ name, id })) return { name, id };
   throw new NodeError("bad-request", `invalid volume name ${JSON.stringify(name)}`);
 }

@@ -1,9 +1,16 @@
 import { randomUUID } from "node:crypto";
-import type { MoveResult, PostMove, RemoveVolumeQuery, VolumeInfo } from "@flotilla/client";
+import type {
+  MoveResult,
+  PostMove,
+  PutVolume,
+  RemoveVolumeQuery,
+  VolumeInfo,
+} from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import type { ClusterPlanner } from "../../../state/cluster-planner.js";
 import { isFinished } from "../../../state/launch.js";
+import { isFromCompose } from "../../../state/local-data.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged, unknownUnit } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
@@ -12,7 +19,7 @@ import { refuseUnreadable } from "../../../state/unreadable.js";
 import { findMachine, findVolume, listVolumes, newerOrphan, unknownVolume } from "../catalog.js";
 import { conflict, type VolumeContext, waitUntil } from "../context.js";
 import { planMove } from "../controller/plan-move.js";
-import { allCopies, copyKey, recordOf } from "../copies.js";
+import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
 import { activeMove, type DataGroup, type VolumeMove } from "../placement.js";
 
 /** The parts that requests about volumes depend on. */
@@ -47,7 +54,9 @@ export function moveUnit(
   const model = modelOf(unit, context.view, context.models);
   if (model === undefined) throw unknownUnit(unit);
   if (!hasHome(model)) {
-    const hint = "add Sticky=yes to [X-Flotilla], or choose its machine with Machine=";
+    const hint = isFromCompose(context.view.units.get(unit)?.value.content ?? "")
+      ? "set the service's x-flotilla.sticky: true, or choose its machine with x-flotilla.machine"
+      : "add Sticky=yes to [X-Flotilla], or choose its machine with Machine=";
     throw conflict(
       `cannot move ${unit}: only units with Sticky=yes or a named volume stay where they are put`,
       hint,
@@ -109,6 +118,30 @@ export async function runMove(
   return { machine: planned.to, machineName, units: planned.units, volumes };
 }
 
+/** Creates an empty volume, unless it exists. Without a machine, its first unit decides. */
+export async function createVolume(
+  context: VolumeContext,
+  name: string,
+  { machine: given }: PutVolume,
+): Promise<void> {
+  const { view, keys } = context;
+  const machine = given === undefined ? undefined : targetMachine(context, given);
+  await change(context, () => {
+    const found = findVolume(context, name);
+    if (found?.machine && machine !== undefined && found.machine !== machine) {
+      const hint = `flotilla volume move ${name} ${given} moves it`;
+      throw conflict(`volume ${name} exists already, on ${found.machineName}`, hint);
+    }
+    if (found?.machine) return { writes: [] };
+    if (machine === undefined) {
+      return { writes: [putOp(keys.of("volumeName", name), encodeRecord("volumeName", {}))] };
+    }
+    const record = { machine, machineName: nameOfMachine(view, machine), id: newCopyId() };
+    const home = putOp(keys.of("volume", name), encodeRecord("volume", record));
+    return { writes: [...clearMoves(context, { units: [], volumes: [name] }), home] };
+  });
+}
+
 /** Marks the copies of a volume for deletion. Their machines delete them, now or when they return. */
 export async function removeVolume(
   context: VolumeContext,
@@ -141,7 +174,9 @@ export async function removeVolume(
       if (volume.state !== "orphaned") {
         refuseInUse(context, volume, force);
         if (!volume.anonymous) writes.push(deleteOp(keys.of("volume", name)));
+        if (view.records.volumeName.has(name)) writes.push(deleteOp(keys.of("volumeName", name)));
       }
+      if (volume.machine === "") continue;
       const copy = allCopies(view).find((one) => one.name === name && one.id === volume.id);
       const key = keys.of("volumeCopy", copyKey(volume, volume.machine));
       guards.push(unchanged(key, copy?.modRevision ?? 0));
@@ -160,6 +195,7 @@ export function replaceable(
 ): VolumeInfo | undefined {
   const isNamed = context.view.records.volume.has(name);
   const found = findVolume(context, name, isNamed ? undefined : machine);
+  if (found?.machine === "") return undefined;
   if (found === undefined || found.state === "pending" || replace) return found;
   const hint = "use --replace to delete its present data, or restore under another name";
   throw conflict(`volume ${name} exists already, on ${found.machineName}`, hint);

@@ -10,12 +10,13 @@ import { NodeError } from "../../../errors.js";
 import { modelOf } from "../../../state/ties.js";
 import { allModels, findMachine, findVolume, listVolumes, unknownVolume } from "../catalog.js";
 import { conflict } from "../context.js";
-import { homeOfGroup, machineForAll, volumeMachines } from "../controller/homes.js";
+import { chooseHome } from "../controller/homes.js";
 import { newCopyId } from "../copies.js";
-import { connectedGroup, usersByVolume, type VolumeMove } from "../placement.js";
+import type { VolumeMove } from "../placement.js";
 import { type PeerContext, sendArchive, storeArchive } from "./peer-routes.js";
 import {
   type ChangeContext,
+  createVolume,
   moveUnit,
   moveVolume,
   removeVolume,
@@ -25,6 +26,8 @@ import {
 } from "./volume-changes.js";
 
 type RoutesContext = ChangeContext & PeerContext;
+
+const PutVolumeSchema = v.strictObject({ machine: v.exactOptional(v.string()) });
 
 const PostMoveSchema = v.strictObject({
   machine: v.string(),
@@ -37,6 +40,13 @@ export function volumeRoutes(router: Router, context: RoutesContext): void {
   const { view } = context;
   router
     .on("GET /flotilla/v1/volumes", ({ response }) => sendJson(response, 200, listVolumes(context)))
+    .on("PUT /flotilla/v1/volumes/:name", async (call) => {
+      const name = volumeName(call);
+      const body = checked(PutVolumeSchema, await readJson(call.request));
+      await view.refresh();
+      await createVolume(context, name, body);
+      call.response.writeHead(204).end();
+    })
     .on("DELETE /flotilla/v1/volumes/:name", async (call) => {
       const name = volumeName(call);
       const machine = call.query.get("machine");
@@ -115,9 +125,8 @@ async function restore(call: Call, name: string, context: RoutesContext): Promis
 
 function chooseMachine(name: string, context: RoutesContext): string {
   const { view, planner } = context;
-  const group = connectedGroup({ units: [], volumes: [name] }, usersByVolume(allModels(context)));
-  const machine =
-    homeOfGroup(view, group) ?? machineForAll(planner.current(), group.units, volumeMachines(view));
+  const start = { units: [], volumes: [name] };
+  const machine = chooseHome(view, planner.current(), start, allModels(context), undefined);
   if (machine !== undefined) return machine;
   throw conflict(`no machine suits the units that use volume ${name}`, "choose one with --machine");
 }
@@ -128,7 +137,8 @@ function isSet({ query }: Call, name: string): boolean {
   throw new NodeError("bad-request", `${name} must be true or false`);
 }
 
-function volumeName({ parameters: { name = "" } }: Call): string {
+/** Returns the volume that the path of a call names. */
+export function volumeName({ parameters: { name = "" } }: Call): string {
   if (isVolumeName(name)) return name;
   throw new NodeError("bad-request", `invalid volume name ${JSON.stringify(name)}`, {
     hint: "use up to 128 letters, digits, _, . and -",

@@ -1,0 +1,39 @@
+import { posix } from "node:path";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { type DataGroup, volumesOf } from "./groups.js";
+
+/** Containers keep sockets and scratch files in volumes at these paths. */
+const TEMPORARY = /^(?:\/var)?\/(?:run|tmp)(?:\/|$)/;
+
+/** Tells whether a service fails over without its anonymous volumes, and has not accepted that. */
+export function mayLeaveData(service: ConvertedService, { services }: DataGroup): boolean {
+  const { mode, content, pod } = service;
+  const staysPut =
+    services.some((one) => volumesOf(one).length > 0) ||
+    /^(Sticky=|Machine=|MachineMetadata=flotilla\.machine=)/m.test(pod?.content ?? content);
+  return mode === "replicated" && !staysPut;
+}
+
+/** Returns the warning about a service's anonymous volumes and its image's VOLUME paths, if it has any. */
+export function anonymousWarning(
+  { service, unit, content }: ConvertedService,
+  imageVolumes: readonly string[],
+): string | undefined {
+  const {
+    volumes = [],
+    binds = [],
+    tmpfs = [],
+  } = loadUnit(unit, parseUnitFile(content)).unit?.container ?? {};
+  const normal = (path: string): string => posix.resolve("/", path);
+  const taken = new Set([...volumes, ...binds, ...tmpfs].map((one) => normal(one.destination)));
+  const paths = [
+    ...volumes.map(({ destination }) => normal(destination)),
+    ...imageVolumes.map(normal).filter((path) => !taken.has(path)),
+  ].filter((path) => !TEMPORARY.test(path));
+  if (paths.length === 0) return undefined;
+  return [
+    `${service} keeps ${paths.join(", ")} in an anonymous volume, which a failover leaves behind`,
+    `mount a named volume there in services.${service}.volumes, or set x-flotilla.sticky: true to wait for the machine, or false to accept this`,
+  ].join("; ");
+}

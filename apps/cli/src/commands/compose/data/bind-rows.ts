@@ -1,0 +1,58 @@
+import type { BindPlan, HostPath } from "@flotilla/compose/convert";
+
+/** A local path in the plan of `up`. */
+export interface PlannedBind extends BindPlan {
+  /** Its volume is created, or linked to another path. */
+  readonly isNew: boolean;
+  /** The name of the machine that has its volume, if that is known. */
+  readonly machine?: string | undefined;
+  /** The path on that machine that the volume is. */
+  readonly linkedPath?: string | undefined;
+}
+
+/** Explains the treatment of a local path: verb, object, explanation. */
+export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
+  const { action, shown, reason, volume, source, subpath, isNew, machine, linkedPath } = bind;
+  if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
+  if (action === "upload" && !bind.isShared) {
+    const writes = bind.isWritable
+      ? "; writes stay in each container's copy, and are not kept after a new upload or a move"
+      : "";
+    return isChanged
+      ? ["upload", shown, `${reason}; local edits need another up${writes}`]
+      : ["keep", shown, `uploaded, unchanged${writes}`];
+  }
+  const verb = isNew ? action : "keep";
+  const place = machine ?? "one machine";
+  if (subpath !== undefined) {
+    const unread = bind.inPlace || isNew ? "" : "; the local path is not read";
+    return [verb, shown, `${reason}, in volume ${volume}${unread}`];
+  }
+  if (bind.isShared) {
+    const text = `shared on ${place} in volume ${volume}; writes are not kept after a new upload`;
+    return [verb, shown, isNew ? `${reason}; ${text}` : `unchanged; ${text}`];
+  }
+  if (linkedPath !== undefined) {
+    const text = `${linkedPath} on ${place} is used in place, as volume ${volume}`;
+    return [verb, shown, isNew ? `${reason}; ${text}, and its services stay there` : text];
+  }
+  if (!isNew)
+    return [verb, shown, `pinned on ${place} in volume ${volume}; the local path is not read`];
+  const start = bind.hasContent ? ", which starts as a copy" : "";
+  return [
+    verb,
+    shown,
+    `${reason}; kept on ${place} in volume ${volume}${start}; writes do not reach the local path`,
+  ];
+}
+
+/** Explains where the services run that mount a path of the machines. */
+export function hostPathRow(
+  { path, services, isWritable }: HostPath,
+  machine: string | undefined,
+): string[] {
+  const names = services.join(", ");
+  if (machine !== undefined) return ["mount", path, `of ${machine}, for ${names}`];
+  const together = isWritable && services.length > 1 ? "one machine for" : "the machine that runs";
+  return ["mount", path, `of ${together} ${names}`];
+}

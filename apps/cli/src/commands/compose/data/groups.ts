@@ -1,0 +1,129 @@
+import type { MachineInfo, UnitInfo, UnitStateInfo, VolumeInfo } from "@flotilla/client";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { parseUnitFile } from "@flotilla/units";
+
+/** The facts about the cluster that say where a project's data is. */
+export interface DataFacts {
+  readonly project: string;
+  readonly machines: readonly MachineInfo[];
+  readonly volumes: readonly VolumeInfo[];
+  readonly units: readonly UnitInfo[];
+  readonly states: readonly UnitStateInfo[];
+  /** The deployed files, by unit name. */
+  readonly deployed: ReadonlyMap<string, string>;
+}
+
+/** A machine that has data of a group. */
+export interface Home {
+  readonly machine: string;
+  readonly machineName: string;
+  /** The volume that is there, or else the service that stays there. */
+  readonly volume?: string;
+  readonly service?: string;
+}
+
+/** Services that must run on one machine, because they share volumes or a pod. */
+export interface DataGroup {
+  readonly services: readonly ConvertedService[];
+  readonly volumes: readonly string[];
+  /** The machines that the group is tied to. More than one means that it cannot run. */
+  readonly homes: readonly Home[];
+  /** The machines where its services run now. Those with their anonymous volumes come first. */
+  readonly current: readonly string[];
+  /** The machine where it runs with anonymous volumes, which a move would leave behind. */
+  readonly anonymousHome: string | undefined;
+}
+
+/** Tells whether a copy of a volume is the one that units use. */
+export function isInEffect({ state }: VolumeInfo): boolean {
+  return state !== "orphaned" && state !== "deleting";
+}
+
+/** Returns the named volumes of a service, including external ones. */
+export function volumesOf({ volumes, externals }: ConvertedService): string[] {
+  return [...volumes, ...externals.flatMap(({ kind, name }) => (kind === "volume" ? name : []))];
+}
+
+/** Divides services into groups. */
+export function dataGroups(services: readonly ConvertedService[], facts: DataFacts): DataGroup[] {
+  const tiesOf = (one: ConvertedService): string[] => [
+    ...volumesOf(one),
+    one.pod?.unit ?? one.unit,
+  ];
+  const users = new Map<string, ConvertedService[]>();
+  for (const service of services) {
+    for (const tie of tiesOf(service))
+      if (!users.get(tie)?.push(service)) users.set(tie, [service]);
+  }
+  const groups: DataGroup[] = [];
+  const left = new Set(services);
+  for (const first of left) {
+    const members = new Set([first]);
+    for (const member of members) {
+      left.delete(member);
+      for (const tie of tiesOf(member)) {
+        for (const other of users.get(tie) ?? []) members.add(other);
+        users.delete(tie);
+      }
+    }
+    groups.push(describe([...members], facts));
+  }
+  return groups;
+}
+
+/** Returns the IDs of the machines that have a service's containers. */
+export function machinesOf(service: string, { project, units, states }: DataFacts): string[] {
+  const own = units.filter(
+    ({ compose }) => compose?.project === project && compose.service === service,
+  );
+  const names = new Set(own.map(({ name }) => name));
+  return [...new Set(states.filter(({ name }) => names.has(name)).map(({ machine }) => machine))];
+}
+
+/** Returns a machine's name, or the start of its ID if it is down. */
+export function machineNameOf(id: string, { machines }: DataFacts): string {
+  return machines.find((one) => one.id === id)?.name ?? id.slice(0, 8);
+}
+
+/** Tells whether the placement keys of all these services allow a machine. */
+export function suits(machine: MachineInfo, services: readonly ConvertedService[]): boolean {
+  const facts: Readonly<Record<string, string | undefined>> = {
+    ...machine.metadata,
+    "flotilla.machine": machine.id,
+    "flotilla.architecture": machine.architecture,
+  };
+  const allows = ({ content, pod }: ConvertedService): boolean => {
+    const file = parseUnitFile(pod?.content ?? content);
+    const names = file.values("X-Flotilla", "Machine").flatMap((value) => value.split(" "));
+    const pairs = file.values("X-Fleet", "MachineMetadata");
+    const keys = pairs.map((pair) => pair.slice(0, pair.indexOf("=")));
+    const hasName = names.length === 0 || names.includes(machine.name);
+    return hasName && keys.every((key) => pairs.includes(`${key}=${facts[key]}`));
+  };
+  return machine.capabilities?.includes("containers") === true && services.every(allows);
+}
+
+function describe(services: readonly ConvertedService[], facts: DataFacts): DataGroup {
+  const volumes = [...new Set(services.flatMap(volumesOf))];
+  const copies = facts.volumes.filter((one) => isInEffect(one) && one.machine !== "");
+  const homes: Home[] = copies
+    .filter(({ name }) => volumes.includes(name))
+    .map(({ name, machine, machineName }) => ({ machine, machineName, volume: name }));
+  const current: string[] = [];
+  let anonymousHome: string | undefined;
+  for (const { service, unit, content, instances, pod } of services) {
+    const machines = machinesOf(service, facts);
+    const texts = [pod?.content ?? content, facts.deployed.get(pod?.unit ?? unit) ?? ""];
+    const isSticky = texts.every((text) => /^Sticky=yes$/m.test(text));
+    for (const machine of isSticky ? machines : []) {
+      homes.push({ machine, machineName: machineNameOf(machine, facts), service });
+    }
+    current.push(...machines);
+    anonymousHome ??= copies.find(
+      ({ anonymous, units, machine }) =>
+        anonymous && machines.includes(machine) && instances.includes(units[0] ?? ""),
+    )?.machine;
+  }
+  if (anonymousHome !== undefined) current.unshift(anonymousHome);
+  return { services, volumes, homes, current, anonymousHome };
+}

@@ -1,0 +1,288 @@
+import { stat } from "node:fs/promises";
+import type { MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import type { Project } from "@flotilla/compose";
+import {
+  type BindPlan,
+  type Conversion,
+  type ConvertedService,
+  convertProject,
+} from "@flotilla/compose/convert";
+import { CliError } from "../../../errors.js";
+import { printable } from "../../../output/printable.js";
+import { deployedFiles } from "../conversion.js";
+import type { Invocation } from "../invocation.js";
+import { localFiles, OPEN_TO_ALL } from "../local-files.js";
+import { loadComposeProject } from "../project.js";
+import type { StoredFiles } from "../stored-files.js";
+import { seedVolume } from "../volumes.js";
+import { anonymousWarning, mayLeaveData } from "./anonymous.js";
+import { hostPathRow, type PlannedBind } from "./bind-rows.js";
+import { problemOf, splitPathWarning } from "./check.js";
+import {
+  type DataFacts,
+  type DataGroup,
+  dataGroups,
+  isInEffect,
+  machineNameOf,
+  machinesOf,
+  suits,
+} from "./groups.js";
+import { localMachine } from "./local-machine.js";
+
+/** The state of the cluster that a command has read already. */
+export interface ClusterState {
+  readonly stored: StoredFiles;
+  readonly machines: readonly MachineInfo[];
+  readonly units: readonly UnitInfo[];
+  readonly states: readonly UnitStateInfo[];
+  /** Tells whether a service is recreated even if it is unchanged. */
+  readonly recreates?: (service: string) => boolean;
+}
+
+/** A project converted for one cluster, with the places of its data. */
+export class ProjectData {
+  readonly conversion: Conversion;
+  readonly #invocation: Invocation;
+  readonly #stored: StoredFiles;
+  readonly #facts: DataFacts;
+  readonly #local: MachineInfo | undefined;
+  readonly #groups: readonly DataGroup[];
+  readonly #warned = new Set<string | undefined>();
+
+  private constructor(
+    invocation: Invocation,
+    stored: StoredFiles,
+    facts: DataFacts,
+    local: MachineInfo | undefined,
+    conversion: Conversion,
+  ) {
+    this.conversion = conversion;
+    this.#invocation = invocation;
+    this.#stored = stored;
+    this.#facts = facts;
+    this.#local = local;
+    this.#groups = dataGroups(conversion.services, facts);
+  }
+
+  /** Converts a project. It changes nothing. */
+  static async open(
+    invocation: Invocation,
+    project: Project,
+    state: ClusterState,
+  ): Promise<ProjectData> {
+    const { context } = invocation;
+    const { stored, machines, units, states, recreates } = state;
+    const hasBinds = Object.values(project.services).some(({ volumes }) =>
+      volumes?.some(({ type }) => type === "bind"),
+    );
+    const [volumes, deployed, local, wholeProject] = await Promise.all([
+      context.api.volumes.list(),
+      deployedFiles(context.api, project.name, units),
+      hasBinds ? localMachine(context, machines, project.directory) : undefined,
+      hasBinds && project.disabledServices.length > 0 ? withAllProfiles(invocation) : undefined,
+    ]);
+    const facts = { project: project.name, machines, volumes, units, states, deployed };
+    const existing = volumes.filter(({ state }) => state !== "pending" && state !== "deleting");
+    const linked = existing.filter((one) => isInEffect(one) && one.path !== undefined);
+    const convert = (elsewhere: ReadonlySet<string>): Promise<Conversion> =>
+      convertProject(project, {
+        ...{
+          files: localFiles,
+          fingerprint: stored.fingerprint,
+          deployed,
+          recreates,
+          wholeProject,
+        },
+        existingVolumes: new Set(existing.map(({ name }) => name)),
+        linkedVolumes: new Set(linked.map(({ name }) => name)),
+        localMachine: local && { id: local.id, canRun: (service) => !elsewhere.has(service) },
+      });
+    // Only the result shows which services would have to run on this machine together.
+    const first = await convert(new Set());
+    const elsewhere = (local ? dataGroups(first.services, facts) : [])
+      .filter((group) => local !== undefined && !canRunOn(local, group))
+      .flatMap(({ services }) => services.map(({ service }) => service));
+    const conversion = elsewhere.length === 0 ? first : await convert(new Set(elsewhere));
+    return new ProjectData(invocation, stored, facts, local, conversion);
+  }
+
+  /** Tells whether a volume exists, even if no machine has created its directory yet. */
+  hasVolume(name: string): boolean {
+    return this.#facts.volumes.some((one) => one.name === name && one.state !== "deleting");
+  }
+
+  /** Returns the local paths that these services mount, with the directories whose volumes they use. */
+  async binds(services: readonly ConvertedService[]): Promise<PlannedBind[]> {
+    const names = new Set(services.map(({ service }) => service));
+    const volumes = new Set(services.flatMap((service) => service.volumes));
+    const used = this.conversion.binds.filter(
+      (bind) =>
+        bind.services.some((one) => names.has(one)) ||
+        (hasVolume(bind) && volumes.has(bind.volume)),
+    );
+    return Promise.all(used.map((bind) => this.#plan(bind)));
+  }
+
+  /** Returns the services whose containers have mounted a path that is gone, and gets a successor. */
+  usersOfRelinked(binds: readonly PlannedBind[]): ReadonlySet<string> {
+    const linked = this.#facts.volumes.filter((one) => isInEffect(one) && one.path !== undefined);
+    const relinked = binds.filter(
+      ({ isNew, volume }) => isNew && linked.some(({ name }) => name === volume),
+    );
+    const users = this.conversion.services.filter(({ volumes }) =>
+      relinked.some(({ volume }) => volumes.includes(volume)),
+    );
+    return new Set(users.map(({ service }) => service));
+  }
+
+  /** Returns the plan's lines for the paths of machines that these services mount. */
+  hostPathRows(services: readonly ConvertedService[]): string[][] {
+    const explained = new Set(this.conversion.binds.map(({ source }) => source));
+    return this.conversion.hostPaths.flatMap((one) => {
+      const users = services.filter(({ service }) => one.services.includes(service));
+      if (users.length === 0 || explained.has(one.path)) return [];
+      const running = one.services.flatMap((service) => machinesOf(service, this.#facts));
+      const wanted = users.flatMap(
+        ({ content }) => /^Home=(?!any$)(.+)$/m.exec(content)?.[1] ?? [],
+      );
+      const isTied = users.every(({ content, pod }) =>
+        /^Sticky=yes$/m.test(pod?.content ?? content),
+      );
+      const [id, other] = isTied ? new Set(running.length > 0 ? running : wanted) : [];
+      return [hostPathRow(one, id && !other ? machineNameOf(id, this.#facts) : undefined)];
+    });
+  }
+
+  /** Throws if one of these services would find no machine that has all of its data. */
+  check(services: readonly string[]): void {
+    const details = this.#groups
+      .filter((group) => group.services.some(({ service }) => services.includes(service)))
+      .flatMap((group) => problemOf(group, this.#facts) ?? [])
+      .flatMap(({ message, hint }) => [message, `  hint: ${hint}`]);
+    if (details.length === 0) return;
+    throw new CliError(`cannot run project ${this.#facts.project} on this cluster`, { details });
+  }
+
+  /** Warns about paths of machines that these services cannot share, or do not share `now`. */
+  warnOfSplitPaths(
+    services: readonly ConvertedService[],
+    now?: Pick<DataFacts, "units" | "states">,
+  ): void {
+    for (const one of this.conversion.hostPaths) {
+      if (!services.some(({ service }) => one.services.includes(service))) continue;
+      this.#warnOnce(splitPathWarning(one, this.#groups, { ...this.#facts, ...now }), one.path);
+    }
+  }
+
+  /** Warns about data that a failover would leave behind. Call it again after images were fetched. */
+  async warnOfAnonymousVolumes(
+    services: readonly ConvertedService[],
+    hasImage: (reference: string) => boolean,
+  ): Promise<void> {
+    const { api } = this.#invocation.context;
+    const names = new Set(services.map(({ service }) => service));
+    const movable = this.#groups
+      .flatMap((group) => group.services.filter((one) => mayLeaveData(one, group)))
+      .filter(({ service }) => names.has(service));
+    const references = [...new Set(movable.map(({ image }) => image.reference))].filter(hasImage);
+    const declared = new Map<string, string[]>();
+    for (const reference of references) {
+      // The image's machine may be down, which must not stop an update.
+      const image = await api.images.inspect(reference).catch(() => undefined);
+      declared.set(reference, Object.keys(image?.config["Volumes"] ?? {}));
+    }
+    for (const one of movable) {
+      this.#warnOnce(anonymousWarning(one, declared.get(one.image.reference) ?? []));
+    }
+  }
+
+  /** Creates the new volumes of local paths. If the new services are submitted, the cluster places them. */
+  async createVolumes(
+    binds: readonly PlannedBind[],
+    { isSubmitted = true }: { readonly isSubmitted?: boolean } = {},
+  ): Promise<void> {
+    const { context } = this.#invocation;
+    const roots = binds.filter(({ isNew, subpath }) => isNew && subpath === undefined);
+    const chosen = new Map<DataGroup | undefined, string>();
+    for (const { volume, linkedPath: path } of roots) {
+      if (path === undefined || this.#local === undefined) continue;
+      await context.api.volumes.link(volume, { machine: this.#local.id, path });
+      chosen.set(this.#groupOf(volume), this.#local.id);
+    }
+    for (const bind of roots.filter(({ linkedPath }) => linkedPath === undefined)) {
+      // A volume starts as an empty directory of root, which is what Docker makes of a missing path.
+      const isDefault = !OPEN_TO_ALL && bind.content.create.length === 0;
+      if (isDefault && (await isMissing(bind.source))) continue;
+      if (bind.isShared) await this.#stored.storeKey();
+      const group = this.#groupOf(bind.volume);
+      const machine = chosen.get(group) ?? (group && this.#machineFor(group, isSubmitted));
+      chosen.set(group, await seedVolume(context, bind, machine));
+    }
+  }
+
+  async #plan(bind: BindPlan): Promise<PlannedBind> {
+    if (!hasVolume(bind)) return { ...bind, isNew: false };
+    const copies = this.#facts.volumes.filter(
+      ({ name, state }) => name === bind.volume && state !== "pending" && state !== "deleting",
+    );
+    const found = copies.find(isInEffect) ?? copies[0];
+    const local = this.#local;
+    const here = { ...bind, isNew: true, machine: local?.name, linkedPath: bind.source };
+    if (found === undefined) {
+      if (bind.inPlace) return here;
+      const group = this.#groupOf(bind.volume);
+      const id = group && this.#machineFor(group);
+      return { ...bind, isNew: true, machine: id && machineNameOf(id, this.#facts) };
+    }
+    const { path, machine, machineName } = found;
+    const isHere = path !== undefined && machine === local?.id && bind.subpath === undefined;
+    if (isHere && (await isMissing(path))) return { ...here, reason: `${path} is gone` };
+    return { ...bind, isNew: false, machine: machineName, linkedPath: path };
+  }
+
+  #warnOnce(text: string | undefined, key = text): void {
+    if (text === undefined || this.#warned.has(key)) return;
+    this.#warned.add(key);
+    this.#invocation.context.warn(`warning: ${printable(text)}`);
+  }
+
+  #groupOf(volume: string): DataGroup | undefined {
+    return this.#groups.find(({ volumes }) => volumes.includes(volume));
+  }
+
+  /** The cluster chooses for new services. It does not know a deployed service's next file. */
+  #machineFor({ homes, current, services }: DataGroup, isSubmitted = true): string | undefined {
+    if (homes[0] !== undefined) return homes[0].machine;
+    const { machines, deployed } = this.#facts;
+    const isNew = !services.some(({ unit, pod }) => deployed.has(pod?.unit ?? unit));
+    if (isNew && isSubmitted) return undefined;
+    const able = machines.filter((one) => one.availability === "active" && suits(one, services));
+    return current.find((id) => able.some((one) => one.id === id)) ?? able[0]?.id;
+  }
+}
+
+function hasVolume({ action, isShared }: BindPlan): boolean {
+  return action === "pin" || isShared;
+}
+
+function canRunOn(machine: MachineInfo, { services, homes, anonymousHome }: DataGroup): boolean {
+  return (
+    machine.availability === "active" &&
+    suits(machine, services) &&
+    homes.every((home) => home.machine === machine.id) &&
+    (anonymousHome ?? machine.id) === machine.id
+  );
+}
+
+/** A service that is not selected may lack its `env_file`, which must not stop the others. */
+function withAllProfiles({ command, environment }: Invocation): Promise<Project | undefined> {
+  const options = { profiles: ["*"], quiet: true };
+  return loadComposeProject(command, environment, options).catch(() => undefined);
+}
+
+function isMissing(path: string): Promise<boolean> {
+  return stat(path).then(
+    () => false,
+    (error: NodeJS.ErrnoException) => error.code === "ENOENT",
+  );
+}

@@ -1,0 +1,70 @@
+import { parseUnitFile, type UnitModel } from "@flotilla/units";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { isDataPath, isFromCompose } from "../../../state/local-data.js";
+import { isSticky, volumesOf } from "../../../state/ties.js";
+import { connectedGroup, type DataGroup } from "../placement.js";
+
+/** A sticky Compose service with the machine's paths that it mounts. */
+interface Sharer {
+  readonly model: UnitModel;
+  readonly project: string | undefined;
+  /** Home=: a machine's ID, or `any`. Without it, the unit follows no other. */
+  readonly home: string | undefined;
+  readonly paths: readonly string[];
+}
+
+/**
+ * Extends a group by the services of a Compose project that mount the same or nested paths of their
+ * machine, and returns the machines that they prefer. This decides only where new data goes.
+ */
+export function withHostPathSharers(
+  view: ClusterView,
+  start: DataGroup,
+  all: readonly UnitModel[],
+  users: ReadonlyMap<string, readonly UnitModel[]>,
+): { readonly group: DataGroup; readonly preferred: readonly string[] } {
+  const sharers = new Map<string, Sharer>();
+  const contentOf = ({ name }: UnitModel): string => view.units.get(name.name)?.value.content ?? "";
+  const sticky = all.filter((model) => isSticky(model) && isFromCompose(contentOf(model)));
+  const isConcerned = sticky.some(({ name }) => start.units.includes(name.name));
+  for (const model of isConcerned ? sticky : []) {
+    sharers.set(model.name.name, sharerOf(model, contentOf(model)));
+  }
+  const units = new Set(start.units);
+  const volumes = new Set(start.volumes);
+  const preferred: string[] = [];
+  for (const unit of units) {
+    const own = sharers.get(unit);
+    if (own?.home === undefined) continue;
+    preferred.push(own.home);
+    for (const [name, other] of sharers) {
+      if (units.has(name) || other.project !== own.project || !overlap(own, other)) continue;
+      const tied = connectedGroup({ units: [name], volumes: volumesOf(other.model) }, users);
+      for (const one of tied.units) units.add(one);
+      for (const one of tied.volumes) volumes.add(one);
+    }
+  }
+  return { group: { units: [...units], volumes: [...volumes] }, preferred };
+}
+
+function sharerOf(model: UnitModel, content: string): Sharer {
+  const { assignments } = parseUnitFile(content);
+  // A pod has the sections of its containers under a prefix.
+  const valueFor = (wanted: string): string | undefined =>
+    assignments.find(({ section, key }) => key === wanted && section.endsWith("X-Compose"))?.value;
+  const paths = [model, ...(model.pod?.containers.map((one) => one.model) ?? [])]
+    .flatMap(({ container }) => container?.binds ?? [])
+    .map(({ source }) => source)
+    .filter(isShareable);
+  return { model, project: valueFor("Project"), home: valueFor("Home"), paths };
+}
+
+/** Services exchange files in /etc and /tmp too, but not through the files of the system itself. */
+function isShareable(path: string): boolean {
+  return isDataPath(path) || /^\/(?:(?:var\/)?tmp|etc)\/(?!localtime$|timezone$)/.test(path);
+}
+
+function overlap(a: Sharer, b: Sharer): boolean {
+  const contains = (outer: string, inner: string): boolean => `${inner}/`.startsWith(`${outer}/`);
+  return a.paths.some((x) => b.paths.some((y) => contains(x, y) || contains(y, x)));
+}

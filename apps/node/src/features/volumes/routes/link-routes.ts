@@ -1,0 +1,122 @@
+import { stat } from "node:fs/promises";
+import { json } from "node:stream/consumers";
+import {
+  type MachinePath,
+  type MoveResult,
+  type PathIdentity,
+  readOutcome,
+} from "@flotilla/client";
+import * as v from "valibot";
+import { checked } from "../../../api/checked.js";
+import { sendJson } from "../../../api/http-errors.js";
+import { streamJob } from "../../../api/job-stream.js";
+import { type Call, type Router, readJson } from "../../../api/router.js";
+import { nameOfMachine } from "../../../state/roster.js";
+import { conflict } from "../context.js";
+import { type CopyName, newCopyId } from "../copies.js";
+import type { VolumeMove } from "../placement.js";
+import { copyOf, type PeerContext } from "./peer-routes.js";
+import { type ChangeContext, replaceable, runMove, targetMachine } from "./volume-changes.js";
+import { volumeName } from "./volume-routes.js";
+
+type LinkContext = ChangeContext & PeerContext;
+
+/** The capability of machines whose own paths can be volumes. */
+export const LINK_CAPABILITY = "volume-links";
+
+const BASE = "/flotilla/v1/local";
+
+const MachinePathSchema = v.strictObject({
+  machine: v.string(),
+  path: v.pipe(v.string(), v.regex(/^\/[^\0]{1,4000}$/, "expected an absolute path other than /")),
+});
+
+/** Adds the routes that make a machine's own file or directory a volume. */
+export function linkRoutes(router: Router, context: LinkContext): void {
+  const { view, machineId, peers } = context;
+  const bodyOf = async ({ request }: Pick<Call, "request">): Promise<MachinePath> =>
+    checked(MachinePathSchema, await readJson(request));
+  router
+    .on("POST /flotilla/v1/volumes/:name/link", async (call) => {
+      const [name, body] = [volumeName(call), await bodyOf(call)];
+      await view.refresh();
+      await streamJob(call.response, () => linkVolume(context, name, body, call.signal));
+    })
+    .on("POST /flotilla/v1/path-identity", async (call) => {
+      const body = await bodyOf(call);
+      const machine = linkingMachine(context, body.machine);
+      const request = { route: `POST ${BASE}/path-identity`, body, signal: call.signal } as const;
+      const result =
+        machine === machineId
+          ? await identify(body.path)
+          : ((await json(await peers.open(machine, request))) as PathIdentity);
+      sendJson(call.response, 200, result);
+    })
+    .on(`POST ${BASE}/path-identity`, async (call) => {
+      sendJson(call.response, 200, await identify((await bodyOf(call)).path));
+    })
+    .on(`POST ${BASE}/volumes/:name/:id/link`, async (call) => {
+      const [copy, { path }] = [copyOf(call), await bodyOf(call)];
+      await streamJob(call.response, () => linkCopy(context, machineId, copy, path, call.signal));
+    });
+}
+
+async function linkVolume(
+  context: LinkContext,
+  name: string,
+  { machine: given, path }: MachinePath,
+  signal: AbortSignal,
+): Promise<MoveResult> {
+  const machine = linkingMachine(context, given);
+  // Replacing a link loses nothing, whereas other copies have the only data.
+  const current = () => {
+    const found = replaceable(context, name, { machine: undefined, replace: true });
+    if (found === undefined || found.state === "pending" || found.path !== undefined) return found;
+    const hint = `back it up and run flotilla volume rm ${name} first`;
+    throw conflict(`cannot link volume ${name}: it has data on ${found.machineName}`, hint);
+  };
+  const old = current();
+  const isSame = old?.machine === machine && old.path === path;
+  const id = isSame ? old.id : newCopyId();
+  await linkCopy(context, machine, { name, id }, path, signal);
+  if (isSame) return { machine, machineName: old.machineName, units: [], volumes: [] };
+  await context.view.refresh();
+  const plan = (): VolumeMove => {
+    const now = context.view.records.volume.has(name) ? current() : old;
+    const previous = now && now.id !== id && { previous: { machine: now.machine, id: now.id } };
+    return {
+      to: machine,
+      units: now?.units ?? [],
+      volumes: [{ name, id, fetch: false, ...previous }],
+    };
+  };
+  return runMove(context, plan, signal);
+}
+
+async function linkCopy(
+  { machineId, local, peers }: LinkContext,
+  machine: string,
+  copy: CopyName,
+  path: string,
+  signal: AbortSignal,
+): Promise<void> {
+  if (machine === machineId) {
+    await local.disk.link(copy, path);
+    return local.announce(copy);
+  }
+  const route = `POST ${BASE}/volumes/${copy.name}/${copy.id}/link` as const;
+  await readOutcome(await peers.open(machine, { route, body: { machine, path }, signal }));
+}
+
+function linkingMachine(context: LinkContext, given: string): string {
+  const { view } = context;
+  const machine = targetMachine(context, given);
+  if (view.machines.get(machine)?.value.capabilities?.includes(LINK_CAPABILITY)) return machine;
+  const message = `machine ${nameOfMachine(view, machine)} cannot use its own paths as volumes`;
+  throw conflict(message, "upgrade its flotillad");
+}
+
+async function identify(path: string): Promise<PathIdentity> {
+  const stats = await stat(path, { bigint: true }).catch(() => undefined);
+  return stats === undefined ? {} : { identity: `${stats.dev}:${stats.ino}` };
+}

@@ -1,0 +1,176 @@
+import { join, relative } from "node:path";
+import type { Project } from "../model/project.js";
+import { type BindKind, classifyBind, isConfigTarget } from "./bind-kinds.js";
+import { type BindVolumes, OUTER } from "./bind-volumes.js";
+import { replicasOf } from "./context.js";
+import { isInside, type LocalPath, type Use, viewsThrough } from "./local-paths.js";
+import type { ServiceMounts } from "./service-mounts.js";
+import type { BindPlan, ConvertOptions } from "./types.js";
+
+/** The treatment of one local path. The volume of a shared upload still lacks its version. */
+export type Choice = Pick<BindPlan, "action" | "reason" | "volume" | "subpath"> &
+  Partial<Pick<BindPlan, "inPlace" | "isShared">> & {
+    /** The mounted path whose volume it is a part of. */
+    readonly root?: LocalPath;
+  };
+
+/** The facts that decide the treatment of one path. */
+export interface Circumstances {
+  readonly project: Project;
+  readonly options: ConvertOptions;
+  readonly mounts: ServiceMounts;
+  readonly volumes: BindVolumes;
+  /** The treatment of the paths that contain this one. */
+  readonly chosen: ReadonlyMap<LocalPath, Choice>;
+  readonly override: BindPlan["action"] | undefined;
+  /** The mounts of the path by services that are not selected. */
+  readonly dormant: readonly Use[];
+  /** A mounted path inside this one has its own volume. */
+  readonly enclosesVolume: boolean;
+  /** Tells whether the path exceeds the limit for uploads. */
+  readonly isTooLarge: () => Promise<boolean>;
+}
+
+const OVERRIDDEN = "x-flotilla.binds says so";
+
+/**
+ * Chooses how to mount a local path. In order of precedence: `x-flotilla.binds`, what the project
+ * already uses, the volume of an enclosing directory, and what the path seems to hold.
+ */
+export async function chooseBind(path: LocalPath, given: Circumstances): Promise<Choice> {
+  const { options, volumes, override } = given;
+  const volume = volumes.nameOf(path.shown);
+  if (override === "host") return { action: "host", reason: OVERRIDDEN, volume };
+  const own = override === "upload" ? undefined : volumes.own(path);
+  const machine = override === undefined ? options.localMachine : undefined;
+  const isHere = machine !== undefined && path.uses.every(({ service }) => machine.canRun(service));
+  if (own !== undefined && options.existingVolumes?.has(own)) {
+    const inPlace = options.linkedVolumes?.has(own) ?? false;
+    return { action: "pin", reason: "its volume exists", volume: own, inPlace };
+  }
+  if (own !== undefined) {
+    return {
+      action: "pin",
+      reason: "a deployed service names its volume",
+      volume: own,
+      inPlace: isHere,
+    };
+  }
+  const isDirectory = path.facts?.kind !== "file";
+  const uses = [...path.uses, ...(isDirectory ? given.dormant : [])];
+  const isDeployed = path.uses.every((use) => {
+    const { kind, readOnly } = volumes.deployedAt(use) ?? {};
+    return kind === "upload" && readOnly === (use.mount.read_only ?? false);
+  });
+  const [action, reason] = override
+    ? [override, OVERRIDDEN]
+    : classify(path, isDeployed ? path.uses : uses, given.project);
+  const isApart = path.uses.some(({ service }) => needsSeveralMachines(given.project, service));
+  if (action === "upload" && (isDeployed || isApart)) return { action, reason, volume };
+
+  const part = override === "upload" ? undefined : partOfVolume(path, action, given);
+  if (part !== undefined) return part;
+  const isShared = action === "upload" && isDirectory && needsSharing(path, uses, given);
+  const pinned = { action: "pin", volume: volume + (given.enclosesVolume ? OUTER : "") } as const;
+  const isVersioned = path.uses.some((use) =>
+    volumes.deployedAt(use)?.source.startsWith(`${volume}.v`),
+  );
+  if (isHere && !(isShared && isVersioned)) {
+    const why = action === "pin" ? reason : await whyInPlace(path, uses, isShared, given);
+    if (why !== undefined) return { ...pinned, reason: why, inPlace: true };
+  }
+  if (action === "pin") {
+    return {
+      ...pinned,
+      reason: machine ? `${reason}, and its services run on another machine` : reason,
+    };
+  }
+  return { action, reason, volume, isShared };
+}
+
+/** Tells whether a service needs several machines. It cannot have a volume then. */
+export function needsSeveralMachines({ services }: Project, name: string): boolean {
+  const service = services[name]!;
+  const { deploy, ports = [] } = service;
+  const isExclusive =
+    deploy?.placement.max_replicas_per_node === 1 ||
+    ports.some(({ published = "" }) => /^[1-9]\d*$/.test(published));
+  return deploy?.mode === "global" || (isExclusive && replicasOf(service) > 1);
+}
+
+/** Tells whether containers could write to the path through one mount and read it through another. */
+export function needsSharing(
+  path: LocalPath,
+  uses: readonly Use[],
+  { mounts }: Pick<Circumstances, "mounts">,
+): boolean {
+  const writers = uses.filter(({ mount }) => !mount.read_only);
+  // People often leave out `:ro` for configuration, unless one service writes it for another.
+  const isMixed = writers.length > 0 && writers.length < uses.length;
+  if (!isMixed && uses.every(({ mount }) => isConfigTarget(mount.target))) return false;
+  const views = [...uses, ...path.parents.flatMap((outer) => viewsThrough(outer, path, mounts))];
+  return views.length > 1 && views.some(({ mount }) => !mount.read_only);
+}
+
+function classify(
+  { shown, facts, source }: LocalPath,
+  uses: readonly Use[],
+  { services }: Project,
+  isWritable = ({ mount }: Use): boolean => !mount.read_only,
+): BindKind {
+  const writableTargets = uses.filter(isWritable).map(({ mount }) => mount.target);
+  const isSource = uses.some(({ service }) => {
+    const context = services[service]?.build?.context;
+    return context !== undefined && isInside(context, source);
+  });
+  return classifyBind({ shown, facts, writableTargets, isSource });
+}
+
+/** Returns the path's place in the volume of an enclosing directory, if it belongs there. */
+function partOfVolume(
+  path: LocalPath,
+  action: BindPlan["action"],
+  given: Circumstances,
+): Choice | undefined {
+  const { chosen, volumes, mounts, options } = given;
+  const hasVolume = ({ action, isShared }: Choice): boolean => action === "pin" || !!isShared;
+  const outer = path.parents.find((one) => hasVolume(chosen.get(one)!));
+  const isFile = path.facts?.kind === "file";
+  if (outer !== undefined) {
+    const { root = outer, subpath = "", ...choice } = chosen.get(outer)!;
+    const isVisible = path.parents.some((one) => viewsThrough(one, path, mounts).length > 0);
+    const belongs = choice.isShared
+      ? action === "upload" && !isFile && needsSharing(path, path.uses, given)
+      : choice.inPlace || action === "pin" || (!isFile && isVisible);
+    const inner = join(subpath, relative(outer.real, path.real)).replace(/^\.$/, "");
+    if (belongs) return { ...choice, reason: `it is in ${outer.shown}`, root, subpath: inner };
+  }
+  // No service may mount the enclosing directory any more, while its volume still has the data.
+  const found = volumes.enclosing(path);
+  if (found === undefined) return undefined;
+  const isUsed = path.uses.some((use) => volumes.deployedAt(use)?.source === found.volume);
+  if (action !== "pin" && !isUsed) return undefined;
+  const inPlace = options.linkedVolumes?.has(found.volume) ?? false;
+  return { action: "pin", reason: "an enclosing directory has a volume", ...found, inPlace };
+}
+
+/** Returns why a path that another computer would upload stays in place on a machine, if it does. */
+async function whyInPlace(
+  path: LocalPath,
+  uses: readonly Use[],
+  isShared: boolean,
+  { project, enclosesVolume, isTooLarge }: Circumstances,
+): Promise<string | undefined> {
+  if (isShared) return "services share it";
+  const isSpread = path.uses.some(({ service: name }) => {
+    const service = project.services[name]!;
+    const { autoscale } = (service["x-flotilla"] ?? {}) as { autoscale?: unknown };
+    return replicasOf(service) > 1 || autoscale !== undefined;
+  });
+  if (path.facts?.kind !== "file" && !isSpread) {
+    if (uses.some(({ mount }) => !mount.read_only)) return "it is writable";
+    const [action] = classify(path, uses, project, () => true);
+    if (action === "pin" || enclosesVolume) return "other programs may put files in it";
+  }
+  return (await isTooLarge()) ? "it is too large to upload" : undefined;
+}

@@ -1,0 +1,87 @@
+import { basename, relative } from "node:path";
+import { absolute, type Deployed, type DeployedMount } from "./deployed.js";
+import { ancestorsOf, type LocalPath, type Use } from "./local-paths.js";
+import { bindVolumePrefix, labelOf } from "./names.js";
+
+/**
+ * Ends the name of a volume that was created while paths inside it had their own volumes. Those are
+ * mounted over it. The first converter kept nested volumes apart, so each of its own may have data.
+ */
+export const OUTER = ".outer";
+
+/** The number of directories that a project may have been below a path's ancestor. */
+const DEPTH_MAX = 16;
+
+/** Names the volumes of local paths, and finds those that a project has already. */
+export class BindVolumes {
+  readonly #prefix: string;
+  readonly #deployed: Deployed;
+  readonly #known: ReadonlySet<string>;
+  /** The names that mounted paths have by the present rule. */
+  readonly #claimed: ReadonlySet<string>;
+
+  constructor(
+    project: string,
+    paths: readonly LocalPath[],
+    existing: ReadonlySet<string> | undefined,
+    deployed: Deployed,
+  ) {
+    this.#prefix = bindVolumePrefix(project);
+    this.#deployed = deployed;
+    const mounted = [...deployed.values()].flatMap(({ mounts }) => [...mounts.values()]);
+    const volumes = mounted.filter(({ kind }) => kind === "volume").map(({ source }) => source);
+    this.#known = new Set([...(existing ?? []), ...volumes]);
+    this.#claimed = new Set(paths.map(({ shown }) => this.nameOf(shown)));
+  }
+
+  /** Returns the name of a new volume for a path as it is shown. */
+  nameOf(shown: string): string {
+    return this.#prefix + labelOf(shown.replace(/^\.(\/|$)/, ""));
+  }
+
+  /** Returns the mount that a deployed service has in place of this one. */
+  deployedAt({ service, mount }: Use): DeployedMount | undefined {
+    return this.#deployed.get(service)?.mounts.get(absolute(mount.target));
+  }
+
+  /** Returns the volume that a path has to itself, if it has one. */
+  own(path: LocalPath): string | undefined {
+    const { shown, fromProject, source, uses } = path;
+    const name = this.nameOf(shown);
+    const names = [name, name + OUTER];
+    const mounted = new Set(uses.map((use) => this.deployedAt(use)?.source));
+    if (!shown.startsWith(".")) {
+      // The first converter named every path by the way to it from the project directory.
+      const former = formerNames(source)
+        .map((one) => [one, this.nameOf(one)] as const)
+        .filter(([one, volume]) => one.startsWith("../") || mounted.has(volume))
+        .map(([, volume]) => volume);
+      const unclaimed = [this.nameOf(fromProject), ...former].filter(
+        (one) => !this.#claimed.has(one),
+      );
+      names.push(...unclaimed);
+    }
+    const known = names.filter((one) => this.#known.has(one));
+    return known.find((one) => mounted.has(one)) ?? known[0];
+  }
+
+  /** Returns the volume of a directory above the path, and the path's place in it. */
+  enclosing({ shown }: LocalPath): { volume: string; subpath: string } | undefined {
+    for (let end = shown.lastIndexOf("/"); end > 0; end = shown.lastIndexOf("/", end - 1)) {
+      const above = shown.slice(0, end);
+      const name = this.nameOf(above === "~" ? "~/" : above);
+      const volume = [name, name + OUTER].find((one) => this.#known.has(one));
+      const subpath = shown.slice(end + 1);
+      if (basename(subpath) === ".." || subpath.startsWith("../")) return undefined;
+      if (volume !== undefined && subpath !== "") return { volume, subpath };
+    }
+    return undefined;
+  }
+}
+
+/** Returns the relative paths that lead to `source` from some directory. */
+function formerNames(source: string): string[] {
+  return [...ancestorsOf(source), "/"].flatMap((ancestor) =>
+    Array.from({ length: DEPTH_MAX }, (_, up) => "../".repeat(up) + relative(ancestor, source)),
+  );
+}

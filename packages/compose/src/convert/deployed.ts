@@ -1,0 +1,60 @@
+import { posix } from "node:path";
+import { loadUnit, parseUnitFile, podContainerFiles } from "@flotilla/units";
+import { UPLOAD_DIRECTORY } from "./volume-line.js";
+
+/** A mount of a deployed service. */
+export interface DeployedMount {
+  readonly kind: "volume" | "upload" | "host";
+  /** The volume's name or the machine's path. */
+  readonly source: string;
+  readonly subpath?: string | undefined;
+  readonly readOnly: boolean;
+}
+
+/** The parts of a deployed service that decide over the rules for new services. */
+export interface DeployedService {
+  /** By absolute target. */
+  readonly mounts: ReadonlyMap<string, DeployedMount>;
+  /** The names of its config files. */
+  readonly configs: readonly string[];
+  /** The value of Home=. */
+  readonly home: string | undefined;
+}
+
+/** The deployed services of a project, by name. */
+export type Deployed = ReadonlyMap<string, DeployedService>;
+
+/** Reads the files of deployed units, which are given by unit name. */
+export function readDeployed(units: ReadonlyMap<string, string> = new Map()): Deployed {
+  const files = [...units].flatMap(([name, text]) => {
+    const file = parseUnitFile(text);
+    const inPod = podContainerFiles(file).map(({ file, content }) => ({
+      name: file.replace(/\.container$/, ".service"),
+      file: parseUnitFile(content),
+    }));
+    return inPod.length > 0 ? inPod : { name, file };
+  });
+  const services = new Map<string, DeployedService>();
+  for (const { name, file } of files) {
+    const { volumes = [], binds = [] } = loadUnit(name, file).unit?.container ?? {};
+    const mounts = new Map<string, DeployedMount>();
+    for (const { name: source, destination, subpath, readOnly } of volumes) {
+      if (source) mounts.set(absolute(destination), { kind: "volume", source, subpath, readOnly });
+    }
+    for (const { source, destination, readOnly } of binds) {
+      const kind = source.includes(`/${UPLOAD_DIRECTORY}/`) ? "upload" : "host";
+      mounts.set(absolute(destination), { kind, source, readOnly });
+    }
+    services.set(file.values("X-Compose", "Service").at(-1) ?? "", {
+      mounts,
+      configs: file.values("X-Flotilla", "Config").map((value) => value.split(",", 1)[0] ?? ""),
+      home: file.values("X-Compose", "Home").at(-1),
+    });
+  }
+  return services;
+}
+
+/** Returns a mount's target in normal form. */
+export function absolute(target: string): string {
+  return posix.resolve("/", target);
+}

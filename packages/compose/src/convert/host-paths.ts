@@ -1,0 +1,81 @@
+import { posix } from "node:path";
+import type { KeyPath } from "../model/project.js";
+import type { Mount } from "../model/service.js";
+import { type Binds, mayCreate } from "./binds.js";
+import type { ServiceContext } from "./context.js";
+import { ancestorsOf, usesBySource } from "./local-paths.js";
+import { needsOwnMachine } from "./placement.js";
+import type { ServiceMounts } from "./service-mounts.js";
+import type { HostPath } from "./types.js";
+import { writeVolume } from "./volume-line.js";
+
+/** Paths that every machine has its own version of. Writing to them ties a unit to no machine. */
+const SYSTEM_PATH =
+  /^\/(dev|proc|sys|(var\/)?run|lib\/modules|etc\/(localtime|timezone))(\/|$)|^\/tmp$/;
+
+/** Parts of the operating system. A container that only reads them can use any machine's. */
+const SYSTEM_FILES =
+  /^\/(|etc|var\/log|etc\/(passwd|group|hosts|hostname|machine-id|os-release|resolv\.conf)|(usr|lib|etc\/ssl\/certs)(\/.*)?)$/;
+
+/** The group of each mounted path of the machines that may hold data. */
+export type HostPaths = ReadonlyMap<string, HostPath>;
+
+/** Groups the machines' paths that services mount by the outermost one. */
+export function planHostPaths(mounts: ServiceMounts, { plans }: Binds): HostPaths {
+  const groups = new Map<string, { path: string; services: string[]; isWritable: boolean }>();
+  for (const [path, all] of [...usesBySource(mounts)].sort(([a], [b]) => a.length - b.length)) {
+    if (SYSTEM_PATH.test(path) || (plans.get(path)?.action ?? "host") !== "host") continue;
+    const isWritable = all.some(({ mount }) => !mount.read_only);
+    if (!isWritable && SYSTEM_FILES.test(path)) continue;
+    const outer = ancestorsOf(path).find((one) => groups.has(one));
+    const group = groups.get(outer ?? "") ?? { path, services: [], isWritable };
+    for (const { service } of all) group.services.push(service);
+    group.isWritable ||= isWritable;
+    groups.set(path, group);
+  }
+  for (const group of new Set(groups.values())) group.services = [...new Set(group.services)];
+  return groups;
+}
+
+/** Mounts a path of the machine. */
+export function writeHostPath({ unit }: ServiceContext, mount: Mount, path: KeyPath): void {
+  const source = posix.resolve(mount.source ?? "");
+  const { propagation = "rprivate", recursive = "enabled" } = mount.bind ?? {};
+  if (!/^r?private$/.test(propagation)) {
+    unit.warn(path, `${propagation} is ignored: later mounts below ${source} are not propagated`);
+  }
+  if (recursive !== "enabled") unit.refuse([...path, "bind", "recursive"], "not supported");
+  if (source.endsWith("/docker.sock")) {
+    unit.warn(path, "the machine must run Docker, whose API does not show Flotilla's containers");
+  }
+  writeVolume(unit, source, mount, {}, path);
+  if (SYSTEM_PATH.test(source) || !mayCreate(mount)) return;
+  const command = ["/bin/sh", "-c", 'test -e "$0" || mkdir -p "$0"', source];
+  unit.arguments("Service.ExecStartPre", command, path);
+}
+
+/**
+ * Keeps a service with the data in its machine's paths. Home= tells the cluster which machine to choose
+ * at first: that of the services that share a path, or else the one with this ID.
+ */
+export function writeHome(context: ServiceContext, mounts: readonly Mount[]): void {
+  const { name, extension, mode, replicas, hostPaths, deployed, options, legacy, unit } = context;
+  if (mode === "global") return;
+  const groupOf = ({ source = "" }: Mount) => hostPaths.get(posix.resolve(source));
+  const own = mounts.filter((mount) => groupOf(mount) !== undefined);
+  const isApart = needsOwnMachine(context) && (replicas > 1 || extension.autoscale !== undefined);
+  const before = deployed.get(name);
+  const hadHostPath = [...(before?.mounts.values() ?? [])].some(
+    ({ kind, source }) => kind === "host" && hostPaths.has(source),
+  );
+  const here = !hadHostPath && options.localMachine?.canRun(name) && options.localMachine.id;
+  const seesWrites = own.some((mount) => groupOf(mount)?.isWritable);
+  const home =
+    legacy || isApart || own.length === 0 || extension.sticky === false
+      ? undefined
+      : (before?.home ?? (here || (seesWrites ? "any" : undefined)));
+  const isTied = home !== undefined || own.some((mount) => !mount.read_only);
+  const { sticky = isTied || undefined } = extension;
+  if (sticky !== undefined) unit.raw("X-Flotilla.Sticky", sticky ? "yes" : "no");
+  if (home !== undefined) unit.raw("X-Compose.Home", home);
+}

@@ -1,0 +1,102 @@
+import { dirname, join, relative, resolve } from "node:path";
+import type { KeyPath, Project } from "../model/project.js";
+import type { Mount } from "../model/service.js";
+import { absolute } from "./deployed.js";
+import type { ServiceMounts } from "./service-mounts.js";
+import type { LocalFiles, PathFacts } from "./types.js";
+
+/** One bind mount of one service. */
+export interface Use {
+  readonly service: string;
+  readonly mount: Mount;
+  readonly path: KeyPath;
+}
+
+/** A local path that services mount. */
+export interface LocalPath {
+  readonly source: string;
+  /** `source` without symbolic links. */
+  readonly real: string;
+  /** The path relative to the project directory, such as `./data`. */
+  readonly fromProject: string;
+  /** The form of the path that stays the same wherever the project directory is. */
+  readonly shown: string;
+  readonly facts: PathFacts | undefined;
+  readonly uses: readonly Use[];
+  /** The mounted paths that contain this one, nearest first. */
+  readonly parents: readonly LocalPath[];
+}
+
+/** Groups the bind mounts of services by their absolute source. */
+export function usesBySource(mounts: ServiceMounts): ReadonlyMap<string, readonly Use[]> {
+  const uses = new Map<string, Use[]>();
+  for (const [service, own] of mounts) {
+    for (const [mount, path] of own) {
+      if (mount.type !== "bind" || mount.source === undefined) continue;
+      const use = { service, mount, path: ["services", service, ...path] };
+      if (!uses.get(resolve(mount.source))?.push(use)) uses.set(resolve(mount.source), [use]);
+    }
+  }
+  return uses;
+}
+
+/** Inspects local paths and finds out how they are nested. Each comes after those that contain it. */
+export async function inspectPaths(
+  project: Project,
+  files: LocalFiles,
+  sources: Iterable<readonly [string, readonly Use[]]>,
+): Promise<LocalPath[]> {
+  const found: Omit<LocalPath, "parents">[] = [];
+  for (const [source, uses] of sources) {
+    const fromProject = fromDirectory(project.directory, source);
+    const isRelative =
+      isInside(project.directory, source) || uses.some(({ path }) => project.isRelativePath(path));
+    const [fromHome] = uses.flatMap(({ path }) => project.homePath?.(path) ?? []);
+    const shown = fromHome ?? (isRelative ? fromProject : source);
+    const real = (await files.resolve?.(source)) ?? source;
+    found.push({ source, real, fromProject, shown, facts: await files.inspect(source), uses });
+  }
+  const byReal = new Map<string, LocalPath>();
+  return found
+    .sort((a, b) => a.real.length - b.real.length || a.source.localeCompare(b.source))
+    .map((one) => {
+      const parent = [one.real, ...ancestorsOf(one.real)]
+        .map((path) => byReal.get(path))
+        .find((path) => path !== undefined);
+      const path = { ...one, parents: parent ? [parent, ...parent.parents] : [] };
+      if (!byReal.has(one.real)) byReal.set(one.real, path);
+      return path;
+    });
+}
+
+/** Returns a relative path that starts with `./` or `../`. */
+export function fromDirectory(directory: string, path: string): string {
+  return relative(directory, path).replace(/^(?!\.\.(\/|$))/, "./");
+}
+
+/** Returns the directories above an absolute path, nearest first, without the root. */
+export function ancestorsOf(path: string): string[] {
+  const parent = dirname(path);
+  return parent === dirname(parent) ? [] : [parent, ...ancestorsOf(parent)];
+}
+
+/** Tells whether a path is a directory other than the root, or lies below it. */
+export function isInside(directory: string, path: string): boolean {
+  return directory !== "/" && `${path}/`.startsWith(`${directory}/`);
+}
+
+/**
+ * Returns the mounts through which containers see `inner` as a part of `outer`. There is none where
+ * the service has mounted something else over it.
+ */
+export function viewsThrough(outer: LocalPath, inner: LocalPath, mounts: ServiceMounts): Use[] {
+  return outer.uses.flatMap((use) => {
+    const base = absolute(use.mount.target);
+    const target = join(base, relative(outer.real, inner.real));
+    const isHidden = mounts.get(use.service)?.some(([other]) => {
+      const at = absolute(other.target);
+      return at !== base && isInside(base, at) && isInside(at, target);
+    });
+    return isHidden ? [] : { ...use, mount: { ...use.mount, target } };
+  });
+}
