@@ -5,7 +5,7 @@ import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";
-import { busyboxContext } from "../images/support.js";
+import { busyboxContext, writeFiles } from "../images/support.js";
 import {
   BUSYBOX,
   canRunNetworkCluster,
@@ -114,6 +114,29 @@ describe.runIf(hasRelease && canRunNetworkCluster)("a Compose container", () => 
     const script =
       "nslookup -type=a input. 127.0.0.11 | grep -c ^Name; ping -c1 input | grep -c ttl";
     expect(await inService("old", script)).toBe("1\n1");
+  });
+
+  it("is built with large IDs and ping, by steps that the kernel kills before the daemon", async () => {
+    const Dockerfile = `FROM ${BUSYBOX}
+      RUN mkdir /app && chown 1000680000:454177323 /app && touch /app/root && ping -c1 127.0.0.1
+      USER 1000680000
+      RUN touch /app/own && echo score=$(cat /proc/self/oom_score_adj)`;
+    const context = writeFiles(cluster.root, { Dockerfile });
+    const build = ["image", "build", "--network=private", "-t", "localhost/large", context];
+    const { code, stdout, stderr } = await cluster.flotilla(...build);
+    expect(code, stdout + stderr).toBe(0);
+    const score = await inService("input", "cat /proc/1/oom_score_adj");
+    expect(stdout + stderr).toContain(`score=${score}\n`);
+    const owners = await flotilla(
+      "run",
+      "--rm",
+      "localhost/large",
+      "stat",
+      "-c%u:%g",
+      "/app",
+      "/app/own",
+    );
+    expect(owners).toBe("1000680000:454177323\n1000680000:0\n");
   });
 
   it("is killed for lack of memory before the daemon", async () => {

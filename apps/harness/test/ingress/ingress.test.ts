@@ -89,6 +89,9 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", port)}`).join("\n")}
     const status = readFileSync(`/proc/${pid}/status`, "utf8");
     expect(status).toMatch(/^Uid:\t[1-9]/m);
     expect(status).toMatch(/^CapEff:\t0+400$/m);
+    // The kernel kills workloads first, which have a higher score.
+    const score = (of) => Number(readFileSync(`/proc/${of}/oom_score_adj`, "utf8"));
+    expect(score(pid)).toBeLessThanOrEqual(score("self"));
     const home = `/run/flotilla-caddy-${worker.id}`;
     expect(statSync(home).mode & 0o777).toBe(0o700);
     expect(statSync(`${home}/admin.sock`).isSocket()).toBe(true);
