@@ -12,7 +12,7 @@ export interface ShrinkOptions {
 export interface ShrunkRun {
   readonly seed: number;
   readonly seconds: number;
-  /** What differs from the scenario that the seed draws. */
+  /** The differences from the scenario that the seed generates. */
   readonly scenario: Partial<Scenario>;
   readonly error: unknown;
   /** Runs that it took to find it. */

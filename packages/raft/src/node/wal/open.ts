@@ -13,7 +13,7 @@ const HEAD_BYTES_MAX = 4096;
 export interface ActiveSegment extends Segment {
   readonly sequence: number;
   readonly nonce: number;
-  /** Where the next batch goes. */
+  /** The offset for the next batch. */
   offset: number;
 }
 

@@ -31,7 +31,7 @@ export interface SegmentSummary {
   readonly path: string;
   readonly sequence: number;
   readonly bytes: number;
-  /** Where its valid content ends. */
+  /** The offset at which its valid content ends. */
   readonly end: number;
   readonly batches: number;
   readonly frames: number;

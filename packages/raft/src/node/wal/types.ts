@@ -60,7 +60,10 @@ export interface WalContent {
   readonly last: number;
   /** The terms of the entries from `base + 1` to `last`. */
   readonly terms: Terms;
-  /** Those entries, unless `leaveEntries` is set. Their data is a view of the read buffer. */
+  /**
+   * The entries after `base`, unless `leaveEntries` is set. Their data is a view of the read
+   * buffer.
+   */
   readonly entries: readonly Entry[];
   /** All snapshots known to have been durable, oldest first. */
   readonly snapshots: readonly SnapshotPoint[];

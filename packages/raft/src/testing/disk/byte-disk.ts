@@ -26,7 +26,7 @@ interface Segment {
   readonly sequence: number;
   readonly nonce: number;
   readonly bytes: Uint8Array;
-  /** Where the next batch goes. */
+  /** The offset for the next batch. */
   offset: number;
 }
 
@@ -60,7 +60,7 @@ export class ByteDisk implements LogDisk {
   #hardState: HardState = { term: 0, vote: 0, commit: 0 };
   #last: SnapshotPoint = { index: 0, term: 0 };
   #batch = 0;
-  /** Where the commit record of the newest synced batch begins in its segment. */
+  /** The segment and offset of the newest synced batch's commit record. */
   #lastCommit = { segment: 0, at: 0 };
   #unsynced: Unsynced | null = null;
   #spares = 1;
