@@ -20,7 +20,7 @@ export function formatDiagnostic(diagnostic: Diagnostic, source?: string): strin
   return lines.map(visible).join("\n");
 }
 
-/** Control characters of the file as pictures: a terminal would obey them. */
+/** Replaces control characters with visible symbols, so that a terminal does not interpret them. */
 function visible(line: string): string {
   return line.replace(/(?!\t)\p{Cc}/gu, (char) => {
     const code = char.charCodeAt(0);
@@ -31,7 +31,7 @@ function visible(line: string): string {
 /** U+2400, SYMBOL FOR NULL. */
 const PICTURES = 0x2400;
 
-/** Longest part of a source line that is shown: its beginning, or what is around a place further on. */
+/** Maximum excerpt length. A long line shows its start, or the text around a later position. */
 const EXCERPT_MAX = 160;
 
 function excerpt({ span }: Diagnostic, source: string): string[] {
@@ -45,7 +45,7 @@ function excerpt({ span }: Diagnostic, source: string): string[] {
   if (shown.trim() === "" || at > shown.length) return [];
   const length = end.line === start.line ? end.column - start.column : Number.POSITIVE_INFINITY;
   const marks = Math.max(1, Math.min(length, shown.length - at));
-  // Tabs are kept before the mark, so that it stands under its place whatever their width.
+  // Keep tabs in the indentation, so that the marks line up at any tab width.
   const indent = shown.slice(0, at).replace(/[^\t]/g, " ");
   return [`  ${shown}`, `  ${indent}${"^".repeat(marks)}`];
 }

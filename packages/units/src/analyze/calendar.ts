@@ -58,7 +58,8 @@ function analyzeOne(text: string, options: Required<AnalyzeCalendarOptions>): Ou
   try {
     rows.push(...elapseRows(spec, options));
   } catch (error) {
-    // With a zone of its own an expression is computed by a process whose warnings nobody sees.
+    // systemd evaluates an expression that names a zone in a child process, whose warnings are
+    // lost.
     const warns = UnitsError.is(error) && error.code === "endless" && spec.zone === undefined;
     const warning = warns ? `Infinite loop in calendar calculation: ${normalized}\n` : "";
     const failure = `Failed to determine next elapse for '${text}': ${errnoMessage(error)}\n`;
@@ -88,14 +89,16 @@ function elapseRows(
   return rows;
 }
 
-/** True for `Etc/UTC`, and for other zones without daylight-saving time and an offset, then and for good. */
+/**
+ * True if the zone has no daylight saving time and a zero offset, both then and in the far future.
+ */
 function isAsUtc(zone: TimeZone, microseconds: number): boolean {
   const [standard, daylight] = zone.abbreviations;
   const hasOffset = (at: number): boolean => zone.at(Math.floor(at / 1e6)).offset !== 0;
   return standard === daylight && ![microseconds, TIMESTAMP_MAX].some(hasOffset);
 }
 
-/** What systemd-analyze says to somebody who wrote a calendar expression where none belongs. */
+/** Returns systemd-analyze's hint if `text` is a calendar expression given to another command. */
 export function calendarHint(text: string, zones: TimeZones): string {
   return attempt(() => parseCalendar(text, zones)) === undefined
     ? ""

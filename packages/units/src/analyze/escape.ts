@@ -28,7 +28,7 @@ export interface EscapeOutcome {
   readonly exitCode: 0 | 1;
 }
 
-/** A message that ends it all. */
+/** A fatal error, whose message is printed to stderr. */
 class Refusal extends Error {}
 
 /**
@@ -121,7 +121,7 @@ function escapePath(path: string, warn: Warn): string {
     },
   );
   if (!valid) {
-    // systemd's own words, its grammar included.
+    // systemd's exact wording, including its grammar mistake.
     warn(`${input} a valid file system path, escaping is likely not going be reversible.`);
   } else if (!absolute) {
     warn(`${input} an absolute file system path, escaping is likely not going to be reversible.`);
@@ -129,7 +129,7 @@ function escapePath(path: string, warn: Warn): string {
   return escaped;
 }
 
-/** Linux's limits: 4095 bytes in all, 255 a part. */
+/** Checks Linux's limits: 4095 bytes per path and 255 per component. */
 function isValidPath(path: string): boolean {
   const size = (text: string): number => encode(text).length;
   return path !== "" && size(path) < 4096 && path.split("/").every((part) => size(part) <= 255);

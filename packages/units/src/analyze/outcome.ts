@@ -8,7 +8,7 @@ export interface Outcome {
   readonly exitCode: 0 | 1;
 }
 
-/** The words of the C library for what is wrong with a value. */
+/** Returns the strerror(3) text that systemd prints for this error. */
 export function errnoMessage(error: unknown): string {
   if (!UnitsError.is(error)) throw error;
   switch (error.code) {
@@ -23,7 +23,7 @@ export function errnoMessage(error: unknown): string {
   }
 }
 
-/** Undefined where `run` finds something wrong with a value. */
+/** Returns the result of `run`, or undefined if it throws a `UnitsError`. */
 export function attempt<T>(run: () => T): T | undefined {
   try {
     return run();
@@ -34,8 +34,8 @@ export function attempt<T>(run: () => T): T | undefined {
 }
 
 /**
- * Names right-aligned in front of their values, as systemd prints tables without a head. Values that
- * are shorter than the longest lose their trailing blanks, as they do there.
+ * Formats rows like systemd's headerless tables, with right-aligned names. As in systemd, values
+ * shorter than the longest lose their trailing whitespace.
  */
 export function alignedRows(rows: readonly (readonly [string, string])[]): string {
   const width = (text: string): number => [...text].length;

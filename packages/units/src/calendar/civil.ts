@@ -1,6 +1,6 @@
 import type { TimeZone } from "./time-zone.js";
 
-/** A time on a clock with a calendar beside it; fields may overflow until it is made an instant. */
+/** A wall-clock date and time. Fields may overflow until it is converted to an instant. */
 export interface CivilTime {
   year: number;
   /** 1 to 12. */
@@ -9,7 +9,7 @@ export interface CivilTime {
   hour: number;
   minute: number;
   second: number;
-  /** Whether daylight saving is meant; undefined: whatever holds then. */
+  /** Whether this is daylight saving time. If undefined, the zone's rules decide. */
   isDst: boolean | undefined;
 }
 
@@ -23,7 +23,7 @@ export function daysFromCivil(year: number, month: number, day: number): number 
   return date.getTime() / (DAY_SECONDS * 1000) + (day - 1);
 }
 
-/** 0 is Monday. */
+/** Returns the day of the week, where 0 is Monday. */
 export function weekdayOf(seconds: number): number {
   const days = Math.floor(seconds / DAY_SECONDS);
   return (((days + 3) % 7) + 7) % 7;
@@ -34,7 +34,7 @@ export function plainSeconds({ year, month, day, hour, minute, second }: CivilTi
   return daysFromCivil(year, month, day) * DAY_SECONDS + hour * 3600 + minute * 60 + second;
 }
 
-/** What the zone's clock shows at an instant. */
+/** Converts an instant to the zone's wall-clock time. */
 export function toCivil(zone: TimeZone, seconds: number): CivilTime {
   const { offset, isDst } = zone.at(seconds);
   const date = new Date((seconds + offset) * 1000);
@@ -49,29 +49,29 @@ export function toCivil(zone: TimeZone, seconds: number): CivilTime {
   };
 }
 
-/** Tries before a clock counts as one that cannot show the time. */
+/** Attempts after which a wall-clock time is considered unrepresentable. */
 const PROBES_MAX = 6;
-/** Steps in which a neighbouring time with the wanted kind of clock is looked for, and how far. */
+/** The step and range of the search for a nearby instant with the requested DST flag. */
 const STRIDE_SECONDS = 601_200;
 const SEARCH_SECONDS = 536_454_000 / 2 + STRIDE_SECONDS;
 
 /**
- * Turns clock times of one zone into instants as C's mktime(3) does in glibc, which systemd relies
- * on: among the two readings of an hour that comes twice the one whose offset was met last, and for
- * an hour that is left out the time moved by what was left out.
+ * Converts a zone's wall-clock times to instants like glibc's mktime(3), which systemd relies on.
+ * An ambiguous time resolves to the most recently used offset. A time in a gap is shifted by the
+ * length of the gap.
  */
 export class Clock {
   readonly zone: TimeZone;
-  /** How far the last answer was ahead of UTC: the next search begins there. */
+  /** The UTC offset of the last result, which is the next search's first guess. */
   #offset = 0;
 
   constructor(zone: TimeZone) {
     this.zone = zone;
   }
 
-  /** The instant in seconds; undefined where none fits. */
+  /** Returns the instant in seconds, or undefined if there is none. */
   toSeconds(time: CivilTime): number | undefined {
-    // Seconds behind the end of a minute are counted from its last one, whatever the clock does there.
+    // Add overflowing seconds after converting second 59, regardless of clock changes.
     const second = Math.min(time.second, 59);
     const wanted = plainSeconds({ ...time, second });
     const found = this.#search(wanted, time.isDst);
@@ -80,7 +80,7 @@ export class Clock {
     return found + time.second - second;
   }
 
-  /** Corrects a guess by its error until nothing is left of it. */
+  /** Repeatedly corrects a guess by its error until the error is zero. */
   #search(wanted: number, isDst: boolean | undefined): number | undefined {
     let at = wanted - this.#offset;
     let before = at;
@@ -94,7 +94,7 @@ export class Clock {
         return fits ? at : this.#withDst(isDst, wanted, at);
       }
       const prefers = isDst === undefined ? !lastDst || moment.isDst : isDst !== moment.isDst;
-      // Going to and fro between two clocks, the time lies in the gap between them.
+      // Oscillating between two offsets means that the time lies in the gap between them.
       if (at === before && at !== last && prefers) return at;
       before = last;
       last = at;
@@ -104,7 +104,7 @@ export class Clock {
     return undefined;
   }
 
-  /** The time by the clock of that kind which is nearest to an instant. */
+  /** Converts the time using the offset of the nearest instant that has the requested DST flag. */
   #withDst(isDst: boolean, wanted: number, near: number): number | undefined {
     for (let delta = STRIDE_SECONDS; delta < SEARCH_SECONDS; delta += STRIDE_SECONDS) {
       for (const other of [near - delta, near + delta]) {

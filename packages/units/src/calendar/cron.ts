@@ -35,12 +35,12 @@ export function fromCron(text: string): string | undefined {
   return `${days}${date} ${field(hour, 0)}:${field(minute, 0)}`;
 }
 
-/** Steps count from the first, ranges have dots. Days and months begin with 1. */
+/** Translates cron's steps and ranges. `first` is where a step starts: 1 for days and months. */
 function field(text: string, first: number): string {
   return text.replaceAll("*/", `${first}/`).replaceAll("-", "..");
 }
 
-/** 0 and 7 are Sunday. */
+/** Translates cron's weekdays, where both 0 and 7 mean Sunday. */
 function weekdays(text: string): string {
   const numbered = text.replace(/[a-z]+/g, (name) => String(DAYS.indexOf(name) + 1 || name));
   return numbered
@@ -49,7 +49,7 @@ function weekdays(text: string): string {
     .replace(/[0-7]/g, (digit) => WEEKDAYS[(Number(digit) + 6) % 7]!);
 }
 
-/** The days that words for times of their own stand for. */
+/** The date part of each shorthand. */
 const DAYS_OF: ReadonlyMap<string, string> = new Map([
   ["daily", "*-*-*"],
   ["weekly", "Mon *-*-*"],
@@ -57,7 +57,9 @@ const DAYS_OF: ReadonlyMap<string, string> = new Map([
   ["yearly", "*-01-01"],
 ]);
 
-/** `daily 5:00` or `weekly at 5:00` as a calendar expression: such a word stands alone, for midnight. */
+/**
+ * Translates `daily 5:00` or `weekly at 5:00`. systemd's shorthands take no time and mean midnight.
+ */
 export function fromWordAndTime(text: string): string | undefined {
   const [, word = "", time] = /^(\w+) +(?:at +)?(\d[\d:]*)$/.exec(text.toLowerCase()) ?? [];
   const days = DAYS_OF.get(word);

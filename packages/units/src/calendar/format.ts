@@ -32,7 +32,7 @@ function zoneSuffix({ zone, isDst }: CalendarSpec, zones: Pick<TimeZones, "local
   return isDst === undefined ? "" : ` ${zones.local.abbreviations[isDst ? 1 : 0]}`;
 }
 
-/** Two days in a row are listed, more are a range. */
+/** Lists two consecutive days, and abbreviates three or more as a range. */
 function formatWeekdays(bits: number): string {
   const parts: string[] = [];
   for (let day = 0; day < WEEKDAYS.length; day++) {
@@ -61,7 +61,7 @@ function seconds(values: CalendarField): string {
   return values.map((one) => component(one, SECOND_MICROSECONDS, show)).join(",");
 }
 
-/** `unit` is the step that ranges have when they name none. */
+/** `unit` is the default step of a range, which is not printed. */
 function component(
   { start, stop, repeat = 0 }: CalendarComponent,
   unit: number,

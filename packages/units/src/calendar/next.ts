@@ -10,10 +10,10 @@ import {
 } from "./spec.js";
 import { defaultTimeZones, type TimeZone, type TimeZones, UTC } from "./time-zone.js";
 
-/** systemd's last time that it can print: the last second of 9999-12-30. */
+/** The latest time that systemd can print: the last second of 9999-12-30. */
 export const TIMESTAMP_MAX = 253_402_214_399_000_000;
 
-/** Rounds after which an expression counts as one that cannot be computed, as in systemd. */
+/** The search's iteration limit, as in systemd. */
 const ROUNDS_MAX = 1000;
 
 /**
@@ -64,7 +64,7 @@ export function nextElapse(
   return found;
 }
 
-/** Whether systemd's mistakes are made, too. */
+/** Whether to reproduce systemd's bug at clock changes ("as-systemd") or avoid it ("mended"). */
 type Manner = "as-systemd" | "mended";
 
 function search(
@@ -114,13 +114,13 @@ function zoneOf({ zone }: CalendarSpec, zones: TimeZones): TimeZone {
   return found;
 }
 
-/** What came of bringing one field of the time forward to a value that the expression allows. */
+/** The result of advancing one time field to a value that the expression allows. */
 type Step = "same" | "moved" | "none";
 
-/** What came of asking whether the time exists: `moved` when a clock change moved it. */
+/** Whether a time exists. `moved` means that it was normalised to a later one. */
 type Existence = "exists" | "moved" | "none";
 
-/** Units of the time from large to small; those behind a changed one begin anew. */
+/** Time fields from largest to smallest. Changing one resets those after it. */
 const UNITS = ["year", "month", "day", "hour", "minute", "second"] as const;
 type Unit = (typeof UNITS)[number];
 
@@ -128,11 +128,11 @@ class Search {
   readonly #spec: CalendarSpec;
   readonly #manner: Manner;
   readonly #clock: Clock;
-  /** What the clock shows at the start, in microseconds as if that were UTC. */
+  /** The wall-clock start time, in microseconds as if it were UTC. */
   readonly #start: number;
   #time: CivilTime;
   #microsecond: number;
-  /** Went back behind the start: from then on the clock says whether daylight saving is meant. */
+  /** True once a candidate fell before the start. From then on the zone decides the DST flag. */
   #wentBack = false;
 
   constructor(spec: CalendarSpec, zone: TimeZone, from: number, manner: Manner) {
@@ -156,7 +156,9 @@ class Search {
     return "endless";
   }
 
-  /** Brings each field forward in turn; a field that cannot be carries into the one above it. */
+  /**
+   * Advances each field in turn. A field with no allowed value left carries into the next larger.
+   */
   #round(): "found" | "again" | "never" {
     this.#normalize();
     const { year, month, day, hour, minute } = this.#spec;
@@ -176,7 +178,7 @@ class Search {
     }
     if (this.#settle("second", this.#advanceSeconds()) !== "exists") return "again";
     if (this.#shown() >= this.#start) return "found";
-    // Where winter is what is set apart (Dublin), a time in a gap moves back: go on behind the gap.
+    // With negative DST (Dublin), a time in a gap moves backwards. Continue after the gap.
     this.#wentBack = true;
     this.#time.hour++;
     return "again";
@@ -210,7 +212,9 @@ class Search {
     return value === now ? "same" : "moved";
   }
 
-  /** Carries into the next larger unit what has no place in this one. */
+  /**
+   * Checks the time after advancing `unit`, and carries into the next larger unit if it is invalid.
+   */
   #settle(unit: Unit, step: Step): Existence {
     const existence = step === "none" ? "none" : this.#exists();
     if (existence === "none") this.#carry(UNITS[UNITS.indexOf(unit) - 1]!);
@@ -222,7 +226,7 @@ class Search {
     this.#restart(unit);
   }
 
-  /** The units smaller than this one begin anew. */
+  /** Resets the fields smaller than `unit`. */
   #restart(unit: Unit): void {
     for (const smaller of UNITS.slice(UNITS.indexOf(unit) + 1)) {
       this.#time[smaller] = smaller === "month" || smaller === "day" ? 1 : 0;
@@ -230,7 +234,7 @@ class Search {
     this.#microsecond = 0;
   }
 
-  /** Where the clock never shows the time (day 31 of June, an hour left out), it goes on behind. */
+  /** Checks that the time exists, and advances past one that does not (June 31, or a DST gap). */
   #exists(): Existence {
     const time = this.#time;
     if (time.year > YEAR_MAX) return "none";
@@ -241,11 +245,12 @@ class Search {
     const changed = UNITS[index];
     if (changed === undefined) return "exists";
     if (shown[changed] < time[changed]) return "none";
-    // Only the unit below begins anew: the smaller ones already have, or were never set.
+    // Reset only the next smaller field. The others are already reset, or were never set.
     const below = UNITS[index + 1];
     if (below !== undefined) shown[below] = below === "month" || below === "day" ? 1 : 0;
-    // systemd takes what held behind the overflow for what holds at the unit's beginning, too. With a change
-    // of the clocks between them that is an hour early: before the overflow, which then comes again.
+    // systemd keeps the DST flag from after the overflow when it resets the field. If a clock
+    // change lies in between, the result is an hour early, before the overflow, and the search
+    // loops.
     this.#time = this.#manner === "mended" ? { ...shown, isDst: this.#spec.isDst } : shown;
     return "moved";
   }
@@ -270,7 +275,7 @@ class Search {
     return found;
   }
 
-  /** Days counted from the month's end as days of this month. */
+  /** Converts days counted from the month's end to days of the current month. */
   #fromEnd({ start, stop, repeat }: CalendarComponent): CalendarComponent {
     const days = [this.#dayFromEnd(start), this.#dayFromEnd(stop ?? NO_DAY)] as const;
     const [first, last] = days[1] === NO_DAY ? days : ([days[1], days[0]] as const);
@@ -290,7 +295,7 @@ class Search {
   }
 }
 
-/** What systemd has for a day that does not exist. */
+/** systemd's value for a day that does not exist. */
 const NO_DAY = -1;
 
 function earliestOf(

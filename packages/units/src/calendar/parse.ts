@@ -14,7 +14,7 @@ import { defaultTimeZones, type TimeZones } from "./time-zone.js";
 
 const INT_MAX = 0x7fff_ffff;
 const UINT64_MAX = 2n ** 64n - 1n;
-/** The instants whose year is a 32-bit number, as the C library's calendar has it. */
+/** The range of instants whose year fits the C library's 32-bit field. */
 const INSTANT_MAX = 67767976233532799n;
 const INSTANT_MIN = -67768040609740800n;
 
@@ -49,7 +49,7 @@ export function parseCalendar(text: string, zones: TimeZones = defaultTimeZones(
   }
 }
 
-/** The normalised form, or a word such as `daily`; undefined for what is none. */
+/** Returns the normalised form, or a shorthand such as `daily` as it is. Undefined if invalid. */
 function rewritten(text: string, zones: TimeZones): string | undefined {
   try {
     const spec = read(text, zones);
@@ -88,7 +88,7 @@ const YEARLY = { ...ON_THE_FIRST, month: at(1) };
 const HALF_YEARLY = { ...ON_THE_FIRST, month: at(1, 7) };
 
 const SHORTHANDS: Readonly<Record<string, Partial<CalendarSpec> | undefined>> = {
-  // Not an object of Object.prototype: `constructor` is no expression.
+  // No prototype, so that `constructor` is not found as a shorthand.
   __proto__: null as unknown as undefined,
   minutely: ON_THE_MINUTE,
   hourly: ON_THE_HOUR,
@@ -98,7 +98,7 @@ const SHORTHANDS: Readonly<Record<string, Partial<CalendarSpec> | undefined>> = 
   quarterly: { ...ON_THE_FIRST, month: at(1, 4, 7, 10) },
   annually: YEARLY,
   yearly: YEARLY,
-  // systemd once misspelt it, and keeps to that.
+  // A misspelling that systemd still accepts.
   anually: YEARLY,
   biannually: HALF_YEARLY,
   "bi-annually": HALF_YEARLY,
@@ -106,7 +106,7 @@ const SHORTHANDS: Readonly<Record<string, Partial<CalendarSpec> | undefined>> = 
   "semi-annually": HALF_YEARLY,
 };
 
-/** UTC, one of the names of local time, or a zone of the tz database at the end. */
+/** Splits off a trailing UTC, local time abbreviation or tz database name. */
 function splitZone(
   text: string,
   zones: TimeZones,
@@ -150,7 +150,9 @@ class CalendarReader {
     while (this.#peek() === " ") this.#at++;
   }
 
-  /** `Mon..Wed,Sat`; `Mon-Wed` is an older spelling. 0 where there are none. */
+  /**
+   * Reads `Mon..Wed,Sat`, or the legacy `Mon-Wed`, as a bit mask. Returns 0 if there are no days.
+   */
   #weekdays(): number {
     let bits = 0;
     let rangeFrom: number | undefined;
@@ -201,7 +203,7 @@ class CalendarReader {
     const [all, sign, digits] = match;
     const unsigned = BigInt(digits!);
     if (unsigned > UINT64_MAX) throw this.#outOfRange();
-    // As C reads it: the number wraps around.
+    // Wrap around, as C does.
     const seconds = BigInt.asIntN(64, sign === "-" ? -unsigned : unsigned);
     if (seconds > INSTANT_MAX || seconds < INSTANT_MIN) throw this.#outOfRange();
     this.#at += all.length;
@@ -220,7 +222,7 @@ class CalendarReader {
     };
   }
 
-  /** `year-month-day` or `month-day`; nothing when it is a time that comes first. */
+  /** Reads `year-month-day` or `month-day`. Returns no fields if a time comes first. */
   #date(): Partial<CalendarSpec> {
     const begin = this.#at;
     if (this.#peek() === "") return {};
@@ -243,7 +245,7 @@ class CalendarReader {
     return { year: first, month: second, day: third, endOfMonth };
   }
 
-  /** True for `~`. */
+  /** Reads `-` or `~`, and returns true for `~`. */
   #dateSeparator(): boolean {
     const char = this.#peek();
     if (char !== "-" && char !== "~") throw this.#invalid("Separate date fields with - or ~.");
@@ -309,7 +311,7 @@ class CalendarReader {
     };
   }
 
-  /** A number; with `seconds` one that may have decimals, in microseconds. */
+  /** Reads a number. With `seconds`, it may have decimals and is returned in microseconds. */
   #number(seconds: boolean): number {
     const digits = this.#digits();
     if (digits === "") {
@@ -327,7 +329,7 @@ class CalendarReader {
         this.#at++;
         const decimals = this.#digits();
         if (decimals === "") throw this.#invalid("Digits are missing after the decimal point.");
-        // Six decimals count, the seventh rounds them.
+        // Round to six decimals.
         value += BigInt(Math.floor(Number(decimals.padEnd(7, "0").slice(0, 7)) / 10 + 0.5));
       }
     }

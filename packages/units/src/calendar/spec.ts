@@ -36,7 +36,7 @@ export const EVERY_WEEKDAY = 127;
 /** Most values that one field may list. */
 export const COMPONENTS_MAX = 241;
 
-/** Ranges end on a repetition, values are in order and there once, years have four digits. */
+/** Trims ranges to their last repetition, sorts and deduplicates values, and expands years. */
 export function normalizeSpec(spec: CalendarSpec): CalendarSpec {
   const { weekdays = 0, isDst, zone } = spec;
   return {
@@ -49,7 +49,7 @@ export function normalizeSpec(spec: CalendarSpec): CalendarSpec {
     minute: normalizeField(spec.minute),
     microsecond: normalizeField(spec.microsecond),
     ...(zone === undefined ? {} : { zone }),
-    // `@0 CEST` is an instant, and so in UTC: what was said of daylight saving does not matter.
+    // `@0 CEST` is an instant in UTC, so its DST flag is irrelevant.
     ...(isDst === undefined || zone !== undefined ? {} : { isDst }),
   };
 }
@@ -63,7 +63,7 @@ function fullYears(component: CalendarComponent): CalendarComponent {
   };
 }
 
-/** 12 is 2012, 89 is 1989. */
+/** Expands a two-digit year: 12 is 2012, and 89 is 1989. */
 function fullYear(year: number): number {
   if (year >= 100) return year;
   return year < 70 ? year + 2000 : year + 1900;
@@ -75,7 +75,7 @@ function normalizeField(field: CalendarField): CalendarField {
   return sorted.filter((one, at) => at === 0 || compareComponents(one, sorted[at - 1]!) !== 0);
 }
 
-/** A range ends on its last repetition; one that has none is its start alone. */
+/** Ends a range on its last repetition. A range with only one value becomes that value. */
 function trimRange(component: CalendarComponent): CalendarComponent {
   const { start, stop, repeat = 0 } = component;
   if (stop === undefined) return component;
@@ -89,7 +89,7 @@ function compareComponents(a: CalendarComponent, b: CalendarComponent): number {
   return a.start - b.start || stops || (a.repeat ?? 0) - (b.repeat ?? 0);
 }
 
-/** False for what can never be: day 32, a repetition longer than the field. */
+/** False if a field is out of range, such as day 32 or a repetition longer than the field. */
 export function isPossible(spec: CalendarSpec): boolean {
   const { year, month, day, hour, minute, microsecond, endOfMonth } = spec;
   return (
@@ -112,8 +112,8 @@ function fits(field: CalendarField, min: number, max: number): boolean {
 }
 
 /**
- * Every month has 28 days to count back from its end. systemd takes three more off for each further
- * value of a list, so that `*~17,21,22,23` is refused; so is it here.
+ * Checks days counted from the month's end, of which every month has 28. systemd lowers the limit
+ * by three for each further list item, and so rejects `*~17,21,22,23`. This does the same.
  */
 function fitsFromEnd(field: CalendarField): boolean {
   return (field ?? []).every(({ start, stop, repeat = 0 }, index) => {

@@ -68,13 +68,15 @@ export function intlTimeZones(local?: string): TimeZones {
 
 let engineZones: TimeZones | undefined;
 
-/** The zones of calls that name none; made once. */
+/** Returns the cached time zones used by calls that pass none. */
 export function defaultTimeZones(): TimeZones {
   engineZones ??= intlTimeZones();
   return engineZones;
 }
 
-/** Intl takes any case and offsets such as `+01:00`; systemd takes the names of the tz database. */
+/**
+ * True for an exact tz database name, as systemd requires. Intl also accepts any case and `+01:00`.
+ */
 function isZoneName(name: string): boolean {
   if (!/^[A-Z][A-Za-z0-9_+-]*(\/[A-Za-z0-9_+-]+)*$/.test(name)) return false;
   try {
@@ -85,11 +87,11 @@ function isZoneName(name: string): boolean {
   }
 }
 
-/** No zone has changed its clocks at another instant than a quarter of an hour since 1972. */
+/** The cache granularity. Since 1972, all clock changes have been on a quarter of an hour. */
 const BUCKET_SECONDS = 900;
 const BUCKETS_MAX = 8192;
 
-/** Locales whose English has names for the zones near them. */
+/** English locales to search for abbreviations. Each knows those of its own region. */
 const LOCALES = ["en-US", "en-GB", "en-AU", "en-IN", "en-ZA"] as const;
 
 class IntlZone implements TimeZone {
@@ -146,7 +148,7 @@ class IntlZone implements TimeZone {
   }
 }
 
-/** Names are looked up when asked for: most calculations need none. */
+/** Looks up the abbreviation lazily, since most calculations do not need it. */
 class IntlMoment implements ZoneMoment {
   readonly offset: number;
   readonly isDst: boolean;

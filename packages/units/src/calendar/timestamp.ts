@@ -72,16 +72,16 @@ const MONTHS =
   );
 
 /**
- * A number as C's strptime(3) reads it, behind blanks: one digit where two would be too much for the field.
- *
- * @param tens - the first digits behind which another one may stand.
+ * Builds a pattern for a number as strptime(3) reads it: leading spaces are skipped, and only one
+ * digit is taken if two would be too large for the field.
+ * @param tens - the highest first digit that a second digit may follow.
  */
 const number = (name: string, tens: number): string =>
   ` *(?<${name}>[0-${tens}]\\d|[0-${tens}](?!\\d)|[${tens + 1}-9])`;
 
 const DATE = ` *(?<year>\\d{4}|\\d{1,2}(?!\\d))-${number("month", 1)}-${number("day", 3)}`;
 const MONTH_NAMES = MONTHS.map((name) => `${name}|${name.slice(0, 3)}`).join("|");
-// Behind a month's name the time has its seconds.
+// After a month name, the time must include seconds.
 const NAMED_DATE = `(?=.*:.*:)(?<monthName>${MONTH_NAMES})\\s*(?!\\s)${number("dayOfMonth", 3)}`;
 const TIME = `${number("hour", 2)}:${number("minute", 5)}`;
 const SECONDS = `:${number("second", 6)}(?:\\.(?<decimals>\\d+))?`;
@@ -143,7 +143,7 @@ function readDate(
   return { year: year === undefined ? today.year : fullYear(year), month: inYear, day: date };
 }
 
-/** 68 is 2068, 69 is 1969, as in C. */
+/** Expands a two-digit year as C does: 68 is 2068, and 69 is 1969. */
 function fullYear(digits: string): number {
   const year = Number(digits);
   if (digits.length > 2) return year;

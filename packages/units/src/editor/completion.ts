@@ -35,7 +35,7 @@ export function completionsAt(
 ): readonly Completion[] {
   const begun = assignmentAt(file, offset);
   if (begun !== undefined && offset > begun.keyEnd) {
-    // Also on a line that goes on with the one before.
+    // This also covers continuation lines.
     const spec = specOf(name, begun);
     if (spec === undefined) return [];
     const specifier = specifierAt(file.text, begun.valueStart, offset - 1);

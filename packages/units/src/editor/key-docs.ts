@@ -1,7 +1,7 @@
 /**
- * What each key is for, in a line: for hovers and completion. A line is `Key What it does.`; one that
- * begins with `Section.Key` counts in that section only. `Assert…` keys share the line of their
- * `Condition…`.
+ * One-line key descriptions for hovers and completion, in the form `Key Description.` A line that
+ * starts with `Section.Key` applies only to that section. `Assert…` keys use the description of the
+ * matching `Condition…` key.
  */
 const UNIT = `
 Description Human-readable name, shown next to the unit name.
@@ -490,7 +490,7 @@ export function describeKey(section: string, key: string): string | undefined {
   return DOCS.get(`${section}.${name}`) ?? DOCS.get(name);
 }
 
-/** The man page that tells all of a section. */
+/** The manual page of each section. */
 const MANUALS: Readonly<Record<string, string>> = {
   Unit: "systemd.unit(5)",
   Install: "systemd.unit(5)",

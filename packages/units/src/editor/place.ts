@@ -4,7 +4,7 @@ import type { KeySpec } from "../keys/value-type.js";
 import { QUADLET_KINDS } from "../quadlet/kinds.js";
 import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
 
-/** The keys that a file of this name can have: a unit's, or a quadlet file's. */
+/** Returns the table of valid keys for a unit or Quadlet file name. */
 export function tableOf(name: string): SectionTable {
   return QUADLET_KINDS.get(name.slice(name.lastIndexOf(".") + 1))?.table ?? UNIT_SECTIONS;
 }
@@ -30,7 +30,7 @@ export function specOf(name: string, { section, key }: AssignmentNode): KeySpec 
   return tableOf(name).key(section, key);
 }
 
-/** The word around an offset, parted by white space and quotes. */
+/** Returns the word at an offset, delimited by whitespace, quotes and `=`. */
 export function wordAt(text: string, offset: number): { text: string; start: number; end: number } {
   let [start, end] = [offset, offset];
   while (start > 0 && !isGap(text[start - 1])) start--;

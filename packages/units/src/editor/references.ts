@@ -45,7 +45,7 @@ export function referenceAt(
   );
 }
 
-/** Keys of quadlet files that name others among other things, as `Volume=data.volume:/srv`. */
+/** Quadlet keys whose values can embed a file reference, as in `Volume=data.volume:/srv`. */
 const QUADLET_KEYS = new Set(["Image", "Mount", "Network", "Pod", "Volume"]);
 
 function referencesOf(name: string, assignment: AssignmentNode): readonly UnitReference[] {

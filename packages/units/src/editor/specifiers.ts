@@ -1,7 +1,7 @@
 import { tryParseUnitName } from "../names/unit-name.js";
 import { expandSpecifiers } from "../values/specifiers.js";
 
-/** What each specifier stands for, `%` and a letter, in a line (systemd.unit(5), "Specifiers"). */
+/** One-line descriptions of the specifiers, by letter (systemd.unit(5), "Specifiers"). */
 export const SPECIFIER_DOCS: ReadonlyMap<string, string> = new Map(
   `
 i The instance: the text between @ and the type suffix.
@@ -62,7 +62,7 @@ export function specifierAt(
   return undefined;
 }
 
-/** What a specifier stands for, and its value where the unit's name tells it. */
+/** Describes a specifier, with its value if the unit's name determines it. */
 export function describeSpecifier(letter: string, unit: string): string | undefined {
   const about = SPECIFIER_DOCS.get(letter);
   if (about === undefined) return undefined;

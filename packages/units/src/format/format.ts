@@ -16,7 +16,7 @@ import type { AssignmentNode, SyntaxNode, UnitFile } from "../syntax/tree.js";
  */
 export function formatUnitFile(file: UnitFile): string {
   const text = formatNodes(file);
-  // Lines that are broken on purpose can be made sense of in ways that no style keeps.
+  // Formatting can change the meaning of pathological lines, so verify the result.
   const again = parseUnitFile(text);
   return sameMeaning(again, file) && formatNodes(again) === text ? text : file.text;
 }
@@ -46,14 +46,13 @@ function formatNodes(file: UnitFile): string {
     }
     if (node.kind === "section") openSection(lines);
     lines.push(text);
-    // An empty line right behind a header, or ahead of the end, says nothing.
     if (index === blocks.length - 1) break;
   }
   while (lines.at(-1) === "") lines.pop();
   return lines.length === 0 ? "" : `${lines.join("\n")}\n`;
 }
 
-/** Puts an empty line above the header, and above the comments that stand right on it. */
+/** Inserts a blank line before a section header and any comments directly above it. */
 function openSection(lines: string[]): void {
   let at = lines.length;
   while (at > 0 && isComment(lines[at - 1]!)) at--;
@@ -65,7 +64,7 @@ function isComment(line: string): boolean {
 }
 
 function formatNode(file: UnitFile, node: SyntaxNode): string {
-  // What a byte order mark makes of its line is systemd's to say.
+  // A byte order mark affects how systemd reads its line, so do not reformat that line.
   if (node.start === 0 && file.text.startsWith("\ufeff")) return tidy(file.text.slice(0, node.end));
   switch (node.kind) {
     case "blank":
@@ -82,12 +81,12 @@ function formatNode(file: UnitFile, node: SyntaxNode): string {
 function formatAssignment(file: UnitFile, node: AssignmentNode): string {
   const { key, keyStart, keyEnd, valueStart, valueEnd, end } = node;
   const plain = file.text.slice(keyStart, keyEnd) === key;
-  // Where a line ends within the key, or between it and the value, the pieces stay as they are.
+  // Do not reformat a line that is continued within the key or before the value.
   const between = file.text.slice(keyEnd, valueStart);
   if (!plain || /[\n\r\0]/.test(between)) return tidy(file.text.slice(node.start, end));
   const behind = file.text.slice(valueEnd, end);
   const line = tidy(`${key}=${file.text.slice(valueStart, valueEnd)}`, behind);
-  // A continuation with nothing more to say goes; the comments in it stay.
+  // Drop an empty trailing continuation, but keep its comments.
   const comments = behind
     .split(/[\n\r\0]+/)
     .map((one) => tidy(one))
@@ -96,8 +95,8 @@ function formatAssignment(file: UnitFile, node: AssignmentNode): string {
 }
 
 /**
- * Without blanks at its ends, and with `\n` only. A backslash that blanks kept from continuing the
- * line keeps one of them.
+ * Trims whitespace and normalises line endings to `\n`. If whitespace kept a final backslash from
+ * continuing the line, one space is preserved.
  */
 function tidy(text: string, behind = ""): string {
   const lines = text.replace(/[\n\r\0]+/g, (ends) => "\n".repeat(lineEnds(ends)));
@@ -105,11 +104,11 @@ function tidy(text: string, behind = ""): string {
   const trimmed = lines.slice(0, end).replace(/^[ \t\n]+/, "");
   const slashes = /\\*$/.exec(trimmed)![0].length;
   if (slashes % 2 === 0) return trimmed;
-  // It continues the line with nothing, and goes, unless a blank behind it makes it a character.
+  // Drop a backslash that continues into nothing, unless whitespace after it makes it literal.
   return /^[ \t]/.test(lines.slice(end) + behind) ? `${trimmed} ` : tidy(trimmed.slice(0, -1));
 }
 
-/** How many line ends systemd sees in a run of them. */
+/** Counts the line endings in a run of terminator characters, as systemd does. */
 function lineEnds(run: string): number {
   let count = 0;
   for (let at = 0; at < run.length; at = skipLineEnd(run, at)) count++;

@@ -81,7 +81,7 @@ function startOf({ files }: UnitWithFiles): Place {
   return { file: files[0]!.file, span: { start, end: start } };
 }
 
-/** Where a unit says that it starts before or after another. */
+/** Finds the assignment that orders a unit before or after `to`. */
 function findOrder(
   from: UnitWithFiles | undefined,
   key: "After" | "Before",

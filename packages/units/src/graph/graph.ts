@@ -124,7 +124,7 @@ export function orderingCycles(
 
 type Successors = ReadonlyMap<string, ReadonlySet<string>>;
 
-/** Tarjan's strongly connected components (1972) that hold a cycle; without recursion. */
+/** Finds the strongly connected components that have a cycle (Tarjan, 1972), without recursion. */
 function knots(next: Successors): Set<string>[] {
   const order = new Map<string, number>();
   const low = new Map<string, number>();
@@ -163,7 +163,7 @@ function knots(next: Successors): Set<string>[] {
   return found;
 }
 
-/** Breadth first from a unit that lies on a cycle, back to it. */
+/** Finds a shortest cycle through `start` by breadth-first search. */
 function shortestCycle(
   start: string,
   knot: ReadonlySet<string>,

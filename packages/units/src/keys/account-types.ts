@@ -33,7 +33,10 @@ function account(value: string, context: ValueContext, word?: Word): string | un
   return name;
 }
 
-/** systemd's relaxed rules: almost any name, or a number without leading zeros that is not -1 of 16 or 32 bits. */
+/**
+ * systemd's relaxed rules: almost any name, or a number without leading zeros other than the 16-bit
+ * or 32-bit -1.
+ */
 function isAccount(name: string): boolean {
   if (/^\d+$/.test(name)) {
     return /^(0|[1-9]\d*)$/.test(name) && name !== "65535" && Number(name) < 0xffff_ffff;
@@ -42,7 +45,7 @@ function isAccount(name: string): boolean {
   return !/[\x00-\x1f\x7f:/]|^\s|\s$|^\.{0,2}$|^-\d*$/.test(name);
 }
 
-/** systemd's strict rules, by which it names users itself; it notes the others in its journal. */
+/** systemd's strict rules, used for the users that it creates. It logs a notice for other names. */
 function isPortable(name: string): boolean {
   return /^(?:\d+|[A-Za-z_][A-Za-z0-9_-]{0,30})$/.test(name.replace(/%[A-Za-z]/g, "x"));
 }

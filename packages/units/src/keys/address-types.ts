@@ -3,7 +3,7 @@ import { BARE, listOf, place, readWords, UNQUOTED } from "./list-types.js";
 import { isPlainList } from "./plain-lists.js";
 import type { ValueContext, ValueType } from "./value-type.js";
 
-/** True for `127.0.0.1`. */
+/** True for a dotted-decimal IPv4 address. */
 export function isIpv4(text: string): boolean {
   const parts = text.split(".");
   return (
@@ -11,7 +11,7 @@ export function isIpv4(text: string): boolean {
   );
 }
 
-/** True for `::1`, also with an IPv4 address at its end. */
+/** True for an IPv6 address, which may end in an embedded IPv4 address. */
 export function isIpv6(text: string): boolean {
   const halves = text.split("::");
   if (halves.length > 2) return false;
@@ -43,7 +43,9 @@ export const addressRanges: ValueType<readonly string[]> = listOf(
   { words: BARE, isPlain: isPlainList([RANGES], { isInvertible: false }) },
 );
 
-/** SocketBindAllow= and SocketBindDeny=: `ipv4:tcp:1000-2000`, `udp:any`; all but the ports may lack. */
+/**
+ * SocketBindAllow= and SocketBindDeny=: `ipv4:tcp:1000-2000` or `udp:any`. Each part is optional.
+ */
 export const bindRule: ValueType<readonly string[]> = {
   name: "family:protocol:ports",
   empty: "reset",
@@ -65,7 +67,7 @@ export const bindRule: ValueType<readonly string[]> = {
 /** The kernel's limit, the NUL included. */
 const INTERFACE_BYTES_MAX = 16;
 
-/** Numbers are indexes of interfaces, not names. */
+/** True for a valid interface name. Numbers are interface indexes, not names. */
 function isInterface(name: string): boolean {
   const isName = /^[\x21-\x7e]+$/.test(name) && !/[:/%]|^\d+$/.test(name);
   const isTaken =
@@ -79,7 +81,7 @@ function refuseInterface(name: string, context: ValueContext, at = {}): undefine
   return context.report({ message, hint: "Write it as in eth0.", ...at });
 }
 
-/** RestrictNetworkInterfaces=: those that are allowed, or, each with `~`, those that are not. */
+/** RestrictNetworkInterfaces=: an allow list, or a deny list stored with `~` before each name. */
 export const interfaces: ValueType<readonly string[]> = {
   name: "network interfaces",
   empty: "reset",

@@ -4,7 +4,7 @@ import { findShellSyntax } from "../values/shell-syntax.js";
 import { isPlainCommand } from "./plain.js";
 import type { ValueType } from "./value-type.js";
 
-/** Commands, with everything that is wrong in them. */
+/** Command lines. All problems in a value are reported. */
 export const exec: ValueType<readonly ExecCommand[]> = {
   name: "command line",
   empty: "reset",
@@ -21,7 +21,7 @@ export const exec: ValueType<readonly ExecCommand[]> = {
     for (const { fatal, ...problem } of line.problems) {
       context.report({ ...problem, severity: fatal ? "error" : "warning" });
     }
-    // Of a % that is not systemd's was told.
+    // Skip this check if an unknown specifier was already reported.
     const shell = isExpanded ? findShellSyntax(value) : undefined;
     if (shell !== undefined) context.report({ code: "shell-syntax", ...shell });
     return line.commands;

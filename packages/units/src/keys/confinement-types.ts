@@ -14,12 +14,12 @@ import { isPlainWord } from "./plain.js";
 import { isPlainList } from "./plain-lists.js";
 import type { ValueContext, ValueType } from "./value-type.js";
 
-/** What is known of a word that may stand in a list which `~` turns round. */
+/** Validates one word of a list that `~` can invert. */
 type EachWord = (word: string, context: ValueContext, at: Word, inverted: boolean) => boolean;
 
 /**
- * A list that a `~` in front makes one of exceptions. The words of such a one keep the `~` each, so
- * that lists of several lines can be joined; `~` alone stands for no exception.
+ * A list that a leading `~` inverts. Each word of an inverted list is stored with a `~`, so that
+ * lines can be merged. A lone `~` is an empty inverted list.
  */
 function invertible(
   name: string,
@@ -46,7 +46,10 @@ function invertible(
   };
 }
 
-/** What is left of a whole when a list, inverted or not, was laid over what was left before. */
+/**
+ * Adds `next` to the set so far, or subtracts it if inverted. A first inverted list starts at
+ * `whole`.
+ */
 function combine(
   whole: Iterable<string>,
   before: readonly string[] | undefined,
@@ -83,14 +86,14 @@ function isSystemCall(name: string, context: ValueContext, at: Word): boolean {
   return SYSTEM_CALLS.has(name) || unknown("a system call", name, context, at, SYSTEM_CALLS);
 }
 
-/** The kernel's numbers of errors end here. */
+/** The kernel's highest error number. */
 const ERROR_NUMBER_MAX = 4095;
 
 function isError(text: string, min: number): boolean {
   return ERROR_NUMBERS.has(text) || parseInteger(text, min, ERROR_NUMBER_MAX) !== undefined;
 }
 
-/** SystemCallFilter=: names and groups, those that are forbidden with an error to give. */
+/** SystemCallFilter=: calls and groups. In a deny list, each may name the error to return. */
 export const systemCallFilter: ValueType<readonly string[]> = invertible(
   "system calls",
   BARE,
@@ -159,7 +162,7 @@ export const systemCallArchitectures: ValueType<readonly string[]> = listOf(
   },
 );
 
-/** What Personality= can be; the machine decides which of them it takes. */
+/** The values of Personality=. Which of them work depends on the machine. */
 const ARCHITECTURES: ReadonlySet<string> = new Set(
   `x86 x86-64 arm64 arm64-be arm arm-be alpha arc arc-be cris ia64 loongarch64 m68k mips64-le mips64
    mips-le mips nios2 parisc64 parisc ppc64-le ppc64 ppc ppc-le riscv32 riscv64 s390x s390 sh64 sh
@@ -183,16 +186,16 @@ export const personality: ValueType<string> = {
 };
 
 const CAPABILITY_NAMES: readonly string[] = [...CAPABILITIES];
-/** Of numbers beyond those that have names, systemd knows as many. */
+/** The highest capability number that systemd accepts, with or without a name. */
 const CAPABILITY_MAX = 63;
 
 const capabilityWords = invertible("capabilities", UNQUOTED, isCapability, [CAPABILITIES], "info");
 
-/** Capabilities by name, those that are left when all lines are read; systemd skips unknown names. */
+/** The set of capability names that results from all lines. systemd skips unknown names. */
 function capabilitySet(initial: readonly string[]): ValueType<readonly string[]> {
   return {
     ...capabilityWords,
-    // An empty set is one, too.
+    // An empty value means the empty set, not a reset.
     empty: "read",
     read: (value, context) => capabilityWords.read(value, context)?.map(capabilityName),
     join: (before, next) => {
@@ -239,7 +242,7 @@ export const addressFamilies: ValueType<readonly string[]> = invertible(
   [ADDRESS_FAMILIES],
 );
 
-/** Those that RestrictNamespaces= is about; `time` is a name that systemd knows besides. */
+/** The namespace types that RestrictNamespaces= restricts. systemd also accepts the name `time`. */
 const RESTRICTED: readonly string[] = ["cgroup", "ipc", "net", "mnt", "pid", "user", "uts"];
 const NAMESPACES: ReadonlySet<string> = new Set([...RESTRICTED, "time"]);
 
@@ -254,7 +257,7 @@ const namespaceList = invertible(
 const isYes = isPlainWord(["yes", "true"]);
 const isPlainNamespaces = isPlainList([NAMESPACES], { isInvertible: true });
 
-/** RestrictNamespaces=: a boolean, or a list. Holds the kinds that remain allowed. */
+/** RestrictNamespaces=: a boolean or a list. The result is the types that remain allowed. */
 export const namespaces: ValueType<readonly string[]> = {
   ...namespaceList,
   name: "boolean, or namespace types",

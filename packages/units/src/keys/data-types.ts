@@ -16,7 +16,7 @@ export const variableNames: ValueType<readonly string[]> = listOf(
   { words: UNQUOTED, join: union, isPlain: arePlainVariables },
 );
 
-/** UnsetEnvironment=: names, or assignments that go only where the value is that one. */
+/** UnsetEnvironment=: names, or assignments that unset a variable only if it has that value. */
 export const unsetVariables: ValueType<readonly string[]> = listOf(
   "names or assignments",
   (word, context, at) => {
@@ -40,7 +40,7 @@ export const logFields: ValueType<readonly string[]> = listOf(
   },
 );
 
-/** Bytes by base64(1), with white space anywhere. */
+/** True for base64, ignoring whitespace. */
 function isBase64(text: string): boolean {
   const digits = text.replace(/\s+/g, "");
   return /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.test(digits);
@@ -71,7 +71,7 @@ export const inputData: ValueType<readonly string[]> = {
     isBase64(value) ? [value] : context.report({ message: "This is not base64 data." }),
 };
 
-/** Of SHA-256 half, the least that systemd takes. */
+/** The shortest hash that systemd accepts: half of a SHA-256. */
 const ROOT_HASH_DIGITS_MIN = 32;
 
 /** RootHash=: hexadecimal digits, or the path of a file with them. */
@@ -101,7 +101,7 @@ export const rootHashSignature: ValueType<string> = {
   },
 };
 
-/** Names that are good for a file and for a descriptor. */
+/** True if the name is valid both as a file name and as a file descriptor name. */
 function isCredentialName(name: string): boolean {
   return /^[\x20-\x2e\x30-\x39\x3b-\x7e]{1,255}$/.test(name) && name !== "." && name !== "..";
 }

@@ -5,13 +5,15 @@ import { absolute, UNQUOTED } from "./list-types.js";
 import { isPlainDevice } from "./plain-lists.js";
 import type { ValueContext, ValueType } from "./value-type.js";
 
-/** A device and what is set for it: a weight, a limit, a time, or rights. */
+/** A per-device setting: a weight, limit, latency or permissions. */
 export interface DeviceSetting<T = number | string> {
   readonly device: string;
   readonly value: T;
 }
 
-/** The path that begins the value, and what follows it; undefined when it was reported. */
+/**
+ * Splits a value into its leading device path and the rest. Undefined if a problem was reported.
+ */
 function split(value: string, context: ValueContext): DeviceSetting<string> | undefined {
   const word = nextWord(value, 0, UNQUOTED);
   if (word === undefined || "problem" in word) {
@@ -25,7 +27,7 @@ function isNormalized(path: string): boolean {
   return !path.split("/").includes("..") && path.length < 4096;
 }
 
-/** A key of devices, each with a value of its own kind. */
+/** Builds the type of a `DEVICE VALUE` key, whose value `readValue` parses. */
 function perDevice(
   name: string,
   readValue: (value: string) => number | undefined,
@@ -61,7 +63,7 @@ export const blockDeviceWeight: ValueType<readonly DeviceSetting<number>[]> = pe
   "/dev/sda 500",
 );
 
-/** IOReadBandwidthMax= and its kin; the last one counts for a device. */
+/** IOReadBandwidthMax= and similar keys. The last limit for a device wins. */
 export const deviceLimit: ValueType<readonly DeviceSetting<number>[]> = {
   ...perDevice(
     "limit per second",
@@ -86,7 +88,9 @@ export const deviceLatency: ValueType<readonly DeviceSetting<number>[]> = perDev
   "/dev/sda 25ms",
 );
 
-/** DeviceAllow=: a device node, or `block-…` and `char-…` for a whole kind, and rights, `rwm` if none. */
+/**
+ * DeviceAllow=: a device node or a `block-…` or `char-…` class, then permissions (default `rwm`).
+ */
 export const deviceAllow: ValueType<readonly DeviceSetting<string>[]> = {
   name: "device and permissions",
   empty: "reset",
@@ -130,10 +134,10 @@ export const bpfProgram: ValueType<readonly string[]> = {
   },
 };
 
-/** The most CPUs that systemd counts. */
+/** The highest CPU number that systemd accepts. */
 const CPU_MAX = 8191;
 
-/** Numbers and ranges: `0-3,7`; what `special` names is a value, too. */
+/** Numbers and ranges such as `0-3,7`, or the keyword `special`. */
 function numberSet(name: string, special: string | undefined): ValueType<readonly string[]> {
   return {
     name,

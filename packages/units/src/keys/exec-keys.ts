@@ -79,7 +79,7 @@ import { input, output } from "./stdio-types.js";
 import { type KeyTable, keys, removed, renamed } from "./value-type.js";
 import { logLevel } from "./word-types.js";
 
-/** What processes are started with (systemd.exec(5)). */
+/** The execution environment keys (systemd.exec(5)). */
 export const EXEC_KEYS: KeyTable = {
   ...keys(requiredBoolean, "DynamicUser"),
   ...keys(requiredPath, "RootDirectory RootImage RootVerity"),

@@ -22,9 +22,9 @@ interface Piece {
 }
 
 /**
- * fleet's multi-values: a line that starts and ends with `"` is cut at the spaces outside of quotes,
- * and the quotes vanish; any other line is one value. Hence `"bar` stays, and `"bar" "` is `bar` and
- * an empty value.
+ * Splits a line as fleet does. If it starts and ends with `"`, it is split at unquoted spaces and
+ * the quotes are removed. Any other line is one value. So `"bar` is unchanged, and `"bar" "` gives
+ * `bar` and an empty value.
  */
 function multiValue(line: string): Piece[] {
   if (!line.startsWith('"') || !line.endsWith('"')) {
@@ -49,7 +49,7 @@ function multiValue(line: string): Piece[] {
   return pieces;
 }
 
-/** One of fleet's options: every value checked by `each`, which gives none for a reported one. */
+/** Builds the type of a fleet option. `each` checks a value, and returns none if it reports it. */
 function fleetValues<T>(
   name: string,
   each: (text: string, piece: Piece, context: ValueContext) => readonly T[],
@@ -61,7 +61,7 @@ function fleetValues<T>(
     read: (value, context) =>
       multiValue(value).flatMap((piece) => {
         const { index, length } = piece;
-        // fleet left alone what it did not know.
+        // fleet leaves unknown specifiers unchanged.
         const options = { index, length, allowed: FLEET_SPECIFIERS, severity: "none" } as const;
         return each(context.expand(piece.text, options) ?? piece.text, piece, context);
       }),
@@ -106,7 +106,7 @@ function glob(text: string, piece: Piece, context: ValueContext): readonly strin
   }
 }
 
-/** Globs, parted by spaces also within one value. */
+/** Globs, which are split at whitespace even within a quoted value. */
 export const conflicts: ValueType<readonly string[]> = fleetValues(
   "globs of unit names",
   (text, piece, context) =>
@@ -135,7 +135,7 @@ export const fleetBoolean: ValueType<readonly boolean[]> = fleetValues(
   },
 );
 
-/** What the scheduler reads by itself, in either section: room, rank and neighbours. */
+/** Resource, priority and affinity keys, valid in both sections. The scheduler parses them. */
 const PLACEMENT_KEYS: KeyTable = keys(opaque, "CPU Memory Tasks Priority Affinity Spread");
 
 /** [X-Fleet]; the `X-…` spellings come from fleet's first versions. */
@@ -146,7 +146,7 @@ export const FLEET_KEYS: KeyTable = {
   Conflicts: { type: conflicts },
   Replaces: { type: replaces },
   Global: { type: fleetBoolean },
-  // Not `renamed`: the modern spelling wins over these two, whatever their order.
+  // These two do not use `renamed`, because MachineID= overrides them regardless of order.
   "X-ConditionMachineID": { type: machineIds, deprecated: "Use MachineID= instead." },
   "X-ConditionMachineBootID": { type: machineIds, deprecated: "Use MachineID=." },
   ...renamed(machineMetadata, "X-ConditionMachineMetadata=MachineMetadata"),
@@ -155,7 +155,7 @@ export const FLEET_KEYS: KeyTable = {
   ...PLACEMENT_KEYS,
 };
 
-/** A DNS label: discovery makes host names of it. */
+/** A service name must be a DNS label, because discovery builds host names from it. */
 export const serviceName: ValueType<string> = {
   name: "service name",
   empty: "reset",
@@ -190,7 +190,7 @@ export const protocol: ValueType<"tcp" | "udp"> = oneOf("protocol", ["tcp", "udp
 
 export const whenCutOff: ValueType<"keep" | "stop"> = oneOf("choice", ["keep", "stop"]);
 
-/** [X-Flotilla]: what fleet lacked. */
+/** [X-Flotilla]: Flotilla's extensions to fleet. */
 export const FLOTILLA_KEYS: KeyTable = {
   Service: { type: serviceName },
   Port: { type: port },
@@ -207,7 +207,7 @@ export const FLOTILLA_KEYS: KeyTable = {
   ...PLACEMENT_KEYS,
 };
 
-/** [X-Health]: how to find out whether the unit has started, is well and can be used. The node reads the values. */
+/** [X-Health]: startup, liveness and readiness probes. The node parses the values. */
 export const HEALTH_KEYS: KeyTable = keys(
   opaque,
   `HTTP TCP Exec StartHTTP StartTCP StartExec ReadyHTTP ReadyTCP ReadyExec

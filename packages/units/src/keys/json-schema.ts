@@ -50,10 +50,10 @@ export function unitJsonSchema(): JsonSchema {
   };
 }
 
-/** Names of one's own, which systemd leaves alone. */
+/** Custom `X-` sections and keys, which systemd ignores. */
 const OWN_NAMES: Readonly<Record<string, JsonSchema>> = { "^X-": {} };
 
-/** As `parseBoolean` reads them; a schema's patterns know no case. */
+/** The spellings that `parseBoolean` accepts. JSON Schema has no case-insensitive patterns. */
 const ANY_BOOLEAN =
   "^([01YyNnTtFf]|[Yy][Ee][Ss]|[Nn][Oo]|[Tt][Rr][Uu][Ee]|[Ff][Aa][Ll][Ss][Ee]|[Oo]([Nn]|[Ff][Ff]))$";
 
@@ -63,7 +63,7 @@ function wordsOf({ empty, boolean }: ValueType<unknown>, words: readonly string[
 }
 
 function schemaOf({ type, deprecated, removed }: KeySpec): JsonSchema {
-  // What the words are prefixes of (`file:`) is not one of a few values.
+  // Prefixes such as `file:` allow arbitrary values, so they cannot be an enum.
   const words = type.words?.every((word) => !word.endsWith(":")) ? type.words : undefined;
   const single: JsonSchema = {
     type: "string",

@@ -1,4 +1,4 @@
-/** Names of the kernel's that unit files hold, as of Linux 6.1 and systemd 252. */
+/** Kernel names used in unit files, as of Linux 6.1 and systemd 252. */
 function names(list: string): ReadonlySet<string> {
   return new Set(list.split(/\s+/));
 }
@@ -23,7 +23,7 @@ export const ADDRESS_FAMILIES: ReadonlySet<string> = names(
    AF_UNSPEC AF_VSOCK AF_WANPIPE AF_X25 AF_XDP`,
 );
 
-/** errno(3), in the order of their numbers; two of them are second names in gaps. */
+/** The errno(3) names in numeric order. Two aliases fill the unused numbers. */
 const ERROR_NAMES: ReadonlySet<string> = names(
   `EPERM ENOENT ESRCH EINTR EIO ENXIO E2BIG ENOEXEC EBADF ECHILD EAGAIN ENOMEM EACCES EFAULT
    ENOTBLK EBUSY EEXIST EXDEV ENODEV ENOTDIR EISDIR EINVAL ENFILE EMFILE ENOTTY ETXTBSY EFBIG

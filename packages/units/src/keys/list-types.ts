@@ -21,13 +21,15 @@ import {
 } from "./plain-lists.js";
 import type { ValueContext, ValueProblem, ValueType } from "./value-type.js";
 
-/** Words whose quotes are undone; `\\c` is `c`. */
+/** Words with quotes removed. `\\c` is read as `c`. */
 export const UNQUOTED: WordOptions = { unescape: false };
-/** Words that end at white space alone. */
+/** Words delimited only by whitespace. */
 export const BARE: WordOptions = { unquote: false, unescape: false };
 const INSTALL_WORDS: WordOptions = { unquote: false, retainEscape: true };
 
-/** Words of a value; a broken quote or escape ends them with a warning, as in systemd. */
+/**
+ * Splits a value into words. As in systemd, a bad quote or escape is reported and ends the list.
+ */
 export function readWords(
   value: string,
   context: ValueContext,
@@ -49,12 +51,12 @@ export function readWords(
   }
 }
 
-/** Where a word stands, for complaints. */
+/** Returns a word's position, for diagnostics. */
 export function place(word: Word): { index: number; length: number } {
   return { index: word.start, length: word.end - word.start };
 }
 
-/** A list read word by word; `each` gives undefined for a word that it has reported. */
+/** Builds the type of a list of words. `each` returns undefined for a word that it has reported. */
 export function listOf<T>(
   name: string,
   each: (word: string, context: ValueContext, at: Word) => T | undefined,
@@ -82,7 +84,7 @@ export function listOf<T>(
   };
 }
 
-/** Of lists that name each thing once, over all lines. */
+/** Merges lists across lines, without duplicates. */
 export function union(
   before: readonly string[] | undefined,
   next: readonly string[],
@@ -100,18 +102,18 @@ function dependency(text: string, context: ValueContext, at: Word): string | und
     const message = `${JSON.stringify(name)} is not a unit name.`;
     return context.report({ message, ...withType(name), ...place(at) });
   }
-  // A template named as a dependency stands for the instance of the unit that names it.
+  // A template dependency means the same instance as the referring unit.
   const { instance, prefix } = context.unit;
   return parsed.isTemplate ? name.replace("@.", `@${instance || prefix}.`) : name;
 }
 
-/** The targets that are named most (systemd.special(7)). */
+/** Common targets (systemd.special(7)), for suggestions. */
 const TARGETS: ReadonlySet<string> = new Set(
   `basic default getty graphical local-fs multi-user network network-online network-pre nss-lookup
    paths remote-fs rescue shutdown sleep sockets swap sysinit time-sync timers`.split(/\s+/),
 );
 
-/** How to mend a name that lacks its type. */
+/** Suggests a fix for a unit name without a type suffix. */
 export function withType(
   name: string,
   type = "service",
@@ -122,7 +124,7 @@ export function withType(
   return { hint: `Did you mean ${meant}?`, replacement: meant };
 }
 
-/** What a name is, any text standing in for the specifiers that only a machine can tell. */
+/** Parses a unit name, with a placeholder for each unresolved machine specifier. */
 function parseReference(name: string): UnitName | undefined {
   return tryParseUnitName(name.includes("%") ? name.replace(/%[A-Za-z]/g, "x") : name);
 }
@@ -157,7 +159,7 @@ export const sliceReference: ValueType<string> = {
   },
 };
 
-/** Sockets=, which an empty value leaves as it is. */
+/** Sockets=. An empty value does not reset it. */
 export const socketList: ValueType<readonly string[]> = listOf(
   "sockets",
   (word, context, at) => {
@@ -193,7 +195,7 @@ export const installList: ValueType<readonly string[]> = listOf("unit names", in
   isPlain: isPlainNames,
 });
 
-/** Other names of the unit itself, which `enable` refuses where they are of another kind. */
+/** Alias=. `enable` rejects an alias whose type or template form differs from the unit's. */
 export const aliasList: ValueType<readonly string[]> = listOf(
   "unit names",
   (word, context, at) => {
@@ -217,7 +219,10 @@ function installName(word: string, context: ValueContext, at: Word): string | un
   return context.report({ message, ...withType(name, type), ...place(at) });
 }
 
-/** A template has aliases for all instances or for one, an instance as a template or with the same instance. */
+/**
+ * True for a valid alias. A template's alias may be a template or any instance. An instance's alias
+ * may be a template or have the same instance.
+ */
 function isAliasOf({ type, instance, isTemplate }: UnitName, name: string): boolean {
   const alias = tryParseUnitName(name);
   if (alias?.type !== type) return false;
@@ -238,7 +243,7 @@ export const documentation: ValueType<readonly string[]> = listOf(
   { isPlain: isPlainLinks },
 );
 
-/** `A=1, B=2`. */
+/** Matches a stray comma between assignments, as in `A=1, B=2`. */
 const COMMA_BETWEEN = /(?:^|\s)[A-Za-z_]\w*=[^\s"']*,(?=\s+[A-Za-z_]\w*=)/;
 
 /** `NAME=value` strings, specifiers expanded. */
@@ -271,13 +276,13 @@ export const environment: ValueType<readonly string[]> = {
   },
 };
 
-/** A path that may begin with `-` for "need not be there". */
+/** A path whose `-` prefix means that it may be missing. */
 export interface OptionalPath {
   readonly path: string;
   readonly optional: boolean;
 }
 
-/** The path behind an optional `-`. */
+/** Expands a path with an optional `-` prefix. */
 function afterDash(
   value: string,
   context: ValueContext,
@@ -290,7 +295,7 @@ function afterDash(
   return path === undefined ? undefined : { path, optional };
 }
 
-/** An absolute, simplified path; a specifier nobody resolved may stand for one. */
+/** Checks that a path is absolute, and simplifies it. It may start with an unresolved specifier. */
 export function absolute(
   path: string,
   context: ValueContext,
@@ -306,14 +311,14 @@ export function absolute(
   return context.report({ code: "relative-path", severity, message, hint, ...at });
 }
 
-/** A pattern where systemd looks for a file of that very name, though a key beside it takes patterns. */
+/** Reports a glob in a key that takes literal paths, and suggests the key `better`. */
 export function checkPattern(path: string, context: ValueContext, better: string): void {
   if (!path.includes("*") || context.key.endsWith("Glob")) return;
   const message = `${context.key}= does not support globs: the * is taken literally.`;
   context.report({ code: "literal-pattern", message, hint: `Use ${better}=.` });
 }
 
-/** systemd does not load a unit that needs what is mounted at a path with `..` in it. */
+/** Rejects `..` in a path that implies a mount dependency, because systemd refuses such a unit. */
 export function mountedPath(path: string, context: ValueContext): string | undefined {
   if (!path.startsWith("/") || !path.split("/").includes("..")) return path;
   const message = `${JSON.stringify(path)} contains "..": systemd refuses the unit.`;
@@ -335,7 +340,7 @@ export const environmentFiles: ValueType<readonly OptionalPath[]> = {
 
 const isHome = isPlainWord(["~"]);
 
-/** A bad one makes systemd refuse the unit, unless it begins with `-`. */
+/** WorkingDirectory=. An invalid value makes systemd refuse the unit, unless it starts with `-`. */
 export const workingDirectory: ValueType<OptionalPath> = {
   name: "directory, or ~",
   empty: "reset",
@@ -359,7 +364,7 @@ function pathType(severity: Severity): ValueType<string> {
     isPlain: isPlainPath,
     read: (value, context) => {
       const path = context.expand(value, { severity });
-      // Nothing but an empty specifier is as good as nothing.
+      // A value that expands to nothing counts as unset.
       return path ? absolute(path, context, severity) : undefined;
     },
   };
@@ -367,10 +372,10 @@ function pathType(severity: Severity): ValueType<string> {
 
 export const path: ValueType<string> = pathType("warning");
 
-/** A path without which systemd would run the wrong thing, and so refuses the unit. */
+/** A path that is fatal if invalid, because ignoring it would make systemd run the wrong thing. */
 export const requiredPath: ValueType<string> = pathType("error");
 
-/** PIDFile= counts from /run. One with `..` in it makes systemd refuse the unit. */
+/** PIDFile=, relative to /run. A path with `..` makes systemd refuse the unit. */
 export const pidFile: ValueType<string> = {
   name: "path, relative to /run",
   empty: "reset",
@@ -386,7 +391,7 @@ export const pidFile: ValueType<string> = {
   },
 };
 
-/** /var/run was the name of /run; systemd changes it by itself. */
+/** Rewrites the legacy /var/run to /run, as systemd does. */
 export function belowRun(path: string, context: ValueContext): string {
   if (!path.startsWith(OLD_RUN)) return path;
   const now = `/run/${path.slice(OLD_RUN.length)}`;
@@ -411,7 +416,7 @@ export const exitStatuses: ValueType<readonly (number | string)[]> = listOf(
   { isPlain: arePlainStatuses, names: [...EXIT_STATUS_NAMES, ...SIGNAL_NAMES] },
 );
 
-/** SELinuxContext= and its kin: `-` in front for "need not work". */
+/** SELinuxContext= and similar keys. A `-` prefix ignores a failure to apply the label. */
 export const securityLabel: ValueType<OptionalPath> = {
   name: "label, optionally prefixed with -",
   empty: "reset",

@@ -26,7 +26,9 @@ const ON_PATHS: ReadonlySet<Listener["kind"]> = new Set([
   "usb-function",
 ]);
 
-/** ListenStream= and its kin (systemd.socket(5)); an empty one of them clears all. */
+/**
+ * ListenStream= and similar keys (systemd.socket(5)). An empty value for any of them resets all.
+ */
 export const listen: ValueType<readonly Listener[]> = {
   name: "listen address",
   empty: "reset",
@@ -47,26 +49,26 @@ const isPort = isPlainNumber(1, 65_535);
 const LENGTH_MAX = 100;
 
 const isUnixPath: IsPlain = (codes, from, to, known) => {
-  // How long it is with its specifiers nobody knows, and below a folder that one stands for nobody asks.
+  // The length is not checked for a path that starts with a specifier, since it is unknown.
   if (codes[from] === PERCENT) return isPlainPath(codes, from, to, known);
   const isSized = to - from > 1 && to - from < LENGTH_MAX;
   return isSized && isPlainPath(codes, from, to) && !beginsWith("/var/run/", codes, from, to);
 };
 
-/** `@name`, which no file has. */
+/** An abstract socket address: `@name`. */
 const isAbstract: IsPlain = (codes, from, to) =>
   codes[from] === AT &&
   to - from > 1 &&
   to - from < LENGTH_MAX &&
   areOf(codes, from + 1, to, ARGUMENT);
 
-/** The addresses that most ports have which have one: all, and the machine's own. */
+/** The most common hosts: the wildcard and loopback addresses. */
 const HOSTS = ["0.0.0.0:", "127.0.0.1:", "[::]:", "[::1]:"];
 
 const isHostAndPort: IsPlain = (codes, from, to) =>
   HOSTS.some((host) => beginsWith(host, codes, from, to) && isPort(codes, from + host.length, to));
 
-/** The same for keys that take a port, or the path of a Unix socket. */
+/** `listen` with a fast check for ports and Unix socket addresses. */
 export const listenAtPort: ValueType<readonly Listener[]> = {
   ...listen,
   isPlain: (codes, from, to, known) =>
@@ -76,7 +78,7 @@ export const listenAtPort: ValueType<readonly Listener[]> = {
     isHostAndPort(codes, from, to),
 };
 
-/** A family by its name, perhaps with a group. */
+/** A netlink family name with an optional group. */
 const isPlainNetlink: IsPlain = (codes, from, to) => {
   let end = from;
   while (end < to && codes[end] !== SPACE) end++;
@@ -85,13 +87,13 @@ const isPlainNetlink: IsPlain = (codes, from, to) => {
 
 const isGroup = isPlainNumber(0, 999_999_999);
 
-/** The same for ListenNetlink=. */
+/** `listen` with a fast check for ListenNetlink=. */
 export const listenToKernel: ValueType<readonly Listener[]> = {
   ...listen,
   isPlain: isPlainNetlink,
 };
 
-/** The same for keys that take a path alone. */
+/** `listen` with a fast check for paths. */
 export const listenAtPath: ValueType<readonly Listener[]> = { ...listen, isPlain: isUnixPath };
 
 function socketAddress(
@@ -100,7 +102,7 @@ function socketAddress(
   context: ValueContext,
 ): string | undefined {
   if (kind === "netlink") return isNetlink(text) ? text : refuse(text, context);
-  // A specifier that nobody resolved may stand for a path.
+  // An unresolved specifier may expand to a path.
   if (/^%[A-Za-z]/.test(text)) return text;
   if (isUnixAddress(text)) return text.startsWith("/") ? mountedPath(text, context) : text;
   if (!isInternetAddress(text)) return refuse(text, context);
@@ -120,7 +122,7 @@ const UNIX_PATH_BYTES_MAX = 108;
 
 function isUnixAddress(text: string): boolean {
   if (!/^[/@]./s.test(text)) return false;
-  // No character has more than three bytes a unit.
+  // Skip encoding if possible: a UTF-16 code unit takes at most 3 bytes.
   return (
     text.length * 3 < UNIX_PATH_BYTES_MAX ||
     new TextEncoder().encode(text).length < UNIX_PATH_BYTES_MAX

@@ -36,7 +36,7 @@ import {
 } from "./trigger-types.js";
 import { type KeyTable, keys } from "./value-type.js";
 
-/** [Socket] without what it shares with other types. */
+/** The keys specific to [Socket]. */
 export const SOCKET_KEYS: KeyTable = {
   ...keys(socketProtocol, "SocketProtocol"),
   ...keys(bindIpv6Only, "BindIPv6Only"),
@@ -74,7 +74,7 @@ export const SOCKET_KEYS: KeyTable = {
   ...keys(text, "SmackLabel SmackLabelIPIn SmackLabelIPOut"),
 };
 
-/** [Mount] without what it shares with other types. */
+/** The keys specific to [Mount]. */
 export const MOUNT_KEYS: KeyTable = {
   ...keys(mountSource, "What"),
   ...keys(text, "Options Type"),
@@ -84,7 +84,7 @@ export const MOUNT_KEYS: KeyTable = {
   ...keys(boolean, "SloppyOptions LazyUnmount ForceUnmount ReadWriteOnly"),
 };
 
-/** [Automount] without what it shares with other types. */
+/** The keys specific to [Automount]. */
 export const AUTOMOUNT_KEYS: KeyTable = {
   ...keys(path, "Where"),
   ...keys(text, "ExtraOptions"),
@@ -92,7 +92,7 @@ export const AUTOMOUNT_KEYS: KeyTable = {
   ...keys(timeout, "TimeoutIdleSec"),
 };
 
-/** [Swap] without what it shares with other types. */
+/** The keys specific to [Swap]. */
 export const SWAP_KEYS: KeyTable = {
   ...keys(path, "What"),
   ...keys(text, "Options"),
@@ -100,7 +100,7 @@ export const SWAP_KEYS: KeyTable = {
   ...keys(timeout, "TimeoutSec"),
 };
 
-/** [Timer] without what it shares with other types. */
+/** The keys specific to [Timer]. */
 export const TIMER_KEYS: KeyTable = {
   ...piled(calendarTrigger, TIMER_TRIGGERS, "OnCalendar"),
   ...piled(
@@ -116,7 +116,7 @@ export const TIMER_KEYS: KeyTable = {
   ...keys(unitReference, "Unit"),
 };
 
-/** [Path] without what it shares with other types. */
+/** The keys specific to [Path]. */
 export const PATH_KEYS: KeyTable = {
   ...piled(
     pathWatch,
@@ -130,7 +130,7 @@ export const PATH_KEYS: KeyTable = {
   ...keys(unsigned, "TriggerLimitBurst"),
 };
 
-/** [Scope] without what it shares with other types. */
+/** The keys specific to [Scope]. */
 export const SCOPE_KEYS: KeyTable = {
   ...keys(timeSpan, "RuntimeMaxSec RuntimeRandomizedExtraSec TimeoutStopSec"),
   ...keys(oomPolicy, "OOMPolicy"),

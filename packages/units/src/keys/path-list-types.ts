@@ -11,7 +11,9 @@ import {
 import { text } from "./scalar-types.js";
 import type { ValueContext, ValueType } from "./value-type.js";
 
-/** An absolute path that a piece of a word stands for; undefined when it was reported. */
+/**
+ * Expands part of a word to an absolute path. Returns undefined if it is invalid, after reporting.
+ */
 function pathIn(text: string, context: ValueContext, at: Word): string | undefined {
   const path = context.expand(text, place(at));
   if (path?.includes(",/") === true) {
@@ -21,13 +23,13 @@ function pathIn(text: string, context: ValueContext, at: Word): string | undefin
   return path === undefined ? undefined : absolute(path, context, "warning", place(at));
 }
 
-/** Paths one after another. */
+/** Space-separated absolute paths. */
 export const paths: ValueType<readonly string[]> = listOf("absolute paths", pathIn, {
   words: UNQUOTED,
   isPlain: arePlainPaths,
 });
 
-/** IPIngressFilterPath= and its kin: one path a line. */
+/** IPIngressFilterPath= and similar keys: one path per line. */
 export const pathLines: ValueType<readonly string[]> = {
   name: "absolute path",
   empty: "reset",
@@ -41,7 +43,7 @@ export const pathLines: ValueType<readonly string[]> = {
   join: union,
 };
 
-/** What= of a mount: a path, or whatever its file system takes. */
+/** A mount's What=: a path, or any other source that its file system accepts. */
 export const mountSource: ValueType<string> = {
   ...text,
   isPlain: (codes, from, to, known) =>
@@ -52,12 +54,12 @@ export const mountSource: ValueType<string> = {
   },
 };
 
-/** RequiresMountsFor=, which an empty value leaves as it is. */
+/** RequiresMountsFor=. An empty value does not reset it. */
 export const mountedPaths: ValueType<readonly string[]> = { ...paths, empty: "read" };
 
 /**
- * ReadWritePaths= and its kin: `-` in front of a path for "need not be there", `+` for "below the
- * unit's root".
+ * ReadWritePaths= and similar keys. A `-` prefix allows a missing path, and `+` makes it relative
+ * to the unit's root.
  */
 export const markedPaths: ValueType<readonly string[]> = listOf(
   "absolute paths, optionally prefixed with - or +",
@@ -116,7 +118,9 @@ export const temporaryFileSystems: ValueType<readonly string[]> = listOf(
   { words: UNQUOTED },
 );
 
-/** StateDirectory= and its kin: relative paths, each perhaps with a link to it, `path:link`. */
+/**
+ * StateDirectory= and similar keys: relative paths, each with an optional symlink as `path:link`.
+ */
 export const ownDirectories: ValueType<readonly string[]> = listOf(
   "relative paths",
   (word, context, at) => {
@@ -140,7 +144,9 @@ export const ownDirectories: ValueType<readonly string[]> = listOf(
   { words: RETAINED, isPlain: arePlainDirectories },
 );
 
-/** The parts of a word between colons, escapes undone, `\:` no colon; undefined when reported. */
+/**
+ * Splits a word at unescaped colons and unescapes the parts. Undefined if a problem was reported.
+ */
 function partsOf(word: string, context: ValueContext, at: Word): string[] | undefined {
   const parts: string[] = [];
   for (const part of word.split(/(?<!\\):/)) {
@@ -213,7 +219,7 @@ export const mountImages: ValueType<readonly string[]> = listOf(
   { words: RETAINED },
 );
 
-/** An image, with as many paths in front as said, and options of its partitions behind. */
+/** Reads `count` colon-separated paths, followed by the partitions' mount options. */
 function readImage(
   word: string,
   count: number,

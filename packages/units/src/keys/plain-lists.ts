@@ -39,7 +39,7 @@ import {
   skipPlain,
 } from "./plain.js";
 
-/** Whether all words between spaces pass a test. */
+/** Applies a check to each space-separated word. */
 function everyWord(isPlain: IsPlain): IsPlain {
   return (codes, from, to, known) => {
     for (let start = from; start < to; ) {
@@ -52,7 +52,7 @@ function everyWord(isPlain: IsPlain): IsPlain {
   };
 }
 
-/** Words of some sets; `~` may stand in front of an invertible list. */
+/** Words from `sets`, after an optional `~` if the list is invertible. */
 export function isPlainList(
   sets: readonly ReadonlySet<string>[],
   { isInvertible }: { readonly isInvertible: boolean },
@@ -65,7 +65,7 @@ export function isPlainList(
 const isType = isPlainWord(UNIT_TYPES);
 const NAME_LENGTH_MAX = 255;
 
-/** Unit names; a backslash is a character of theirs. The most common of all values. */
+/** Unit names, the most common kind of value. A backslash is an ordinary character in them. */
 export const isPlainNames: IsPlain = (codes, from, to, known) => {
   let start = from;
   let dot = from;
@@ -84,7 +84,7 @@ export const isPlainNames: IsPlain = (codes, from, to, known) => {
       at++;
     } else {
       if ((code !== AT && code !== BACKSLASH) || at === start) return false;
-      // An instance that is the unit's own.
+      // Allow `@%i.`, which names the unit's own instance.
       if (code === AT && codes[at + 1] === PERCENT) {
         if (codes[at + 2] !== LETTER_I || codes[at + 3] !== DOT) return false;
         at += 2;
@@ -94,7 +94,7 @@ export const isPlainNames: IsPlain = (codes, from, to, known) => {
   return true;
 };
 
-/** The name of one unit of a type, no template. */
+/** One unit name of the given type, other than a template. */
 export function isPlainUnit(type: string): IsPlain {
   const ending = `.${type}`;
   return (codes, from, to, known) =>
@@ -111,7 +111,7 @@ function hasBlankOrTemplate(codes: CharacterCodes, from: number, to: number): bo
   return false;
 }
 
-/** The name of one unit, no template. */
+/** One unit name, other than a template. */
 export const isPlainUnitName: IsPlain = (codes, from, to, known) =>
   isPlainNames(codes, from, to, known) && !hasBlankOrTemplate(codes, from, to);
 
@@ -120,7 +120,7 @@ export const arePlainSockets: IsPlain = everyWord(isPlainUnit("socket"));
 
 const ARE_OF_TYPE: readonly IsPlain[] = UNIT_TYPES.map(isPlainUnit);
 
-/** Another name of the unit itself, where neither has an instance. */
+/** An alias of the unit's own type, if neither name has an instance. */
 export const isPlainAlias: IsPlain = (codes, from, to, known) =>
   ARE_OF_TYPE[(known?.[OWN_TYPE] ?? 0) - 1]?.(codes, from, to) === true &&
   !codes.subarray(from, to).includes(AT);
@@ -128,13 +128,13 @@ export const isPlainAlias: IsPlain = (codes, from, to, known) =>
 /** Absolute paths. */
 export const arePlainPaths: IsPlain = everyWord(isPlainPath);
 
-/** Absolute paths behind `-` for "need not be there" and `+` for "below the unit's root". */
+/** Absolute paths with optional `-` (may be missing) and `+` (under the unit's root) prefixes. */
 export const arePlainMarkedPaths: IsPlain = everyWord((codes, from, to, known) => {
   const at = codes[from] === MINUS ? from + 1 : from;
   return isPlainPath(codes, codes[at] === PLUS ? at + 1 : at, to, known);
 });
 
-/** Folders below one that the key is for: no dots in front, nothing called private. */
+/** Relative directories that have no leading dots and do not start with `private`. */
 export const arePlainDirectories: IsPlain = everyWord((codes, from, to, known) => {
   if (!isOf(codes[from]!, LETTER) || beginsWith("private", codes, from, to)) return false;
   let last = 0;
@@ -153,7 +153,7 @@ export const arePlainDirectories: IsPlain = everyWord((codes, from, to, known) =
   return true;
 });
 
-/** One name of letters, digits and dashes, as users have. */
+/** A user or group name of letters, digits, underscores and dashes. */
 export const isPlainName: IsPlain = (codes, from, to) => {
   if (to - from > 31) return false;
   for (let at = from; at < to; at++) {
@@ -164,10 +164,10 @@ export const isPlainName: IsPlain = (codes, from, to) => {
   return true;
 };
 
-/** Several of them. */
+/** Space-separated user or group names. */
 export const arePlainNames: IsPlain = everyWord(isPlainName);
 
-/** A name as files have, beginning with a letter. */
+/** A file name that starts with a letter. */
 export const isPlainFileName: IsPlain = (codes, from, to) => {
   for (let at = from; at < to; at++) {
     if (codes[at] === COLON || (codes[at] !== DOT && !isOf(codes[at]!, NAME))) return false;
@@ -175,7 +175,7 @@ export const isPlainFileName: IsPlain = (codes, from, to) => {
   return isOf(codes[from]!, LETTER) && to - from <= NAME_LENGTH_MAX;
 };
 
-/** `NAME=value` or `"NAME=value"`, the value perhaps with quotes and specifiers in it, but no variables. */
+/** `NAME=value` or `"NAME=value"`. The value may have quotes and specifiers, but no variables. */
 export const isPlainAssignments: IsPlain = (codes, from, to, known) => {
   for (let at = from; at < to; at++) {
     if (codes[at] === SPACE) continue;
@@ -191,13 +191,13 @@ export const isPlainAssignments: IsPlain = (codes, from, to, known) => {
   return true;
 };
 
-/** Whether a variable's name and its `=` begin here. */
+/** True if `NAME=` starts at `from`. */
 function isAssigned(codes: CharacterCodes, from: number, to: number): boolean {
   const end = variableEnd(codes, from, to);
   return end < to && codes[end] === EQUALS;
 }
 
-/** Where the name of a variable ends; `to` and more for none. */
+/** Returns the end of a variable name, or a position beyond `to` if there is none. */
 function variableEnd(codes: CharacterCodes, from: number, to: number): number {
   let at = from;
   while (at < to && (isOf(codes[at]!, LETTER | DIGIT) || codes[at] === UNDERSCORE)) at++;
@@ -211,7 +211,7 @@ export const arePlainVariables: IsPlain = everyWord(
 
 const PREFIXES = ["man:", "https://", "http://", "file:/", "info:"];
 
-/** Addresses of documentation, perhaps with `#` and a part of the page. */
+/** Documentation URLs, each with an optional `#` fragment. */
 export const isPlainLinks: IsPlain = everyWord((codes, from, to) => {
   if (!areOf(codes, from, to, WORD)) {
     const at = endOf(codes, from, to, WORD);
@@ -231,7 +231,7 @@ export const arePlainStatuses: IsPlain = everyWord(
   (codes, from, to) => isStatus(codes, from, to) || isStatusName(codes, from, to),
 );
 
-/** Names of parts with dots between, as D-Bus has. */
+/** A dot-separated D-Bus name. */
 export const isPlainBusName: IsPlain = (codes, from, to) => {
   let dots = 0;
   for (let at = from; at < to; at++) {
@@ -243,7 +243,7 @@ export const isPlainBusName: IsPlain = (codes, from, to) => {
   return dots > 0 && codes[to - 1] !== DOT && to - from <= NAME_LENGTH_MAX;
 };
 
-/** A kind of devices, or one below /dev, and rights. */
+/** A device class or a path under /dev, followed by permissions. */
 export const isPlainDevice: IsPlain = (codes, from, to) => {
   let end = from;
   while (end < to && codes[end] !== SPACE) end++;

@@ -55,8 +55,8 @@ export const SIMPLE = 2;
 export const FOLDER = 3;
 
 /**
- * Behind the letters a table says of which type the unit is, if its name has no instance: the type's place in
- * {@link UNIT_TYPES} from 1 on.
+ * The slot after the letters in a specifier table. For a unit without an instance, it holds the
+ * 1-based position of the unit's type in {@link UNIT_TYPES}.
  */
 export const OWN_TYPE: number = BEYOND + 1;
 
@@ -70,17 +70,17 @@ function specifiers(letters: string, simple = "", folders = ""): Specifiers {
 
 /** Specifiers that every unit has a value for. */
 const ALWAYS: Specifiers = specifiers("nNpj%");
-/** What the machine has a value for, without %M, which is nearly always a minute that somebody meant for date(1). */
+/** Machine specifiers. %M is omitted because it is nearly always meant as date(1)'s minute. */
 const OF_MACHINE = "aAbBgGHlmoqsuUvwW";
 const FOLDERS = "CEhLStTV";
 
-/** Where nobody said what the machine's are: they stay as they are. */
+/** Builds a table for an unknown machine, whose specifiers stay unexpanded. */
 function onAnyMachine(letters: string, simple = ""): Specifiers {
   return specifiers(`nNpj%${letters}`, OF_MACHINE + simple, FOLDERS);
 }
 
 export const ON_ANY_MACHINE: Specifiers = onAnyMachine("i");
-/** The same for units without an instance, by their types. */
+/** The tables for units without an instance, by unit type. */
 export const WITHOUT_INSTANCE: ReadonlyMap<UnitType, Specifiers> = new Map(
   UNIT_TYPES.map((type, index) => {
     const table = onAnyMachine("");
@@ -88,14 +88,14 @@ export const WITHOUT_INSTANCE: ReadonlyMap<UnitType, Specifiers> = new Map(
     return [type, table];
   }),
 );
-/** The same for instances whose names have nothing in them that means something somewhere. */
+/** The table for instances whose names have no special characters. */
 export const OF_ANY_INSTANCE: Specifiers = onAnyMachine("fJP", "iI");
 
 /**
- * Where text that needs no look goes on behind a character that is not of its class: behind a specifier
- * that every unit has a value for, or behind quotes with no escape in them but that of the backslash. -1 where it needs
- * one, as behind a `+`, where formats of date(1) begin, and where quotes hold what only a shell replaces; `variables`
- * are fine in commands.
+ * Skips a known specifier, or a quoted string with no escape other than `\\`, and returns the
+ * position after it. Returns -1 if the full parser is needed: for example after a `+`, which starts
+ * a date(1) format, or if the quotes contain shell syntax. `variables` allows variable references,
+ * as in commands.
  */
 export function skipPlain(
   codes: CharacterCodes,
@@ -108,7 +108,7 @@ export function skipPlain(
   if (codes[at - 1] === PLUS) return -1;
   if (code === PERCENT) return at + 1 < to && known[codes[at + 1]!] !== 0 ? at + 2 : -1;
   if (code !== QUOTE && code !== APOSTROPHE) return -1;
-  // There a shell sees all but ${NAME}; $${NAME} it does.
+  // After `-c`, a shell expands everything except ${NAME}, but including $${NAME}.
   const isScript = beginsWith(" -c ", codes, at - 4, at);
   for (let next = at + 1; next < to; next++) {
     const inner = codes[next]!;
@@ -124,7 +124,7 @@ export function skipPlain(
   return -1;
 }
 
-/** Whether `${` begins here, or a `$NAME` that is all there is in its quotes, and they all of their word. */
+/** True at `${`, or at a `$NAME` that is the entire content of a quoted word. */
 function isVariable(codes: CharacterCodes, from: number, to: number): boolean {
   if (codes[from] !== DOLLAR || codes[from + 1] === BRACE) return codes[from] === DOLLAR;
   const quote = codes[from - 1];
@@ -133,7 +133,7 @@ function isVariable(codes: CharacterCodes, from: number, to: number): boolean {
   return codes[end] === quote && (end + 1 === to || codes[end + 1] === SPACE);
 }
 
-/** Free text. A `;` begins no comment where it stands behind a word. */
+/** Free text. A `;` directly after a word does not look like a comment. */
 export const isPlainText: IsPlain = (codes, from, to, known) => {
   if (areOf(codes, from, to, TEXT)) return true;
   for (let at = from; at < to; at++) {
@@ -148,8 +148,8 @@ const COMMAND_LENGTH_MAX = 4095;
 const isBuiltin = isPlainWord(SHELL_BUILTINS);
 
 /**
- * One command, given by its whole path or its bare name, perhaps behind `-` or `@`, and `+`, `!` or `!!`; its arguments
- * may be quoted, and hold specifiers.
+ * One command, as an absolute path or a bare name, optionally prefixed with `-` or `@` and then
+ * `+`, `!` or `!!`. Its arguments may have quotes and specifiers.
  */
 export const isPlainCommand: IsPlain = (codes, from, to, known) => {
   const hasName = codes[from] === AT;
@@ -171,7 +171,7 @@ export const isPlainCommand: IsPlain = (codes, from, to, known) => {
   if (!isWhole && isBuiltin(codes, start, at)) return false;
   if (areOf(codes, at, to, ARGUMENT)) return true;
   while (at < to) {
-    // Patterns of whole paths are looked at, for who takes files may have meant a shell to find them.
+    // A glob in a path needs the full check, since its author may expect a shell to expand it.
     if (isOf(codes[at]!, ARGUMENT) || (codes[at] === STAR && codes[at - 1] === SPACE)) at++;
     else if (codes[at] === DOLLAR) at = skipVariable(codes, at, to);
     else at = skipPlain(codes, at, to, known, true);
@@ -180,19 +180,21 @@ export const isPlainCommand: IsPlain = (codes, from, to, known) => {
   return true;
 };
 
-/** Whether a specifier begins here whose value is as good as a letter. */
+/** True at a specifier that can be treated like a letter. See {@link SIMPLE}. */
 function isSimple(codes: CharacterCodes, at: number, known: Specifiers = ALWAYS): boolean {
   return codes[at] === PERCENT && known[codes[at + 1]!] === SIMPLE;
 }
 
-/** Where `$NAME` ends that is a word, or the mark of a `${NAME}`, which can stand anywhere; -1 for others. */
+/**
+ * Skips a `$NAME` that is a whole word, or the `${` of a reference anywhere. Otherwise returns -1.
+ */
 function skipVariable(codes: CharacterCodes, from: number, to: number): number {
   if (codes[from + 1] === BRACE) return from + 2;
   const end = nameEnd(codes, from + 1, to);
   return codes[from - 1] === SPACE && (end === to || codes[end] === SPACE) ? end : -1;
 }
 
-/** Where the name of a variable ends. */
+/** Returns the end of the variable name that starts at `from`. */
 function nameEnd(codes: CharacterCodes, from: number, to: number): number {
   let at = from;
   while (at < to && (isOf(codes[at]!, NAME) || codes[at] === UNDERSCORE)) at++;
@@ -200,13 +202,13 @@ function nameEnd(codes: CharacterCodes, from: number, to: number): number {
 }
 
 /**
- * An absolute path without blanks or `..` in it. A specifier that is not simple can stand for dots: it is
- * plain where a letter stands beside it, or behind a dot that follows it.
+ * An absolute path without whitespace or `..`. A specifier that is not simple could expand to dots,
+ * so it must be next to a letter, or be followed by a dot and a letter.
  */
 export const isPlainPath: IsPlain = (codes, from, to, known) =>
   isPath(codes, from, to, known, false);
 
-/** A pattern for such paths. */
+/** Like {@link isPlainPath}, but allows globs. */
 export const isPlainPattern: IsPlain = (codes, from, to, known) =>
   isPath(codes, from, to, known, true);
 
@@ -238,7 +240,7 @@ function isPath(
   return true;
 }
 
-/** A path, or one with `-` for "need not be there" in front. */
+/** A path with an optional `-` (may be missing) prefix. */
 export const isPlainOptionalPath: IsPlain = (codes, from, to, known) =>
   isPlainPath(codes, codes[from] === MINUS ? from + 1 : from, to, known);
 
@@ -246,7 +248,7 @@ export const isPlainOptionalPath: IsPlain = (codes, from, to, known) =>
 export const isPlainOptionalPattern: IsPlain = (codes, from, to, known) =>
   isPlainPattern(codes, codes[from] === MINUS ? from + 1 : from, to, known);
 
-/** A path behind `|` for "one of several" and `!` for "not". */
+/** A path with optional `|` (triggering condition) and `!` (negation) prefixes. */
 export const isPlainPathCondition: IsPlain = (codes, from, to, known) => {
   const at = codes[from] === BAR ? from + 1 : from;
   return isPlainPath(codes, codes[at] === EXCLAMATION ? at + 1 : at, to, known);
@@ -261,7 +263,7 @@ export const isPlainMode: IsPlain = (codes, from, to) => {
   return length === 3 || length === 4 || (length === 5 && codes[from] === ZERO);
 };
 
-/** Where the digits end that make a number without a leading zero, of nine at most; -1 for none. */
+/** Returns the end of a number of at most nine digits without a leading zero, or -1. */
 function digitsEnd(codes: CharacterCodes, from: number, to: number): number {
   let at = from;
   while (at < to && isOf(codes[at]!, DIGIT)) at++;
@@ -283,7 +285,7 @@ export function isPlainNumber(min: number, max: number): IsPlain {
 
 const SIZE_UNITS = [..."KMG"].map((unit) => unit.charCodeAt(0));
 
-/** A size over 0, perhaps in K, M or G. */
+/** A positive size, with an optional K, M or G suffix. */
 export const isPlainSize: IsPlain = (codes, from, to) => {
   const end = digitsEnd(codes, from, to);
   if (end === -1 || codes[from] === ZERO) return false;
@@ -304,7 +306,7 @@ const isUnit = isPlainWord(
   "s min h ms d m sec us w second seconds minute minutes hour hours day days".split(" "),
 );
 
-/** Digits, and perhaps a unit behind them. */
+/** A number with an optional time unit, or `infinity`. */
 export const isPlainSpan: IsPlain = (codes, from, to) => {
   const end = digitsEnd(codes, from, to);
   if (end === -1) return isInfinity(codes, from, to);

@@ -34,7 +34,7 @@ const ioClasses = oneOfOrNumber(
   8,
   "reset",
 );
-/** IOSchedulingClass=; `none` is what the kernel takes for best-effort. */
+/** IOSchedulingClass=. The kernel treats `none` as best-effort. */
 export const ioClass: ValueType<string> = {
   ...ioClasses,
   read: (value, context) => {
@@ -70,7 +70,7 @@ export const logFacility: ValueType<string> = oneOfOrNumber(
 export const oomPolicy: ValueType<string> = oneOf("OOM policy", ["continue", "stop", "kill"]);
 export const oomPreference: ValueType<string> = oneOf("OOM preference", ["none", "avoid", "omit"]);
 
-/** Types of unit whose control groups systemd-oomd can look after. */
+/** True if systemd-oomd can manage this unit type. Otherwise reports that the key has no effect. */
 function isWatched(context: ValueContext): boolean {
   if (["service", "slice", "scope"].includes(context.unit.type)) return true;
   const message = `${context.key}= has no effect in a ${context.unit.type} unit.`;
@@ -118,10 +118,10 @@ const controllers = listOf<string>(
   { words: UNQUOTED, names: CONTROLLERS },
 );
 
-/** What Delegate=yes hands over. */
+/** The controllers that Delegate=yes delegates. */
 const DELEGATED: readonly string[] = ["cpu", "cpuset", "io", "memory", "pids"];
 
-/** Delegate=: a boolean, or the controllers. Holds those that are handed over. */
+/** Delegate=: a boolean or a list of controllers. The result is the delegated controllers. */
 export const delegate: ValueType<readonly string[]> = {
   ...controllers,
   name: "boolean, or controllers",
@@ -159,7 +159,7 @@ const DUMPED: ReadonlySet<string> = new Set(
    private-huge shared-huge private-dax shared-dax`.split(/\s+/),
 );
 
-/** CoredumpFilter=: kinds of memory, or their bits in hexadecimal digits. */
+/** CoredumpFilter=: memory mapping types, or a hexadecimal mask. */
 export const coredumpFilter: ValueType<readonly string[]> = listOf(
   "memory mapping types",
   (word, context, at) => {
@@ -174,7 +174,7 @@ export const coredumpFilter: ValueType<readonly string[]> = listOf(
   { words: BARE, names: DUMPED },
 );
 
-/** TimerSlackNSec=: a time span that counts nanoseconds where it has no unit. */
+/** TimerSlackNSec=: a time span whose default unit is nanoseconds. */
 export const nanoseconds: ValueType<number> = {
   name: "time span in nanoseconds",
   empty: "refuse",
@@ -193,7 +193,7 @@ const SHARES = { min: 2, max: 262_144 };
 /** CPUShares=, of cgroup v1. */
 export const cpuShares: ValueType<number> = integer("share", SHARES.min, SHARES.max, "reset");
 
-/** A name for journald's second instances. */
+/** LogNamespace=: the name of a journal namespace. */
 export const logNamespace: ValueType<string> = {
   name: "log namespace name",
   empty: "reset",
@@ -206,7 +206,7 @@ export const logNamespace: ValueType<string> = {
   },
 };
 
-/** RebootArgument=: ASCII that the kernel is given. */
+/** RebootArgument=: an ASCII string passed to the kernel. */
 export const rebootArgument: ValueType<string> = {
   name: "reboot argument",
   empty: "reset",
@@ -236,7 +236,7 @@ export const busName: ValueType<string> = {
 
 export const socketProtocol: ValueType<string> = oneOf("protocol", ["udplite", "sctp"]);
 const waysToBind = oneOfOrBoolean("socket bind mode", ["default", "both", "ipv6-only"]);
-/** BindIPv6Only=; a boolean says whether IPv6 alone. */
+/** BindIPv6Only=. As a boolean, yes means `ipv6-only` and no means `both`. */
 export const bindIpv6Only: ValueType<string> = {
   ...waysToBind,
   read: (value, context) => {
@@ -263,9 +263,9 @@ export const timestamping: ValueType<string> = {
     return word === "yes" || word.startsWith("n") ? "ns" : "us";
   },
 };
-/** What fits the kernel's int. */
+/** A C `int`. */
 export const int: ValueType<number> = integer("whole number", -0x8000_0000, 0x7fff_ffff);
-/** What fits its long; of what is over 2^53 the last digits are not looked at. */
+/** A C `long`. Beyond 2^53, the last digits are not exact. */
 export const long: ValueType<number> = integer("whole number", -(2 ** 63), 2 ** 63 - 1024);
 export const swapPriority: ValueType<number> = integer("swap priority", -1, 32_767, "reset");
 export const exitStatus: ValueType<number> = integer("exit status", 0, 255, "reset");

@@ -72,7 +72,7 @@ export const RESOURCE_KEYS: KeyTable = {
   ...removed("NetClass", "Mark packets by the control group in the firewall."),
 };
 
-/** How processes are ended (systemd.kill(5)). */
+/** The keys that control how processes are killed (systemd.kill(5)). */
 export const KILL_KEYS: KeyTable = {
   ...keys(boolean, "SendSIGKILL SendSIGHUP"),
   ...keys(killMode, "KillMode"),

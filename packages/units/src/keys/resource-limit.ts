@@ -11,7 +11,7 @@ export interface ResourceLimit {
 
 type LimitUnit = "size" | "count" | "seconds" | "microseconds" | "nice";
 
-/** The resources of setrlimit(2) by the names that follow `Limit`, and what they count. */
+/** The unit of each setrlimit(2) resource, by the name that follows `Limit`. */
 export const RESOURCE_LIMITS: Readonly<Record<string, LimitUnit>> = {
   CPU: "seconds",
   FSIZE: "size",
@@ -31,7 +31,7 @@ export const RESOURCE_LIMITS: Readonly<Record<string, LimitUnit>> = {
   RTTIME: "microseconds",
 };
 
-/** `LimitNOFILE=1024:4096` and its kin (systemd.exec(5), "Process Properties"). */
+/** `LimitNOFILE=1024:4096` and similar keys (systemd.exec(5), "Process Properties"). */
 export const resourceLimit: ValueType<ResourceLimit> = {
   name: "resource limit, or soft:hard",
   empty: "refuse",
@@ -53,7 +53,7 @@ export const resourceLimit: ValueType<ResourceLimit> = {
   },
 };
 
-/** LimitNICE=, which goes to 40. */
+/** LimitNICE=, whose maximum is 40. */
 export const niceLimit: ValueType<ResourceLimit> = {
   ...resourceLimit,
   isPlain: isPlainNumber(0, 40),
@@ -83,7 +83,9 @@ function readTime(text: string, defaultUnit: bigint, step: bigint): number | und
   return Number((span + step - 1n) / step);
 }
 
-/** Signed numbers are nice levels, of which the kernel counts 20 − level; others are that count. */
+/**
+ * A signed number is a nice level, which the kernel stores as 20 − level. Others are raw limits.
+ */
 function readNice(text: string): number | undefined {
   if (!/^[+-]/.test(text)) return parseInteger(text, 0, 40);
   const level = parseInteger(text, -20, 19);

@@ -20,7 +20,7 @@ import {
 } from "./plain.js";
 import type { ValueContext, ValueType } from "./value-type.js";
 
-/** Text that is taken as it is. */
+/** Text that is used verbatim. */
 export const opaque: ValueType<string> = {
   name: "text",
   empty: "reset",
@@ -51,10 +51,10 @@ export const boolean: ValueType<boolean> = {
   read: (value, context) => parseBoolean(value) ?? notBoolean(value, context, "warning"),
 };
 
-/** A boolean that an empty value takes back. */
+/** A boolean that an empty value resets. */
 export const optionalBoolean: ValueType<boolean> = { ...boolean, empty: "reset" };
 
-/** A boolean without which systemd will not run the unit. */
+/** A boolean for which an invalid value makes systemd refuse the unit. */
 export const requiredBoolean: ValueType<boolean> = {
   ...boolean,
   empty: "read",
@@ -84,10 +84,10 @@ export const timeSpan: ValueType<number> = {
   },
 };
 
-/** A time span that an empty value takes back. */
+/** A time span that an empty value resets. */
 export const optionalTimeSpan: ValueType<number> = { ...timeSpan, empty: "reset" };
 
-/** A time span where 0 has always meant "never". */
+/** A time span in which 0 means no timeout, for historical reasons. */
 export const timeout: ValueType<number> = {
   ...timeSpan,
   read: (value, context) => {
@@ -161,7 +161,7 @@ export const signal: ValueType<string> = {
     }),
 };
 
-/** A name under which a process finds a socket that it is given. */
+/** FileDescriptorName=: the name by which a process identifies a passed socket. */
 export const descriptorName: ValueType<string> = {
   name: "file descriptor name",
   empty: "reset",
@@ -200,7 +200,7 @@ export function oneOf<const T extends string>(
   };
 }
 
-/** One of a few words, or the number behind it, which is read as its word where it has one. */
+/** One of a few words, or its numeric code. A code is converted to its word if it has one. */
 export function oneOfOrNumber(
   name: string,
   numbers: Readonly<Record<string, number>>,
@@ -217,7 +217,7 @@ export function oneOfOrNumber(
   return { ...type, isVerbatim: false, read };
 }
 
-/** One of a few words, among them `yes` and `no`, for which any boolean stands. */
+/** One of a few words, or any boolean, which is normalised to `yes` or `no`. */
 export function oneOfOrBoolean(name: string, words: readonly string[]): ValueType<string> {
   const isPlain = isPlainWord([...words, ...BOOLEANS]);
   const type = { ...oneOf(name, words), boolean: true as const, isPlain };
@@ -241,7 +241,7 @@ export const cpuQuota: ValueType<number> = {
   },
 };
 
-/** 1 to 10000; 0 is `idle`: only what nobody else wants. */
+/** 1 to 10000. For CPU weights, `idle` is read as 0: use only otherwise idle time. */
 export const weight: ValueType<number> = {
   name: "weight",
   empty: "reset",
@@ -254,7 +254,7 @@ export const weight: ValueType<number> = {
 /** cgroup v1's weight of block devices. */
 export const blockWeight: ValueType<number> = integer("weight", 10, 1000, "reset");
 
-/** A limit that can be a part of what the machine has. */
+/** A limit: absolute, a percentage of the machine's total, or infinite. */
 export type Amount =
   | { readonly kind: "absolute"; readonly value: number }
   | { readonly kind: "percent"; readonly value: number }

@@ -13,32 +13,32 @@ export interface SectionSpec {
   readonly isApart?: true;
 }
 
-/** Where the values of a key pile up; older spellings share it with the new one. Compared by identity. */
+/** Where a key's values accumulate, shared with its older spellings. Compared by identity. */
 export interface Slot {
   readonly section: string;
   readonly key: string;
-  /** One bit of 31, to tell without a search of most slots that they are empty. */
+  /** One of 31 bits in a filter that detects most empty slots without a search. */
   readonly bit: number;
 }
 
 /**
- * A key's row, ready for reading files. A class, and what is asked of every line beside one another in
- * it: objects of one shape are what makes that fast.
+ * A key's specification, precomputed for reading files. It is a class with flat fields, because a
+ * single object shape keeps the per-line lookups fast.
  */
 export class KeyRow {
   readonly spec: KeySpec;
   readonly type: ValueType<unknown>;
   readonly slot: Slot;
-  /** Of a key that sets two at once. */
+  /** The second slot of a key that sets two. */
   readonly second: Slot | undefined;
-  /** The bits of both. */
+  /** The bits of both slots. */
   readonly bits: number;
   readonly isPlain: IsPlain | undefined;
-  /** There is something to say of the key itself. */
+  /** The key is deprecated or removed. */
   readonly isOld: boolean;
-  /** An empty value takes back those before it. */
+  /** An empty value resets the key. */
   readonly isCleared: boolean;
-  /** There is nothing to say of an empty value. */
+  /** An empty value needs no diagnostic. */
   readonly isPlainEmpty: boolean;
 
   constructor(spec: KeySpec, slot: Slot, second: Slot | undefined) {
@@ -62,7 +62,7 @@ function isPlainEmpty({ empty, isPlain }: ValueType<unknown>): boolean {
 export class SectionRows {
   readonly spec: SectionSpec;
   readonly keys: ReadonlyMap<string, KeyRow>;
-  /** Those that were asked for by number. */
+  /** A cache of rows by `keyNumber`. */
   readonly #numbered: (KeyRow | undefined)[] = [];
 
   constructor(spec: SectionSpec, keys: ReadonlyMap<string, KeyRow>) {
@@ -89,7 +89,7 @@ export class SectionTable {
   /** Maps, so that names such as `constructor` find nothing. */
   readonly #rows: ReadonlyMap<string, SectionRows>;
   readonly #slots = new Map<string, Map<string, Slot>>();
-  /** The section that was asked for last, which the next question is mostly about, too. */
+  /** A cache of the last section looked up, since consecutive lookups usually share it. */
   #lastSection = "";
   #lastSlots: ReadonlyMap<string, Slot> | undefined;
   #slotCount = 0;
@@ -112,7 +112,7 @@ export class SectionTable {
     return new KeyRow(spec, this.#makeSlot(section, first), other);
   }
 
-  /** A new name may bring its own section: `Section.Key`. */
+  /** Returns or creates a slot. `name` may be `Section.Key` to refer to another section. */
   #makeSlot(home: string, name: string): Slot {
     const dot = name.indexOf(".");
     const section = dot === -1 ? home : name.slice(0, dot);

@@ -40,7 +40,7 @@ export const SECTIONS: Readonly<Record<string, SectionSpec>> = {
   "X-Health": { keys: HEALTH_KEYS, isClosed: true, isApart: true },
 };
 
-/** The same, to look things up in. */
+/** {@link SECTIONS} as a lookup table. */
 export const UNIT_SECTIONS: SectionTable = new SectionTable(SECTIONS);
 
 /**

@@ -12,7 +12,7 @@ import {
   timeoutMode,
 } from "./word-types.js";
 
-/** [Service] without what it shares with other types (systemd.service(5)). */
+/** The keys specific to [Service] (systemd.service(5)). */
 export const SERVICE_KEYS: KeyTable = {
   ...keys(
     exec,

@@ -19,7 +19,7 @@ const outputWord = oneOf("output type", OUTPUTS);
 
 const isOutput = isPlainWord(OUTPUTS);
 
-/** `append:/path` and its kin. */
+/** `file:`, `append:` or `truncate:`, followed by a path. */
 const isFile: IsPlain = (codes, from, to, known) => {
   const mode = FILE_MODES.find((one) => beginsWith(one, codes, from, to));
   return mode !== undefined && isPlainPath(codes, from + mode.length, to, known);
@@ -57,7 +57,7 @@ export const output: ValueType<string> = {
   },
 };
 
-/** Where standard input comes from. */
+/** StandardInput=. */
 export const input: ValueType<string> = {
   name: "input type",
   empty: "refuse",

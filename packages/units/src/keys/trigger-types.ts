@@ -15,7 +15,7 @@ const SPAN_BASES: Readonly<Record<string, Exclude<TimerTrigger["base"], "calenda
   OnUnitInactiveSec: "unit-inactive",
 };
 
-/** OnCalendar= and the other keys that say when a timer elapses; an empty one of them clears all. */
+/** OnCalendar= and the other timer triggers. An empty value for any of them resets all. */
 export const timerTrigger: ValueType<readonly TimerTrigger[]> = {
   name: "calendar expression or time span",
   empty: "reset",
@@ -35,7 +35,7 @@ const DAY = "(?:Mon|Tue|Wed|Thu|Fri|Sat|Sun)";
 const HOUR = "(?:[01]?\\d|2[0-3])";
 const MINUTE = "(?:[0-5]\\d|0/(?:[1-9]|[1-5]\\d))";
 
-/** `6:00`, `*:0/15`, `Mon,Thu *-*-* 6:00:00` and their like. */
+/** Common expressions such as `6:00`, `*:0/15` and `Mon,Thu *-*-* 6:00:00`. */
 const TIME = new RegExp(
   `^(?:${DAY}(?:,${DAY})* )?(?:\\*-\\*-(?:\\*|0?[1-9]|[12]\\d|1\\.\\.[2-9]) )?` +
     `(?:\\*|${HOUR}(?:,${HOUR})*):${MINUTE}(?::[0-5]\\d)?$`,
@@ -52,7 +52,7 @@ export const calendarTrigger: ValueType<readonly TimerTrigger[]> = {
   isPlain: (codes, from, to) => isName(codes, from, to) || isTimeOfDay(codes, from, to),
 };
 
-/** OnBootSec= and its kin. */
+/** OnBootSec= and the other monotonic triggers. */
 export const spanTrigger: ValueType<readonly TimerTrigger[]> = {
   ...timerTrigger,
   isPlain: isPlainSpan,
@@ -88,12 +88,12 @@ function span(text: string, context: ValueContext): TimerTrigger | undefined {
   return { base: SPAN_BASES[context.key] ?? "active", afterMs };
 }
 
-/** All in one list, in their order, whatever their keys are. */
+/** Synthetic keys, each of which collects the values of several keys in file order. */
 export const TIMER_TRIGGERS = "Triggers";
 export const PATH_WATCHES = "Watches";
 export const LISTENERS = "Listeners";
 
-/** Rows whose values pile up in one list under a name of our own. */
+/** Builds rows whose values accumulate in one list, under the synthetic key `under`. */
 export function piled(type: ValueType<unknown>, under: string, names: string): KeyTable {
   return Object.fromEntries(
     names
@@ -111,7 +111,7 @@ const WATCHES: Readonly<Record<string, PathWatch["kind"]>> = {
   DirectoryNotEmpty: "directory-not-empty",
 };
 
-/** PathExists= and its kin; an empty one of them clears all. */
+/** PathExists= and similar keys. An empty value for any of them resets all. */
 export const pathWatch: ValueType<readonly PathWatch[]> = {
   name: "absolute path",
   empty: "reset",

@@ -117,7 +117,7 @@ export function renamed(type: ValueType<unknown>, pairs: string): KeyTable {
   );
 }
 
-/** Rows that systemd still takes but warns of. */
+/** Builds rows for keys that systemd still accepts, with a warning. */
 export function discouraged(type: ValueType<unknown>, names: string, hint: string): KeyTable {
   const rows = names.trim().split(/\s+/);
   return Object.fromEntries(rows.map((name) => [name, { type, deprecated: hint, warns: true }]));

@@ -68,7 +68,7 @@ export const jobMode: ValueType<string> = oneOf("job mode", [
   "triggering",
 ]);
 
-/** OnFailureIsolate=, a boolean for what OnFailureJobMode= says in words. */
+/** OnFailureIsolate=: a boolean, converted to the equivalent OnFailureJobMode=. */
 export const isolation: ValueType<string> = {
   name: boolean.name,
   empty: "refuse",
@@ -134,7 +134,7 @@ export const pathCondition: ValueType<readonly string[]> = {
   },
 };
 
-/** Conditions on the paths that a pattern fits. */
+/** Conditions on path globs. */
 export const patternCondition: ValueType<readonly string[]> = {
   ...pathCondition,
   isPlain: isPlainPattern,

@@ -2,8 +2,8 @@ import { resolveLink, type UnitFileSystem } from "./file-system.js";
 import { folderNames } from "./search-path.js";
 
 /**
- * The drop-ins in some folders, the most specific first, in the order in which they count: by base name, of the same
- * name the first, also where that masks the others.
+ * Returns the drop-ins of `folders` (most specific first), sorted by file name, which is the order
+ * of application. Among files with the same name the first wins, even if it is a mask.
  */
 export function findDropIns(
   fileSystem: UnitFileSystem,
@@ -12,7 +12,7 @@ export function findDropIns(
   const found = new Map<string, string>();
   for (const folder of folders) {
     for (const name of fileSystem.readFolder(folder) ?? []) {
-      // Editors leave hidden files.
+      // Skip hidden files, which editors leave behind.
       if (!/^[^.].*\.conf$/s.test(name) || found.has(name)) continue;
       found.set(name, `${folder}/${name}`);
     }
@@ -39,7 +39,7 @@ export function unitDropIns(
   return findDropIns(fileSystem, folders).filter((path) => !isMasked(fileSystem, path));
 }
 
-/** Whether a file is a link to /dev/null, by which it takes back another of its name. */
+/** True if the file is a link to /dev/null, which masks others with its name. */
 export function isMasked(fileSystem: UnitFileSystem, path: string): boolean {
   const link = fileSystem.readLink(path);
   return link !== undefined && resolveLink(path, link) === "/dev/null";

@@ -56,7 +56,7 @@ export function memoryFileSystem(
   };
 }
 
-/** Links that may lead to one another, as in Linux. */
+/** Maximum length of a chain of symbolic links, as in Linux. */
 const LINKS_MAX = 40;
 
 /** The absolute path that a link at `path` leads to. */

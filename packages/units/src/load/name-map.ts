@@ -1,13 +1,13 @@
 import { tryParseUnitName } from "../names/unit-name.js";
 import { resolveLink, type UnitFileSystem } from "./file-system.js";
 
-/** What a name in the search path leads to. */
+/** The result of looking up a name in the search path. */
 export type NameEntry =
   | { readonly kind: "file"; readonly path: string }
   | { readonly kind: "alias"; readonly target: string; readonly path: string }
   | { readonly kind: "masked"; readonly path: string };
 
-/** Aliases that may lead to one another. */
+/** Maximum length of a chain of aliases. */
 const ALIASES_MAX = 16;
 /** A larger file is not read just to learn that it is not empty. */
 const LARGE_FILE_BYTES = 1024 * 1024;
@@ -15,11 +15,11 @@ const LARGE_FILE_BYTES = 1024 * 1024;
 /** The unit names of a search path; those in an earlier folder hide the same in later ones. */
 export class NameMap {
   readonly #entries = new Map<string, NameEntry>();
-  /** The paths of `NAME.d` and its like: units have few, and looking for all that could be takes long. */
+  /** The existing `.d`, `.wants` and `.requires` paths. Probing every candidate would be slow. */
   readonly #folders = new Set<string>();
 
   constructor(fileSystem: UnitFileSystem, paths: readonly string[]) {
-    // As links are resolved: without a slash at the end.
+    // Normalise like resolved links, without a trailing slash.
     const folders = new Set(paths.map((path) => resolveLink(`${path}/`, ".")));
     for (const folder of paths) {
       for (const name of fileSystem.readFolder(folder) ?? []) {
@@ -32,7 +32,7 @@ export class NameMap {
     }
   }
 
-  /** Whether there was such a folder of drop-ins or links. */
+  /** True if this `.d`, `.wants` or `.requires` directory existed when the map was built. */
   hasFolder(path: string): boolean {
     return this.#folders.has(path);
   }
@@ -43,8 +43,8 @@ export class NameMap {
   }
 
   /**
-   * The file of a unit, and the name that it has there once aliases are followed. An instance without
-   * a file of its own has its template's.
+   * Follows aliases to a unit's primary name and file. An instance without its own file uses its
+   * template's.
    */
   find(name: string): { id: string; entry: NameEntry } | undefined {
     let id = name;
@@ -79,7 +79,7 @@ export class NameMap {
   }
 }
 
-/** A template named where an instance is meant is that instance of it. */
+/** Instantiates `name` if it is a template and an instance is given. */
 function instantiate(name: string, instance: string | undefined): string {
   const parsed = tryParseUnitName(name);
   if (parsed?.isTemplate !== true || !instance) return name;
@@ -98,7 +98,7 @@ function readEntry(
     const target = resolveLink(path, link);
     if (target === "/dev/null") return { kind: "masked", path };
     const base = target.slice(target.lastIndexOf("/") + 1);
-    // A link to a file elsewhere is that file ("linked"), under the name that the link has.
+    // A link out of the search path is a "linked" unit file under the link's name, not an alias.
     const within = folders.has(target.slice(0, target.lastIndexOf("/")) || "/");
     if (within && base !== name && sameType(base, name)) {
       return canBeAlias(name, base) ? { kind: "alias", target: base, path } : undefined;
@@ -110,7 +110,9 @@ function readEntry(
   return text === "" ? { kind: "masked", path } : { kind: "file", path };
 }
 
-/** An instance is another name of a template's, or of one that has its own instance; systemd ignores other links. */
+/**
+ * An instance may alias a template, or a unit with the same instance. systemd ignores other links.
+ */
 function canBeAlias(name: string, target: string): boolean {
   const own = tryParseUnitName(name)?.instance;
   const other = tryParseUnitName(target)?.instance;

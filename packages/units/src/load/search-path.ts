@@ -23,8 +23,8 @@ export const SYSTEM_UNIT_PATHS: readonly string[] = [
 ];
 
 /**
- * The same as systemd has them on a disk: one that was built for a /lib of its own, as Debian 12's, looks there first
- * and calls files so, also where /lib is a link to /usr/lib.
+ * Returns the search path of the installed systemd. A split-/usr build, such as Debian 12's,
+ * searches /lib first and reports files there, even if /lib is a link to /usr/lib.
  */
 export function systemUnitPaths(fileSystem: UnitFileSystem): readonly string[] {
   const built = fileSystem.readFile("/usr/share/pkgconfig/systemd.pc") ?? "";
@@ -54,12 +54,15 @@ export function folderNames(name: string): readonly string[] {
   return names;
 }
 
-/** A template's own prefixes are looked at when it stands in for an instance. */
+/** Returns the directory names that an instance inherits from its template and its prefixes. */
 function templateNames({ template }: UnitName): readonly string[] {
   return template === undefined ? [] : folderNames(template);
 }
 
-/** The unit with the prefix cut behind the last dash that is not its last character; of a template one without an @. */
+/**
+ * Truncates the prefix after its last non-trailing dash. An instance is kept; a template loses its
+ * @.
+ */
 function shorter({ prefix, instance, type }: UnitName): UnitName | undefined {
   const trimmed = prefix.endsWith("-") ? prefix.slice(0, -1) : prefix;
   const dash = trimmed.lastIndexOf("-");

@@ -114,7 +114,7 @@ export class UnitStore {
     });
   }
 
-  /** What is linked into the `.wants` or `.requires` folders of a unit. */
+  /** Returns the units linked in a unit's `.wants` or `.requires` directories. */
   #linked(names: readonly string[], suffix: "wants" | "requires"): string[] {
     const found = new Map<string, string>();
     for (const folder of this.#folders(names, suffix)) {

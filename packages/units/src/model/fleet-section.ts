@@ -59,7 +59,7 @@ function readMetadata(settings: Settings): ReadonlyMap<string, readonly string[]
   return metadata;
 }
 
-/** Option by option, what fleet did not let stand beside it. */
+/** The options that fleet does not allow in combination with each option. */
 const EXCLUSIVE: readonly (readonly [string, readonly string[]])[] = [
   ["MachineID", ["MachineOf", "Conflicts", "Global", "Replaces"]],
   ["Global", ["MachineOf", "Replaces"]],
@@ -83,7 +83,7 @@ function checkCombinations(section: FleetSection, settings: Settings): void {
   checkPeers(section, settings);
 }
 
-/** A unit cannot be where a peer is and keep away from it. */
+/** Reports a MachineOf= target that also matches the unit's Conflicts= or Replaces=. */
 function checkPeers(section: FleetSection, settings: Settings): void {
   for (const peer of section.machineOf) {
     const clash = section.conflicts.find((glob) => pathMatch(glob, peer));

@@ -31,10 +31,10 @@ export interface HealthSettings {
 
 type Draft = { -readonly [K in keyof HealthSettings]: HealthSettings[K] };
 
-/** The kinds of checks, by how their keys begin. */
+/** The probe kinds, by key prefix. */
 const KINDS = { "": "liveness", Start: "startup", Ready: "readiness" } as const;
 
-/** Each gives the check that a value means, or what is wrong with it. */
+/** Parsers by probe type. Each returns the probe or an error message. */
 const CHECKS = {
   HTTP: (value: string): HealthCheck | string => {
     const [, port = "", path = "/"] = /^(\d+)(\/\S*)?$/.exec(value) ?? [];
@@ -54,7 +54,7 @@ const CHECKS = {
   },
 } as const;
 
-/** Each takes a value in, or tells what is wrong with it. */
+/** Parsers by option. Each stores the value, or returns an error message. */
 const OPTIONS: Readonly<Record<string, (value: string, into: Draft) => string | undefined>> = {
   Interval: (value, into) => time(value, (ms) => (into.intervalMs = ms)),
   Timeout: (value, into) => time(value, (ms) => (into.timeoutMs = ms)),
@@ -94,7 +94,7 @@ export function readHealth(
   const diagnostics: Diagnostic[] = [];
   for (const { section, key, value: raw, valueSpan: span } of file.assignments) {
     if (section !== SECTION) continue;
-    // What an instance decides is judged with the instance.
+    // Values that depend on the instance are checked when an instance is loaded.
     if (name.isTemplate && /%[iI]/.test(raw)) continue;
     const value = expandSpecifiers(raw, name, undefined, "nNpi").text.trim();
     const problem = take(key, value, draft);

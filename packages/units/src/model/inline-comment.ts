@@ -1,7 +1,7 @@
 /**
- * Where a value seems to hold a comment: a `#` (or, outside of command lines, a `;`) as a word of
- * its own and outside of quotes; outside of command lines, where it may be an argument, also a word that
- * begins with `#`. Undefined for none.
+ * Returns the index of an apparent inline comment outside quotes, or undefined. In a command line,
+ * only a standalone `#` counts, because the other forms may be arguments. Elsewhere, a standalone
+ * `;` and any word that starts with `#` count too.
  */
 export function findInlineComment(value: string, isCommand: boolean): number | undefined {
   if (!value.includes(" #") && !value.includes("\t#") && (isCommand || !value.includes(";"))) {

@@ -23,17 +23,17 @@ const DEVICE_KEYS: readonly DeviceKey[] = [
   ["latencyTargetMs", "IODeviceLatencyTargetSec", deviceLatency],
 ];
 
-/** Those of cgroup v1. */
+/** The cgroup v1 keys. */
 const OLD_DEVICE_KEYS: readonly DeviceKey[] = [
   ["weight", "BlockIODeviceWeight", blockDeviceWeight],
   ["readBytesMax", "BlockIOReadBandwidth", deviceLimit],
   ["writeBytesMax", "BlockIOWriteBandwidth", deviceLimit],
 ];
 
-/** An old weight has 500 where a new one has 100. */
+/** The default weight is 500 in cgroup v1 and 100 in v2. */
 const OLD_WEIGHT_SCALE = 5;
 
-/** IOWeight= and its kin; the old BlockIOWeight= and its kin count where there are none of them. */
+/** Reads the IO*= keys, falling back to the legacy BlockIO*= keys if none is set. */
 export function readIoControl(
   settings: Settings,
   section: string,
@@ -62,7 +62,7 @@ function scaled(old: number): number {
   return Math.floor(old / OLD_WEIGHT_SCALE);
 }
 
-/** What is set for each device; of several values of a key the last one counts. */
+/** Collects the limits per device. For each key, the last value wins. */
 function readDevices(
   settings: Settings,
   section: string,

@@ -78,7 +78,7 @@ export function loadUnit(name: string, file: UnitFile, options: LoadOptions = {}
   return { unit: boundToPod({ ...unit, ...sections }), diagnostics };
 }
 
-/** Placement may name a container unit by its file. */
+/** Converts Quadlet file names in placement rules to their service names. */
 function withServiceNames(fleet: FleetSection): FleetSection {
   const { machineOf, conflicts, replaces } = fleet;
   return {

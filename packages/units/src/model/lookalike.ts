@@ -1,19 +1,19 @@
-/** A character that looks like one that means something, and does not mean it. */
+/** A Unicode character that resembles a syntax character but has no special meaning. */
 export interface Lookalike {
   readonly index: number;
-  /** What it looks like, in words. */
+  /** A description of the character that it resembles. */
   readonly plain: string;
 }
 
 const BLANK = /[\u00a0\u2000-\u200b\u202f\u2060\u3000\ufeff]/;
-/** These mean something where a word begins; alone they are punctuation. */
+/** These are reported only at the start of a word. Elsewhere they are ordinary punctuation. */
 const MARKS: readonly (readonly [RegExp, string])[] = [
   [/[“”„‟]/, 'the quote "'],
   [/[‘’‚‛]/, "the quote '"],
   [/[‐-―−]/, "the sign -"],
 ];
 
-/** The first such character outside of quotes, as word processors and web pages leave it behind. Undefined for none. */
+/** Finds the first unquoted lookalike, as pasted from word processors and web pages. */
 export function findLookalike(value: string): Lookalike | undefined {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: ASCII begins there
   if (/^[\x00-\x7f]*$/.test(value)) return undefined;

@@ -58,12 +58,12 @@ export function checkSwap(settings: Settings, name: UnitName): void {
   checkName(settings, "Swap", "What", name);
 }
 
-/** The path that a unit's name stands for; the root where it stands for none. */
+/** Unescapes a unit name's prefix to a path. Returns `/` if it is not a valid escaped path. */
 export function pathOf(prefix: string): string {
   return attempt(() => unescapeUnitName(prefix, { path: true })) ?? "/";
 }
 
-/** A unit of a path is called by that path. */
+/** Checks that the unit is named after its path. */
 function checkName(settings: Settings, section: string, key: string, name: UnitName): void {
   const given = settings.last(path, section, key) ?? pathOf(name.prefix);
   const expected = attempt(() => unitNameOfPath(given, name.type as UnitType));

@@ -3,24 +3,24 @@ import type { AssignmentNode } from "../syntax/tree.js";
 import type { MachineSpecifiers, Severity, Span, UnitName } from "../types.js";
 import { type Expansion, expandSpecifiers, OLD_SPECIFIERS } from "../values/specifiers.js";
 
-/** What is wrong whatever an instance is called. */
+/** Diagnostics that apply to a template regardless of the instance name. */
 const SURE: ReadonlySet<string> = new Set(["unknown-specifier", "shell-syntax"]);
 
-/** Perhaps one of them: the second % of %% may stand before the letter. */
+/** A quick test for deprecated specifiers. It also matches a letter after `%%`. */
 const OLD = new RegExp(`%[${OLD_SPECIFIERS}]`);
 
-/** Drop-ins of all units of a type: some may be instances. */
+/** Matches type-wide drop-ins such as `service.d/`, which may also apply to instances. */
 const OF_ALL = /(?:^|\/)[a-z]+\.d\/[^/]+$/;
 
 /** The context of the value that is being read; one object serves all values of a file in turn. */
 export class ReadingContext implements ValueContext {
   readonly unit: UnitName;
   assignment: AssignmentNode | undefined;
-  /** Its value is parted by white space alone. */
+  /** True if the value's words are separated only by whitespace. */
   isSpaced = false;
-  /** What diagnostics call the file that it stands in. */
+  /** The file name for diagnostics. */
   file = "";
-  /** The last one that was told to miss an instance. */
+  /** The last assignment reported as `missing-instance`. */
   #emptied: AssignmentNode | undefined;
   readonly #machine: MachineSpecifiers | undefined;
   readonly #report: (problem: ValueProblem, span: Span) => void;
@@ -45,7 +45,7 @@ export class ReadingContext implements ValueContext {
     if (this.#waits(assignment.value) && !SURE.has(problem.code ?? "")) return;
     const { index = 0, length = assignment.value.length - index } = problem;
     const word = assignment.value.slice(index, index + length);
-    // Behind a colon or an equals sign commas part options.
+    // After a colon or an equals sign, commas legitimately separate options.
     const isList = this.isSpaced && /^[^\s,"':=]+,[^\s"':=]*$/.test(word);
     const spaced = isList && word.replaceAll(",", " ");
     const mend = spaced && {
@@ -55,7 +55,7 @@ export class ReadingContext implements ValueContext {
     this.#report({ ...problem, ...mend }, assignment.spanInValue(index, length));
   }
 
-  /** Without its instance a template cannot tell whether such a value will be right. */
+  /** True if the value depends on the instance, so that it cannot be checked in a template. */
   #waits(value: string): boolean {
     return this.unit.isTemplate && /%[iIf]/.test(value);
   }
@@ -96,7 +96,10 @@ export class ReadingContext implements ValueContext {
     }
   }
 
-  /** Once for a value. Behind a + it is an hour that was meant for date(1), of which there is more to say. */
+  /**
+   * Reports %i in a non-template, once per value. After `+` it is date(1)'s hour, reported
+   * elsewhere.
+   */
   #reportEmpty(text: string): void {
     const { assignment } = this;
     if (!/%i/i.test(text) || text.includes("+%") || assignment === this.#emptied) return;

@@ -24,14 +24,14 @@ export interface MachineSize {
   readonly tasks?: number;
 }
 
-/** What a unit has that asks for no CPUWeight=, or CPUShares=. */
+/** The defaults of CPUWeight= and CPUShares=. */
 const WEIGHT = 100;
 const SHARES = 1024;
 
 /** systemd's DefaultTimeoutStopSec=. */
 export const TIMEOUT_MS = 90_000;
 
-/** What the processes of a service, scope or slice may take together. */
+/** Reads the resource limits of a service, scope or slice. */
 export function readResourceControl(
   settings: Settings,
   section: string,
@@ -64,7 +64,7 @@ function filled<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length === 0 ? undefined : list;
 }
 
-/** What is left of all values of a key that does not simply pile them up. */
+/** Merges all values of a key with its type's `join`. */
 function joined<T>(
   settings: Settings,
   section: string,
@@ -89,7 +89,7 @@ function readDevices(
   };
 }
 
-/** CPUShares=, of cgroup v1, counts where nothing newer does. */
+/** Reads CPUWeight=, falling back to cgroup v1's CPUShares= if no newer key is set. */
 function readCpuWeight(settings: Settings, section: string): number | undefined {
   const own = settings.last(weight, section, "CPUWeight");
   if (own !== undefined || settings.fills(section, "StartupCPUWeight")) return own;
@@ -117,7 +117,7 @@ function readMemory(settings: Settings, section: string, machine: MachineSize) {
     ...defined("memoryMaxBytes", limit("MemoryMax")),
     ...defined("memorySwapMaxBytes", limit("MemorySwapMax")),
   };
-  // As systemd: the older setting counts only where there is none of the newer ones.
+  // As in systemd, MemoryLimit= applies only if none of the newer keys is set.
   const isOld = Object.keys(newer).length === 0;
   return {
     ...(isOld ? defined("memoryMaxBytes", limit("MemoryLimit")) : newer),
@@ -126,7 +126,6 @@ function readMemory(settings: Settings, section: string, machine: MachineSize) {
   };
 }
 
-/** How its processes are ended. */
 export function readKillControl(settings: Settings, section: string): KillControl {
   return {
     killMode: settings.last(killMode, section, "KillMode") ?? "control-group",

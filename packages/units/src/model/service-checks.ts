@@ -6,11 +6,11 @@ import type { MachineSize } from "./resource-sections.js";
 import { readType } from "./service-section.js";
 import type { Settings } from "./settings.js";
 
-/** What systemd checks once a service is read as a whole; an error here makes it refuse the unit. */
+/** Runs systemd's whole-service checks. An error here makes systemd refuse the unit. */
 export function checkService(settings: Settings, machine: MachineSize): void {
   const type = readType(settings);
   const hasCommand = checkCommands(type, settings);
-  // Without one a service is a oneshot by default, which nobody meant.
+  // A service without a command defaults to oneshot, which its author did not intend.
   const isMeant = hasCommand || settings.fills("Service", "Type");
   if (type === "oneshot" && isMeant) checkOneshot(settings);
   checkOthers(type, settings);
@@ -38,7 +38,7 @@ function refuse(
   settings.complain({ code, severity: "error", message, hint }, at);
 }
 
-/** False where the command is missing, or broken. */
+/** Checks ExecStart=. Returns false if a required command is missing or invalid. */
 function checkCommands(type: ServiceType, settings: Settings): boolean {
   const starts = settings.commands("Service", "ExecStart");
   if (starts === 1) return true;
@@ -109,7 +109,7 @@ function checkOthers(type: ServiceType, settings: Settings): void {
   }
 }
 
-/** A percentage of what nobody said the size of sets no limit. */
+/** Reports percentages that set no limit because the machine's total is unknown. */
 function checkPercentages(settings: Settings, machine: MachineSize): void {
   const check = (key: string, percent: number | undefined, whole: number | undefined): void => {
     if (percent === undefined || whole !== undefined) return;

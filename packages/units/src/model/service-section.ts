@@ -47,7 +47,9 @@ function last<T>(settings: Settings, type: ValueType<T>, key: string): T | undef
   return settings.last(type, "Service", key);
 }
 
-/** Without Type=: dbus with a BusName=, else simple, else (nothing to start) oneshot. */
+/**
+ * Reads Type=. The default is dbus with BusName=, simple with ExecStart=, and otherwise oneshot.
+ */
 export function readType(settings: Settings): ServiceType {
   const type = last(settings, serviceType, "Type");
   if (type !== undefined) return type;
@@ -106,7 +108,7 @@ function statuses(settings: Settings, key: string): ExitStatusSet {
 }
 
 function readTimes(settings: Settings, type: ServiceType) {
-  // A oneshot may take as long as it likes to start, unless told otherwise.
+  // A oneshot service has no start timeout by default.
   const start = type === "oneshot" ? Number.POSITIVE_INFINITY : TIMEOUT_MS;
   return {
     timeoutStartMs: last(settings, timeout, "TimeoutStartSec") ?? start,
@@ -116,7 +118,7 @@ function readTimes(settings: Settings, type: ServiceType) {
   };
 }
 
-/** A service that must be able to notify may, even where it is not said. */
+/** Reads NotifyAccess=, raising `none` to `main` if the service needs notifications. */
 function readNotifyAccess(settings: Settings, type: ServiceType): ServiceSection["notifyAccess"] {
   const access = last(settings, notifyAccess, "NotifyAccess") ?? "none";
   const needed =

@@ -28,34 +28,34 @@ export type SettingsBySection = Readonly<Record<string, Readonly<Record<string, 
 const NONE: readonly never[] = [];
 
 /**
- * The assignments of a unit's files, looked up in the key table. To make one reports whatever is wrong
- * with each; plain values are only read when they are asked for.
+ * The assignments of a unit's files, resolved against the key table. The constructor validates them
+ * and collects diagnostics. Values that pass their type's `isPlain` check are parsed lazily.
  */
 export class Settings {
   readonly diagnostics: Diagnostic[] = [];
   readonly #table: SectionTable;
   readonly #files: readonly UnitFile[];
-  /** The one that is being read. */
+  /** The file being read. */
   #file: UnitFile;
   readonly #unit: UnitName;
   readonly #machine: MachineSpecifiers | undefined;
-  /** Those that need no look in values. */
+  /** The specifiers that the `isPlain` checks may accept. */
   readonly #specifiers: Specifiers | undefined;
-  /** What diagnostics call a file without a name. */
+  /** The name in diagnostics for a file without one. */
   readonly #label: string;
-  /** Made for the first value that is not plain; most files have none. */
+  /** Created on first use. Most files have only plain values and are checked without it. */
   #context: ReadingContext | undefined;
   /**
-   * The assignments that count, in order, and beside each its row. Units have a dozen: to look through
-   * all of them costs less than to sort them by key.
+   * The valid assignments in order, parallel to `#rows`. A unit has about a dozen, so a linear scan
+   * is cheaper than indexing them by key.
    */
   readonly #assignments: AssignmentNode[] = [];
   #lastAsked = 0;
   readonly #rows: KeyRow[] = [];
-  /** The bits of the slots that those rows fill. */
+  /** The union of the slot bits of `#rows`. */
   #filled = 0;
   readonly #sections: string[] = [];
-  /** What was read already; plain values are read when they are asked for. */
+  /** The parsed values that are not plain. Plain values are parsed on demand. */
   #values: Map<AssignmentNode, unknown> | undefined;
 
   constructor(
@@ -84,12 +84,12 @@ export class Settings {
     }
   }
 
-  /** True where every value is as plain as most are: no percentage, nothing to complain of. */
+  /** True if all values are plain, which implies that there are no percentages. */
   get isPlain(): boolean {
     return this.#values === undefined;
   }
 
-  /** What was reported, file after file, by place. */
+  /** Returns the diagnostics, sorted by file and position. */
   sorted(): Diagnostic[] {
     if (this.diagnostics.length < 2) return this.diagnostics;
     const rank = new Map(this.#files.map((file, index) => [this.#nameOf(file), index]));
@@ -106,7 +106,7 @@ export class Settings {
     return this.#sections.includes(section);
   }
 
-  /** True where a key may only lack a value for an error that was told. */
+  /** True if a reported error may explain why the key has no value. */
   isBroken(section: string, key: string): boolean {
     const hasError = (told: readonly Diagnostic[]): boolean =>
       told.some(({ severity }) => severity === "error");
@@ -118,12 +118,12 @@ export class Settings {
     );
   }
 
-  /** True where a key has a value that counts. */
+  /** True if the key has a valid value that was not reset. */
   fills(section: string, key: string): boolean {
     return this.#last(section, key) !== -1;
   }
 
-  /** By which keys a value came about that several can set. */
+  /** Returns the keys, as written, that contributed to a slot that several keys share. */
   writtenAs(section: string, key: string): readonly string[] {
     return this.#find(section, key).map((at) => this.#assignments[at]!.key);
   }
@@ -134,13 +134,13 @@ export class Settings {
     return [...new Set(slots.map(({ key }) => key))];
   }
 
-  /** The value of a key that has one: the last that was valid. */
+  /** Returns the last valid value of a single-valued key. */
   last<T>(type: ValueType<T>, section: string, key: string): T | undefined {
     const found = this.#last(section, key);
     return found === -1 ? undefined : this.#valueOf(type, found);
   }
 
-  /** All values of a key that has one, in order. */
+  /** Returns the value of each effective assignment of a key, in order. */
   every<T>(type: ValueType<T>, section: string, key: string): readonly T[] {
     return this.#find(section, key).map((one) => this.#valueOf(type, one));
   }
@@ -152,7 +152,7 @@ export class Settings {
     return found.flatMap((one) => this.#valueOf(type, one));
   }
 
-  /** Every value that counts, by section and key. */
+  /** Returns all effective values, by section and key. */
   all(): SettingsBySection {
     const found: Record<string, Record<string, unknown>> = {};
     for (const [at, { spec, slot, second, isCleared }] of this.#rows.entries()) {
@@ -174,7 +174,7 @@ export class Settings {
     return found;
   }
 
-  /** How many commands a key holds; a plain value is one. */
+  /** Counts a key's commands. A plain value is always one command. */
   commands(section: string, key: string): number {
     const slot = this.#table.slot(section, key);
     if (slot === undefined || (this.#filled & slot.bit) === 0) return 0;
@@ -188,7 +188,10 @@ export class Settings {
     return sum;
   }
 
-  /** A complaint about the unit as a whole, shown at one of its keys, its section or its start. */
+  /**
+   * Reports a unit-level problem at the first of the keys `at` that is set, or else at the section
+   * header or the start of the file.
+   */
   complain(problem: ValueProblem & { code: string }, at: readonly string[]): void {
     const found = at
       .map((name) => name.split(".") as [string, string])
@@ -224,7 +227,7 @@ export class Settings {
     return at === -1 ? undefined : this.#valueOf(this.#rows[at]!.type, at);
   }
 
-  /** Where the last assignment stands whose value counts for a key; -1 for none. */
+  /** Returns the index of a key's last effective assignment, or -1. */
   #last(section: string, key: string): number {
     const slot = this.#table.slot(section, key);
     if (slot === undefined || (this.#filled & slot.bit) === 0) return -1;
@@ -236,7 +239,7 @@ export class Settings {
     return -1;
   }
 
-  /** Where the assignments stand whose values count for a key. */
+  /** Returns the indexes of a key's effective assignments. */
   #find(section: string, key: string): readonly number[] {
     const slot = this.#table.slot(section, key);
     if (slot === undefined || (this.#filled & slot.bit) === 0) return NONE;
@@ -257,7 +260,7 @@ export class Settings {
     const known = this.#values?.get(assignment);
     if (known !== undefined) return known as T;
     const own = this.#rows[at]!.type;
-    // Variants of a type differ in their quick tests alone.
+    // Variants of a type share `read` and differ only in `isPlain`.
     if (own !== type && own.read !== type.read)
       throw new Error(`${assignment.key} is not a ${type.name} key`);
     const value = type.read(assignment.value, this.#contextOf(assignment, type));
@@ -275,9 +278,9 @@ export class Settings {
     return this.#context;
   }
 
-  /** The keys of a section; undefined where systemd would not look at them. */
+  /** Checks a section header and returns its keys, or undefined if systemd ignores the section. */
   #checkSection(section: SectionNode): SectionRows | undefined {
-    // Its span is computed when asked for, which for most files is never.
+    // `section.span` is computed lazily, so access it only to report a problem.
     const { name } = section;
     this.#sections.push(name);
     const found = this.#table.rows(name);
@@ -311,7 +314,7 @@ export class Settings {
     this.#assignments.push(assignment);
   }
 
-  /** Whether a value needs no reading. */
+  /** True if the value passes the fast check and need not be parsed now. */
   #passes(
     assignment: AssignmentNode,
     isPlain: IsPlain | undefined,
@@ -326,7 +329,7 @@ export class Settings {
     return isPlain?.(ownCharacterCodes(value), 0, value.length, this.#specifiers) === true;
   }
 
-  /** False when the value does not count. */
+  /** Parses and stores a value. Returns false if the assignment is ignored. */
   #read(assignment: AssignmentNode, { spec, type }: KeyRow): boolean {
     const { value } = assignment;
     if (spec.removed === true) return false;

@@ -6,7 +6,7 @@ import type { Listener, SocketSection, UnitName } from "../types.js";
 import type { Settings } from "./settings.js";
 import { ownService } from "./trigger-sections.js";
 
-/** systemd asks for as many as there can be; the kernel takes its own bound. */
+/** systemd requests the maximum backlog, and the kernel caps it. */
 const BACKLOG = 0x7fff_ffff;
 const MAX_CONNECTIONS = 64;
 const SOCKET_MODE = 0o666;
@@ -44,7 +44,7 @@ function isFile({ kind, address }: Listener): boolean {
   return ON_FILES.has(kind) && address.startsWith("/");
 }
 
-/** What systemd checks once a socket is read as a whole. */
+/** Runs systemd's whole-socket checks. */
 export function checkSocket(settings: Settings): void {
   const refuse = (code: string, key: string, message: string, hint: string): void => {
     settings.complain({ code, severity: "error", message, hint }, [`Socket.${key}`]);

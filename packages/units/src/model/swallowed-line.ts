@@ -1,25 +1,25 @@
 import type { SectionTable } from "../keys/section-table.js";
 import type { AssignmentNode } from "../syntax/tree.js";
 
-/** A line that the backslash before it made part of a value, though it looks like one of its own. */
+/** A line that looks like a key or header, but that a backslash joined to the previous value. */
 export interface SwallowedLine {
-  /** Where its key or header stands in the file. */
+  /** The file offset of its key or header. */
   readonly start: number;
   readonly end: number;
   readonly text: string;
 }
 
-/** What looks like a key or a header where a line begins. */
+/** Matches a key or header at the start of a line. */
 const LINE = /[\n\r\0][ \t]*(?:([A-Za-z]+)[ \t]*=|\[([A-Za-z-]+)\]\s)/g;
 
-/** The first such line of a value: the header of a known section, or a key of the value's own section. */
+/** Finds the first swallowed line that is a known section header or a key of the same section. */
 export function findSwallowedLine(
   { section, start, end }: AssignmentNode,
   file: string,
   table: SectionTable,
 ): SwallowedLine | undefined {
   const text = file.slice(start, end);
-  // Nearly always, and to go through matches takes longer than to look for one.
+  // The common case. A search is cheaper than iterating over matches.
   if (text.search(LINE) === -1) return undefined;
   const keys = table.rows(section)?.keys;
   for (const found of text.matchAll(LINE)) {

@@ -27,7 +27,7 @@ export function readTimerSection(settings: Settings, name: UnitName): TimerSecti
 
 export function checkTimer(settings: Settings, name: UnitName): void {
   checkTriggered(settings, "Timer", name);
-  // What a template leaves open (`OnCalendar=%i`) is not missed in it.
+  // A template's trigger may depend on the instance (`OnCalendar=%i`).
   if (name.isTemplate) return;
   if (settings.fills("Timer", TIMER_TRIGGERS)) {
     checkFirstTime(settings, name);
@@ -42,8 +42,8 @@ export function checkTimer(settings: Settings, name: UnitName): void {
 }
 
 /**
- * Some triggers count from what the unit did last, which it may never have done. A timer that cannot be enabled by
- * itself belongs to others, which start the unit.
+ * Reports a timer whose triggers are all relative to the unit's last run, which may never happen. A
+ * timer without WantedBy= is exempt: other units manage it and start its unit.
  */
 function checkFirstTime(settings: Settings, name: UnitName): void {
   if (!settings.fills("Install", "WantedBy")) return;
@@ -63,7 +63,7 @@ export function readPathSection(settings: Settings, name: UnitName): PathSection
     unit: triggered(settings, "Path", name),
     makeDirectory: settings.last(boolean, "Path", "MakeDirectory") ?? false,
     directoryMode: settings.last(mode, "Path", "DirectoryMode") ?? DIRECTORY_MODE,
-    // systemd takes infinity for "not said".
+    // systemd treats infinity as unset.
     triggerLimitIntervalMs: Number.isFinite(interval) ? interval! : TRIGGER_LIMIT_INTERVAL_MS,
     triggerLimitBurst: settings.last(unsigned, "Path", "TriggerLimitBurst") ?? TRIGGER_LIMIT_BURST,
   };
@@ -78,7 +78,7 @@ export function checkPath(settings: Settings, name: UnitName): void {
   settings.complain(problem, ["Path.Unit"]);
 }
 
-/** Unit= counts once: systemd ignores further ones, and the unit itself. */
+/** Returns the unit to trigger. systemd uses only the first Unit=, and ignores a self-reference. */
 function triggered(settings: Settings, section: string, name: UnitName): string {
   const [first] = settings.every(unitReference, section, "Unit");
   return first === undefined || first === name.name ? ownService(name) : first;

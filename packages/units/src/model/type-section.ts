@@ -19,7 +19,7 @@ type TypeSection = Pick<
   "service" | "timer" | "path" | "socket" | "mount" | "automount" | "swap" | "slice" | "scope"
 >;
 
-/** The section that a unit's type has of its own. */
+/** Reads the section specific to the unit's type. */
 export function readTypeSection(
   settings: Settings,
   name: UnitName,
@@ -49,7 +49,7 @@ export function readTypeSection(
   }
 }
 
-/** What systemd checks once the unit is read as a whole. */
+/** Runs systemd's whole-unit checks for the unit's type. */
 export function checkTypeSection(settings: Settings, name: UnitName, machine: MachineSize): void {
   switch (name.type) {
     case "service":
@@ -62,7 +62,7 @@ export function checkTypeSection(settings: Settings, name: UnitName, machine: Ma
       checkPath(settings, name);
       break;
     case "socket":
-      // What a template leaves open is not missed in it.
+      // A template's settings may depend on the instance.
       if (!name.isTemplate) checkSocket(settings);
       break;
     case "mount":

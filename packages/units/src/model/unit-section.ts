@@ -12,7 +12,7 @@ const START_LIMIT_INTERVAL_MS = 10_000;
 const START_LIMIT_BURST = 5;
 
 export function readUnitSection(settings: Settings, name: UnitName): UnitSection {
-  // What a unit has to do with itself systemd drops.
+  // systemd drops a unit's dependencies on itself.
   const names = (key: string) =>
     distinct(settings.list(unitList, "Unit", key)).filter((one) => one !== name.name);
   return {
@@ -51,7 +51,7 @@ function readConditions(settings: Settings, key: string): readonly Condition[] {
   });
 }
 
-/** What systemd calls a unit that does not say: by its path where it has one. */
+/** Returns systemd's default Description=: the unit's path if it has one, or else its name. */
 function defaultDescription({ name, prefix, type }: UnitName): string {
   if (type === "slice")
     return prefix === "-" ? "Root Slice" : `Slice /${prefix.replaceAll("-", "/")}`;

@@ -3,7 +3,7 @@ import type { ValueProblem } from "../keys/value-type.js";
 import type { UnitName } from "../types.js";
 import { closest } from "../values/closest.js";
 
-/** What there is to say of a section that the table does not have; nothing of those of one's own. */
+/** Builds the diagnostic for an unknown section. Custom `X-` sections get none. */
 export function unknownSection(table: SectionTable, name: string): ValueProblem | undefined {
   if (name.startsWith("X-")) return undefined;
   const near = closest(name, table.names);
@@ -16,7 +16,9 @@ export function unknownSection(table: SectionTable, name: string): ValueProblem 
   };
 }
 
-/** What there is to say of a key that its section does not have; nothing of those of one's own. */
+/**
+ * Builds the diagnostic for an unknown key. Custom `X-` keys get none unless the section is closed.
+ */
 export function unknownKey(
   table: SectionTable,
   unit: UnitName,
@@ -48,7 +50,7 @@ export function unknownKey(
   };
 }
 
-/** Quadlet's sections have more than anybody would read. */
+/** Lists a section's keys, or cites the manual for the long lists of Quadlet sections. */
 function allKeys(section: string, names: readonly string[]): string {
   if (names.length > 20) return `See podman-systemd.unit(5) for the keys of [${section}].`;
   return `The keys are ${names.join(", ")}.`;

@@ -21,7 +21,7 @@ const SAFE = /[0-9A-Za-z:_.]/;
  */
 export function escapeUnitName(text: string, options: { path?: boolean } = {}): string {
   if (options.path !== true) return escapeBytes(text);
-  // Most have nothing to escape but slashes.
+  // Fast path: most paths have nothing to escape but slashes.
   if (text.length < COMPONENT_BYTES_MAX && /^(?:\/[0-9A-Za-z:_]+)+$/.test(text)) {
     return text.slice(1).replaceAll("/", "-");
   }
@@ -38,7 +38,7 @@ function byteLength(text: string): number {
   return new TextEncoder().encode(text).length;
 }
 
-/** `sizes`: the bytes of each part. */
+/** Checks the path limits. `sizes` has the byte length of each component. */
 function fitsPath(sizes: readonly number[]): boolean {
   const total = sizes.reduce((sum, size) => sum + size + 1, 0);
   return total < PATH_BYTES_MAX && sizes.every((size) => size <= COMPONENT_BYTES_MAX);
@@ -56,7 +56,7 @@ function fitsPath(sizes: readonly number[]): boolean {
  * ```
  */
 export function unescapeUnitName(name: string, options: { path?: boolean } = {}): string {
-  // Most have nothing escaped but slashes.
+  // Fast path: most names have nothing escaped but slashes.
   if (options.path !== true && /^[ -[\]-~]*$/.test(name)) return name.replaceAll("-", "/");
   if (options.path === true && isPlainName(name)) return `/${name.replaceAll("-", "/")}`;
   const bytes = unescapeUnitNameBytes(name, options);
@@ -68,7 +68,9 @@ export function unescapeUnitName(name: string, options: { path?: boolean } = {})
   }
 }
 
-/** Short, with letters, digits and dashes between them: there is nothing to check or to undo. */
+/**
+ * True for a short name of dash-separated simple words, which needs no validation or unescaping.
+ */
 function isPlainName(name: string): boolean {
   return name.length < COMPONENT_BYTES_MAX && /^[A-Za-z0-9:_]+(?:-[A-Za-z0-9:_]+)*$/.test(name);
 }

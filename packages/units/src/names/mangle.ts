@@ -30,7 +30,7 @@ const HASH_KEY = Uint8Array.of(
 );
 
 function hashed(name: string, type: UnitType): string {
-  // The NUL at the end of a C string counts.
+  // systemd also hashes the terminating NUL.
   const hash = sipHash24(HASH_KEY, new TextEncoder().encode(`${name}\0`));
   const bytes = Array.from({ length: 8 }, (_, index) => Number((hash >> BigInt(8 * index)) & 255n));
   const digits = bytes.map((byte) => byte.toString(16).padStart(2, "0")).join("");
@@ -86,14 +86,14 @@ export function mountsOfPath(path: string): readonly string[] {
   let prefix = "";
   for (const part of parts) {
     prefix += `/${part}`;
-    // Nobody writes the hash that stands for a longer one.
+    // Longer names end in a hash, and in practice no unit file is named that way.
     if (prefix.length > UNIT_NAME_LENGTH_MAX) break;
     prefixes.push(prefix);
   }
   return prefixes.flatMap((path) => nameOfPath(path, "mount") ?? []);
 }
 
-/** Something below /dev or /sys, dots and repeated slashes aside. */
+/** True for a path under /dev or /sys, ignoring `.` components and repeated slashes. */
 function isDevicePath(path: string): boolean {
   const [first, second] = path.split("/").filter((part) => part !== "" && part !== ".");
   return (first === "dev" || first === "sys") && second !== undefined;

@@ -51,7 +51,7 @@ export function isValidUnitName(name: string): boolean {
   return !("problem" in readUnitName(name));
 }
 
-/** As `parseUnitName`, undefined for what is no unit name. */
+/** Like `parseUnitName`, but returns undefined for an invalid name. */
 export function tryParseUnitName(name: string): UnitName | undefined {
   const parsed = readUnitName(name);
   return "problem" in parsed ? undefined : parsed;

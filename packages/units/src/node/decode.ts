@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 
-/** No text that was decoded from UTF-8 has it. */
+/** Marks invalid bytes. Decoding valid UTF-8 never produces it. */
 const LONE_SURROGATE = "\udfff";
 
 /**

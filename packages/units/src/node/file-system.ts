@@ -20,7 +20,8 @@ export function nodeFileSystem(
   const resolve = (path: string): string => (root === "" ? path : resolveBelow(root, path));
   const sizeOf = (path: string): number | undefined => {
     const stats = attempt(() => statSync(resolve(path)));
-    // A pipe or a device could be read for ever: to systemd those are no unit files, either.
+    // Reading a pipe or device could block forever. systemd does not treat them as unit files
+    // either.
     return stats?.isFile() ? stats.size : undefined;
   };
   return {
@@ -47,10 +48,10 @@ function attempt<T>(read: () => T): T | undefined {
   }
 }
 
-/** Links on the way of one path, as in Linux. */
+/** Maximum number of symbolic links in one path, as in Linux. */
 const LINKS_MAX = 40;
 
-/** Where a path is below `root`, out of which no link on its way leads. */
+/** Resolves a path inside `root`, so that no link can escape it. */
 function resolveBelow(root: string, path: string): string {
   let at = "/";
   let links = 0;

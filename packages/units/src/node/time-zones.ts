@@ -4,7 +4,7 @@ import { type TimeZone, type TimeZones, UTC } from "../calendar/time-zone.js";
 import { ZoneFile } from "./zone-file.js";
 import { zoneOfRule } from "./zone-rule.js";
 
-/** Where the tz database lies on Linux. */
+/** The location of the tz database on Linux. */
 const ZONEINFO = "/usr/share/zoneinfo";
 
 /**
@@ -42,7 +42,7 @@ function load(name: string, folder: string): TimeZone | undefined {
   return read(name, join(folder, name));
 }
 
-/** Undefined for what is not there or is not a zone. */
+/** Reads a zone file. Returns undefined if it is missing or invalid. */
 function read(name: string, path: string): TimeZone | undefined {
   try {
     return ZoneFile.parse(name, readFileSync(path));

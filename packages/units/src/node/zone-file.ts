@@ -9,9 +9,9 @@ export class ZoneFile implements TimeZone {
   readonly abbreviations: readonly [string, string];
   readonly #times: readonly number[];
   readonly #moments: readonly ZoneMoment[];
-  /** Before the first change of the clock. */
+  /** The offset before the first transition. */
   readonly #first: ZoneMoment;
-  /** Behind the last one. */
+  /** The rule after the last transition. */
   readonly #rule: ZoneRule | undefined;
 
   private constructor(
@@ -31,12 +31,12 @@ export class ZoneFile implements TimeZone {
     this.abbreviations = names;
   }
 
-  /** @throws Error for anything but such a file. */
+  /** @throws Error if the bytes are not a valid TZif file. */
   static parse(name: string, bytes: Buffer): ZoneFile {
     if (bytes.toString("latin1", 0, 4) !== "TZif")
       throw new Error(`${name} is not a time zone file`);
     const old = readCounts(bytes, 0);
-    // The first block is for readers that know 32 bits only.
+    // Skip the legacy block with 32-bit times.
     const start = HEADER_BYTES + dataLength(old, 4);
     const counts = readCounts(bytes, start);
     const data = start + HEADER_BYTES;

@@ -1,24 +1,24 @@
 import { daysFromCivil } from "../calendar/civil.js";
 import type { TimeZone, ZoneMoment } from "../calendar/time-zone.js";
 
-/** The clock of a zone by a rule that holds every year. */
+/** A zone's offsets, defined by a rule that repeats every year. */
 export interface ZoneRule {
   readonly abbreviations: readonly [string, string];
   at(seconds: number): ZoneMoment;
 }
 
-/** When the clock changes in a year, in seconds on the zone's own clock as if that were UTC. */
+/** Returns a year's transition time, in seconds of local time as if it were UTC. */
 type Change = (year: number) => number;
 
 const RULE =
   /^(?<std>[A-Za-z]{3,}|<[^>]+>)(?<offset>[\d:+-]+)(?:(?<dst>[A-Za-z]{3,}|<[^>]+>)(?<ahead>[\d:+-]*)(?:,(?<begin>[^,]+),(?<end>[^,]+))?)?$/;
 
-/** The days of the United States, which the C library takes where summer time has none. */
+/** The US transition dates, which the C library uses if a rule gives none. */
 const USUAL = ["M3.2.0", "M11.1.0"] as const;
 
 /**
- * The zone that a value of TZ describes instead of naming one. Of what is neither, the C library shows the
- * beginning and takes the time for UTC.
+ * Builds the zone for a TZ value that is a rule. As in the C library, an invalid value gives UTC,
+ * with its leading letters as the abbreviation.
  */
 export function zoneOfRule(text: string): TimeZone | undefined {
   const rule = parseZoneRule(text) ?? parseZoneRule(`${/^[A-Za-z]*/.exec(text)}0`);
@@ -50,7 +50,7 @@ export function parseZoneRule(text: string): ZoneRule | undefined {
     abbreviations: [standard.abbreviation, summer.abbreviation],
     at: (seconds) => {
       const year = new Date((seconds + standard.offset) * 1000).getUTCFullYear();
-      // Each change is told in the time that held before it.
+      // Each transition is given in the local time that applies before it.
       const from = beginning(year) - standard.offset;
       const to = ending(year) - summer.offset;
       const inside = from < to ? seconds >= from && seconds < to : seconds >= from || seconds < to;
@@ -71,8 +71,10 @@ function readDuration(text: string): number {
 }
 
 /**
- * `M3.5.0/2`: the last (5) Sunday (0) of March, at two, as is usual; `J60`: the 60th day of a year, were none a leap
- * year; `59`: that day counted from 0, with leap days.
+ * Parses a transition date:
+ * - `M3.5.0/2`: the last (5) Sunday (0) of March at 02:00, which is the default time.
+ * - `J60`: the 60th day of the year, not counting February 29.
+ * - `59`: the zero-based day of the year, counting February 29.
  */
 function readChange(text: string): Change | undefined {
   const match = /^(?:M(\d+)\.(\d)\.(\d)|(J?)(\d+))(?:\/([\d:+-]+))?$/.exec(text);

@@ -1,6 +1,6 @@
 import { BEYOND, type CharacterCodes } from "./character-codes.js";
 import { ARGUMENT, DIGIT, LETTER, NAME, PART, SCRIPT, TEXT, WORD } from "./characters.js";
-/** By character code the classes that it is of. */
+/** The class bits of each character code. */
 export const CLASSES: Uint8Array = new Uint8Array(BEYOND + 1).map((_, code) => {
   if (code === BEYOND) return TEXT | WORD;
   const char = String.fromCharCode(code);
@@ -17,14 +17,14 @@ export const CLASSES: Uint8Array = new Uint8Array(BEYOND + 1).map((_, code) => {
   );
 });
 
-/** Whether a character is of a class. */
+/** True if a character is in one of the classes `of`. */
 export function isOf(code: number, of: number): boolean {
   return (CLASSES[code]! & of) !== 0;
 }
 
 /**
- * Whether all characters are of one class: four at a time, and the table at hand in the loop, for most text
- * that is looked at has nothing else.
+ * True if all characters share a class in `of`. Most text does, so this is the hot path: the loop
+ * is unrolled four times and keeps the table in a local variable.
  */
 export function areOf(codes: CharacterCodes, from: number, to: number, of: number): boolean {
   const classes = CLASSES;
@@ -41,7 +41,7 @@ export function areOf(codes: CharacterCodes, from: number, to: number, of: numbe
   return common !== 0;
 }
 
-/** Where the characters of a class end that begin at `from`. */
+/** Returns the end of the run of characters in class `of` that starts at `from`. */
 export function endOf(codes: CharacterCodes, from: number, to: number, of: number): number {
   const classes = CLASSES;
   let at = from;

@@ -4,18 +4,18 @@
  */
 export type CharacterCodes = Uint8Array;
 
-/** Stands for all characters beyond ASCII. */
+/** The code used for all non-ASCII characters. */
 export const BEYOND = 128;
 
 const encoder = new TextEncoder();
 
-/** Texts of at most as many characters share one array: to make one would cost more than to fill it. */
+/** Texts up to this length reuse one array, because allocating costs more than filling. */
 const SHARED_LENGTH = 64 * 1024;
 const shared: CharacterCodes = new Uint8Array(SHARED_LENGTH);
-/** What is in it: a file is checked right after it was parsed. */
+/** The text in `shared`. This saves a refill, as a file is usually checked right after parsing. */
 let sharedText = "";
 
-/** The codes of a text, and perhaps others behind them. They stand until the next call. */
+/** Returns a text's codes, possibly followed by stale ones. Valid only until the next call. */
 export function characterCodes(text: string): CharacterCodes {
   if (text.length > SHARED_LENGTH) return ownCharacterCodes(text);
   if (text !== sharedText) {
@@ -25,13 +25,13 @@ export function characterCodes(text: string): CharacterCodes {
   return shared;
 }
 
-/** The codes of a text in an array of their own. */
+/** Returns a text's codes in a new array. */
 export function ownCharacterCodes(text: string): CharacterCodes {
   return fill(new Uint8Array(text.length), text);
 }
 
 function fill(codes: CharacterCodes, text: string): CharacterCodes {
-  // UTF-8 is as long as the text where, and only where, all of it is ASCII.
+  // The UTF-8 length equals the text's length if and only if the text is ASCII.
   const { read, written } = encoder.encodeInto(text, codes);
   if (read === text.length && written === read) return codes;
   for (let at = 0; at < text.length; at++) {
@@ -44,7 +44,7 @@ function fill(codes: CharacterCodes, text: string): CharacterCodes {
 let viewed = shared;
 let view = new DataView(shared.buffer);
 
-/** The same codes, to read four at a time; the next question is mostly about them, too. */
+/** Returns a view for reading four codes at a time. The last view is cached. */
 export function viewOf(codes: CharacterCodes): DataView {
   if (codes !== viewed) {
     viewed = codes;
@@ -53,7 +53,7 @@ export function viewOf(codes: CharacterCodes): DataView {
   return view;
 }
 
-/** Whether what lies from `from` to `to` begins with an ASCII word. */
+/** True if the range [from, to) starts with the ASCII `word`. */
 export function beginsWith(word: string, codes: CharacterCodes, from: number, to: number): boolean {
   if (to - from < word.length) return false;
   for (let at = 0; at < word.length; at++) {

@@ -1,6 +1,6 @@
 /**
- * Codes of characters that mean something in unit files. All in one module: the build writes what is imported where it
- * is used, which in loops over text counts.
+ * Codes of the characters that are special in unit files. They are in one module so that the build
+ * inlines them, which matters in loops over text.
  */
 export const NUL = 0;
 export const TAB = 9;
@@ -33,17 +33,17 @@ export const BRACE = 123;
 export const BAR = 124;
 export const TILDE = 126;
 
-/** Classes of characters; those that mean something somewhere are in none. */
+/** The first of the character class bits: free text, without `%`, `#` and `;`. */
 export const TEXT = 1;
-/** What needs neither quotes nor escapes, blanks among it. */
+/** Characters that need no quoting or escaping, including the space. */
 export const WORD = 2;
-/** The same in a command's arguments, which know more escapes and are looked at for a shell's syntax. */
+/** Like `WORD`, for command arguments, so it also excludes shell syntax. */
 export const ARGUMENT = 4;
-/** Of one part of a path; dots are looked at, and what hardly belongs there. */
+/** Ordinary path characters. Dots and unusual characters are excluded and checked separately. */
 export const PART = 8;
-/** Of a unit's name, but for its dots. */
+/** Unit name characters, except the dot. */
 export const NAME = 16;
 export const LETTER = 32;
 export const DIGIT = 64;
-/** Of a script in quotes: commands and variables that are replaced there. */
+/** Characters that start an expansion in a quoted shell script. */
 export const SCRIPT = 128;

@@ -88,7 +88,7 @@ export function removeAssignment(
   return text === file.text ? file : reparse(file, text);
 }
 
-/** The last line goes on in the next that is no comment. */
+/** Matches text that ends in a continuation, possibly followed by comment lines. */
 const GOES_ON = /(?<!\\)(?:\\\\)*\\(?:[\n\r\0]+[ \t]*[#;][^\n\r\0]*)*(?:(?:\n\r?|\r\n?)\0?|\0)?$/;
 
 function insert(file: UnitFile, offset: number, lines: string): UnitFile {

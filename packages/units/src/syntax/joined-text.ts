@@ -4,7 +4,7 @@ import type { AssignmentPlace } from "./tree.js";
 /** Text joined from continuation lines, with a mapping to file offsets. */
 export class JoinedText {
   text = "";
-  /** Where each of its pieces begins here, and where in the file. */
+  /** The start of each piece, in the joined text and in the file. */
   #indexes: number[] = [];
   #offsets: number[] = [];
 

@@ -24,7 +24,7 @@ export class LineIndex {
   }
 }
 
-/** Where in a list that rises the last number stands that is at most `limit`; 0 where none is. */
+/** Returns the index of the last number ≤ `limit` in an ascending list, or 0 if there is none. */
 export function lastUpTo(numbers: readonly number[], limit: number): number {
   let low = 0;
   let high = numbers.length - 1;
@@ -37,8 +37,8 @@ export function lastUpTo(numbers: readonly number[], limit: number): number {
 }
 
 /**
- * The offset just behind the line end that begins at `offset`. systemd takes a run of *different*
- * end characters as one line end (`\r\n`, `\n\r`, `\n\0`), and nothing joins after a NUL.
+ * Returns the offset after the line ending at `offset`. systemd treats a run of *different*
+ * terminators as one line ending (`\r\n`, `\n\r`, `\n\0`), and a NUL always ends the run.
  */
 export function skipLineEnd(text: string, offset: number): number {
   let seen = 0;

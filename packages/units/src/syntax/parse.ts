@@ -43,7 +43,7 @@ import {
 /** systemd's maximum length of a physical or joined line, in bytes. */
 export const LINE_BYTES_MAX: number = 1024 * 1024;
 
-/** Sections of one's own are left alone, whatever stands in them; but for these. */
+/** The `X-` sections whose syntax is checked. Problems in other `X-` sections are not reported. */
 const OUR_SECTIONS: ReadonlySet<string> = new Set(["X-Fleet", "X-Flotilla", "X-Health"]);
 
 const BYTE_ORDER_MARK = 0xfeff;
@@ -80,7 +80,7 @@ const REPLACEMENT_CHARACTER = 0xfffd;
 const BAD_CHARACTER =
   /[\ufffd]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;
 
-/** The nodes are all there is; sections and assignments are gathered from them when asked for. */
+/** Stores only the nodes. Sections and assignments are derived from them lazily. */
 class ParsedFile implements UnitFile {
   readonly file: string;
   readonly text: string;
@@ -130,17 +130,17 @@ function sectionsOf(nodes: readonly SyntaxNode[]): readonly Section[] {
     if (node.kind === "section") {
       sections.push({ name: node.name, span: node.span, assignments: [] });
     } else if (node.kind === "assignment") {
-      // Above the first header there are none.
+      // Assignments before the first header are parsed as invalid nodes, so a section exists.
       sections.at(-1)!.assignments.push(node);
     }
   }
   return sections;
 }
 
-/** What is left of UTF-16 and its byte order mark where bytes that are not UTF-8 were replaced. */
+/** Matches the start of a UTF-16 file whose byte order mark was replaced as invalid UTF-8. */
 const UTF16 = /^[\udfff\ufffd]{2}(?:\0[^\0]|[^\0]\0)/;
 
-/** One pass over the character codes; the text is asked only for names that are not known. */
+/** A single pass over the character codes. It slices the text only for unknown names. */
 class Parser {
   readonly #file: string;
   readonly #text: string;
@@ -148,15 +148,17 @@ class Parser {
   readonly #lines: LineIndex;
   readonly #nodes: SyntaxNode[] = [];
   readonly #diagnostics: Diagnostic[] = [];
-  /** Where \n alone ends lines, `indexOf` finds them, which no loop comes near. */
+  /**
+   * True if the text has CR or NUL. Otherwise `indexOf` finds line ends, much faster than a loop.
+   */
   readonly #hasOtherEnds: boolean;
-  /** Where the node that is being read begins, and where the next does. */
+  /** The start offsets of the current node and of the next. */
   #start = 0;
   #next = 0;
-  /** The line that is being read, where backslashes made one of several: offsets are then its own. */
+  /** The current line, if it was joined from several. Offsets then refer to the joined text. */
   #joined: JoinedText | undefined;
   #section: string | undefined;
-  /** Lines are nobody's business here: behind a broken header, or in a section of someone else. */
+  /** Suppresses diagnostics after an invalid header or in a custom `X-` section. */
   #quiet = false;
 
   constructor(text: string, file: string) {
@@ -184,7 +186,7 @@ class Parser {
     const codes = this.#codes;
     const end = this.#readLine();
     const code = codes[start]!;
-    // Most lines have nothing to trim and do not go on: those are worth a way of their own.
+    // Fast path: most lines need no trimming and have no continuation.
     if (start < end && code > HASH && code < BEYOND && code !== SEMICOLON) {
       const last = codes[end - 1]!;
       if (last > SPACE && last !== BACKSLASH) {
@@ -205,7 +207,7 @@ class Parser {
     }
   }
 
-  /** Goes to the next line; gives back where this one ends. */
+  /** Advances to the next line and returns the end of the current one. */
   #readLine(): number {
     const text = this.#text;
     const start = this.#next;
@@ -219,7 +221,7 @@ class Parser {
     return end;
   }
 
-  /** systemd skips a byte order mark at the start of the file, and looks for comments before that. */
+  /** True at a leading byte order mark. systemd skips it, but only after checking for a comment. */
   #hasMark(first: number): boolean {
     return first === 0 && this.#codes[0] === BEYOND && this.#text.charCodeAt(0) === BYTE_ORDER_MARK;
   }
@@ -231,7 +233,9 @@ class Parser {
     return first < end && isComment(this.#codes[first]!) && !isContinued(this.#codes, first, end);
   }
 
-  /** Joins the line that ends here with those that it goes on in, without the comments among them. */
+  /**
+   * Joins the line ending at `firstEnd` with its continuation lines, skipping comments among them.
+   */
   #join(firstEnd: number): JoinedText {
     const text = this.#text;
     const start = this.#hasMark(this.#start) ? 1 : this.#start;
@@ -251,7 +255,7 @@ class Parser {
     return joined;
   }
 
-  /** A header or an assignment, in the file's text or in a joined one. */
+  /** Reads a header or assignment, from the file's text or from a joined line. */
   #readSetting(text: string, codes: CharacterCodes, from: number, to: number): void {
     const first = skipBlanks(codes, from, to);
     const last = skipBlanksBack(codes, first, to);
@@ -265,7 +269,7 @@ class Parser {
     this.#readTrimmed(text, codes, first, last);
   }
 
-  /** The same, without blanks around it. */
+  /** Like `#readSetting`, for an already trimmed range. */
   #readTrimmed(text: string, codes: CharacterCodes, first: number, last: number): void {
     if (codes[first] === BRACKET) {
       this.#readHeader(text, codes, first, last);
@@ -286,7 +290,8 @@ class Parser {
       const end = this.#next;
       const joined = this.#joined;
       const lines = this.#lines;
-      // Two literals, for a place that only the constructor sees is never made.
+      // Two separate literals, so the engine can avoid allocating the one only the constructor
+      // sees.
       if (joined === undefined) {
         const place = { start, end, keyStart: first, keyEnd, valueStart, valueEnd: last };
         this.#nodes.push(new AssignmentNode(lines, section, key, number, place, undefined));
@@ -323,7 +328,7 @@ class Parser {
     this.#quiet = true;
   }
 
-  /** The line does not count. */
+  /** Records the line as invalid and reports why. */
   #ignore(problem: Problem, from: number, to: number): void {
     this.#nodes.push({ kind: "invalid", start: this.#start, end: this.#next });
     this.#report(problem, from, to);
@@ -334,7 +339,9 @@ class Parser {
     this.#tell(TOO_LONG, start, end);
   }
 
-  /** Lone surrogates have no UTF-8 form; U+FFFD is what a decoder leaves of invalid bytes. */
+  /**
+   * Reports lone surrogates, which have no UTF-8 form, and U+FFFD, which replaces invalid bytes.
+   */
   #checkEncoding(): void {
     if (!BAD_CHARACTER.test(this.#text)) return;
     for (const node of this.#nodes) {
@@ -347,7 +354,7 @@ class Parser {
     }
   }
 
-  /** Tells of the line that is being read, unless it is nobody's business. */
+  /** Reports a problem in the current line, unless diagnostics are suppressed. */
   #report(problem: Problem, from: number, to: number): void {
     if (this.#quiet) return;
     const joined = this.#joined;
@@ -384,7 +391,7 @@ function skipBlanks(codes: CharacterCodes, from: number, to: number): number {
   return at;
 }
 
-/** The same from the end on. */
+/** Skips whitespace backwards from `to`. */
 function skipBlanksBack(codes: CharacterCodes, from: number, to: number): number {
   if (from < to && codes[to - 1]! > SPACE) return to;
   let at = to;

@@ -1,6 +1,6 @@
 import type { Severity } from "../types.js";
 
-/** What can be wrong with a line, or with all of a file. */
+/** A syntax problem in a line or a whole file. */
 export interface Problem {
   readonly code: string;
   readonly severity: Severity;
@@ -26,7 +26,7 @@ export const MISSING_EQUALS: Problem = {
   message: `There is no "=" on this line; it is ignored.`,
   hint: "Write Key=value; begin comments with #; end a line with \\ to continue it.",
 };
-/** They cannot be seen, and so the next line is thought to belong to this one. */
+/** The whitespace is invisible, so the author expects the line to continue. */
 export const BROKEN_CONTINUATION: Problem = {
   code: "broken-continuation",
   severity: "warning",

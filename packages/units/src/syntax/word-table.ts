@@ -1,23 +1,22 @@
 import { BEYOND, type CharacterCodes, ownCharacterCodes, viewOf } from "./character-codes.js";
 
 /**
- * Known words, to find in a text without cutting them out of it: one that is found costs no string of its
- * own. Each lies at its hash, or behind what lies there. Those beyond ASCII are never found, since their
- * codes do not tell them apart.
+ * A hash table of known words, with linear probing. It looks up a range of a text without
+ * allocating a substring. Non-ASCII words are never found, because their codes are ambiguous.
  */
 export class WordTable {
   readonly #words: readonly string[];
-  /** The number of a word from 1 on; 0 where nothing lies. */
+  /** The hash slots. Each has a 1-based word number, or 0 if empty. */
   readonly #places: Uint16Array;
   readonly #mask: number;
-  /** All words, one behind another, and where each begins and the last ends. */
+  /** All words concatenated. `#starts` has each word's offset, followed by the total length. */
   readonly #codes: CharacterCodes;
   readonly #view: DataView;
   readonly #starts: Uint32Array;
 
   constructor(words: Iterable<string>) {
     this.#words = [...new Set(words)].filter((word) => !ownCharacterCodes(word).includes(BEYOND));
-    // A power of two, several times as many as there are words.
+    // A power of two, for a load factor below 25%.
     const size = 2 ** Math.ceil(Math.log2(this.#words.length * 4 + 1));
     this.#mask = size - 1;
     this.#places = new Uint16Array(size);
@@ -34,7 +33,7 @@ export class WordTable {
     }
   }
 
-  /** The word of a number. */
+  /** Returns the word with this 1-based number, or undefined for 0. */
   word(number: number): string | undefined {
     return number === 0 ? undefined : this.#words[number - 1];
   }
@@ -43,7 +42,7 @@ export class WordTable {
     return this.number(codes, from, to) !== 0;
   }
 
-  /** The number of the word that is all there is from `from` to `to`, from 1 on; 0 where it is none of these. */
+  /** Returns the 1-based number of the word that is exactly [from, to), or 0 if it is unknown. */
   number(codes: CharacterCodes, from: number, to: number): number {
     const places = this.#places;
     const starts = this.#starts;
@@ -65,7 +64,7 @@ export class WordTable {
         if (at === length) return number;
         continue;
       }
-      // Four characters at a time; the last four may have some that were seen.
+      // Compare four characters at a time. The last four may overlap the previous ones.
       while (at < last && view.getInt32(start + at) === text.getInt32(from + at)) at += 4;
       if (at >= last && view.getInt32(start + last) === text.getInt32(from + last)) return number;
     }

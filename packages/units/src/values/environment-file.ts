@@ -49,7 +49,7 @@ class EnvironmentFileReader {
     return char;
   }
 
-  /** A comment goes on behind a backslash, too. */
+  /** Skips a comment. A trailing backslash continues it on the next line. */
   #comment(): void {
     while (this.#at < this.#text.length) {
       const char = this.#take();
@@ -81,8 +81,8 @@ class EnvironmentFileReader {
   }
 
   /**
-   * Quotes count at the beginning and behind other quoted pieces only; once an unquoted piece has
-   * begun they are characters, and it reaches to the end of the line without its trailing blanks.
+   * Reads a value. Quotes are special only at its start or after another quoted part. An unquoted
+   * part treats them literally, and extends to the end of the line, minus trailing whitespace.
    */
   #value(): string {
     let value = "";

@@ -58,12 +58,13 @@ export function parseEnvironment(value: string): {
   return { assignments, invalid };
 }
 
-/** What a login shell has. */
+/** Variables that a login shell sets. */
 const LOGIN_VARIABLES = ["HOME", "HOSTNAME", "LOGNAME", "PATH", "USER"];
 
 /**
- * The first `$NAME` or `${NAME}` in assignments that somebody meant to be replaced, as in `PATH=$PATH:/a`: systemd
- * replaces none there. What has blanks may be a script, and other names the program's own.
+ * Finds the first `$NAME` or `${NAME}` that the author probably expected to be expanded, as in
+ * `PATH=$PATH:/a`. systemd expands none here. Values with whitespace may be scripts, and unknown
+ * names may be meant for the program, so both are skipped.
  */
 export function findUnreplaced(assignments: readonly string[]): string | undefined {
   const names = new Set([...LOGIN_VARIABLES, ...assignments.map((one) => one.split("=", 1)[0]!)]);

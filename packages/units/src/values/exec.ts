@@ -88,7 +88,7 @@ class ExecReader {
     return { commands: this.#commands, problems: this.#problems };
   }
 
-  /** Reads one command; true when a `;` promises another. */
+  /** Reads one command. Returns true if it ends in `;`, so that another may follow. */
   #command(): boolean {
     const first = this.#word(false);
     if (first === undefined) return false;
@@ -117,7 +117,7 @@ class ExecReader {
     return more;
   }
 
-  /** Fills `argv`; true when ended by `;`, undefined when broken. */
+  /** Fills `argv`. Returns true after a `;`, false at the end, and undefined on an error. */
   #arguments(argv: string[], fatal: boolean): boolean | undefined {
     for (;;) {
       this.#skipBlank();
@@ -128,7 +128,8 @@ class ExecReader {
         this.#at++;
         return true;
       }
-      // Only a bare \; is the argument ";": in quotes or behind \\ the backslash means something else.
+      // Only a bare \; is the argument ";". In quotes or after \\, the backslash has another
+      // meaning.
       if (value[at] === "\\" && value[at + 1] === ";" && isWordEnd(value, at + 2)) {
         this.#at += 2;
         argv.push(";");
@@ -248,7 +249,7 @@ function isFileName(text: string): boolean {
   return text !== "." && text !== ".." && !text.includes("/") && text.length <= 255;
 }
 
-/** A slash too many, or a component that is `.`. */
+/** Matches a redundant slash or a `.` component. */
 const UNSIMPLE = /\/\.?(?:\/|$)|^\.(?:\/|$)/;
 
 /** systemd's path_simplify(): no doubled or trailing slashes, no `.` components. */

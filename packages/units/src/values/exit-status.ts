@@ -22,7 +22,7 @@ const CODES: ReadonlyMap<string, number> = new Map(
   ),
 );
 
-/** All of them, in the order of their numbers. */
+/** All exit status names, in numeric order. */
 export const EXIT_STATUS_NAMES: readonly string[] = [...CODES.keys()];
 
 /**

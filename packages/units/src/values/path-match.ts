@@ -41,8 +41,8 @@ export function compilePattern(pattern: string): (name: string) => boolean {
 }
 
 /**
- * Only the last star is ever tried again: like Go, and unlike shells, which would let an earlier
- * star grow. So the work is bounded by pattern × name.
+ * Backtracks only to the last star, as Go does. A shell would also extend earlier stars. This
+ * bounds the work by pattern length × name length.
  */
 function matches(tokens: readonly Token[], name: string): boolean {
   const codes = Array.from(name, (char) => char.codePointAt(0)!);

@@ -1,6 +1,6 @@
 import { nextWord } from "./words.js";
 
-/** What somebody meant for a shell; `index` and `length` count in the raw value. */
+/** Shell syntax found in a command line. `index` and `length` refer to the raw value. */
 export interface ShellSyntax {
   readonly index: number;
   readonly length: number;
@@ -11,9 +11,9 @@ export interface ShellSyntax {
 type Finding = Pick<ShellSyntax, "message" | "hint">;
 
 /**
- * The first thing in an Exec line that a shell would understand and systemd does not, or that systemd takes from
- * the shell that it is meant for. Undefined for none. `hasPrefixes` is false where a program has none of systemd's,
- * such as `-`, in front.
+ * Finds the first construct in an Exec line that needs a shell, or that systemd expands before the
+ * intended shell sees it. Returns undefined if there is none. Set `hasPrefixes` to false if the
+ * program cannot have systemd's prefixes, such as `-`.
  *
  * @example
  * ```ts
@@ -32,7 +32,7 @@ export function findShellSyntax(
     const word = nextWord(value, at, { relaxEscapes: true, relaxQuotes: true });
     if (word === undefined || "problem" in word) return undefined;
     const raw = value.slice(word.start, word.end);
-    // Where a shell takes the next word as its script, substitutions are its own.
+    // After a shell's `-c`, the word is a script, in which substitutions are valid.
     const isScript = before.startsWith("-") && TAKES_SCRIPT.test(before);
     const isProgram = before === ";";
     if (isProgram) program = readProgram(raw);
@@ -59,19 +59,19 @@ export function findShellSyntax(
   }
 }
 
-/** Most arguments have none of these, and so nothing that means something to a shell. */
+/** Characters that are special to a shell. Most arguments have none and are skipped. */
 const SPECIAL = /[|&<>;$`%*]/;
 
-/** A shell's options of one letter, with that for a script among them. */
+/** Matches a group of single-letter shell options that includes `c`. */
 const TAKES_SCRIPT = /^-[abefhiklmnpstuvx]*c[abefhiklmnpstuvx]*$/;
 
-/** What a program makes of its arguments. */
+/** How a program treats its arguments. */
 interface Program {
-  /** `:` in front: systemd replaces no variables. */
+  /** It has the `:` prefix, so systemd expands no variables. */
   readonly keepsVariables: boolean;
-  /** It takes files by their names, and leaves patterns to the shell. */
+  /** It takes file names and relies on the shell to expand globs. */
   readonly takesNames: boolean;
-  /** It gives them to a shell of its own, as ssh to one elsewhere. */
+  /** It passes them to a shell, as ssh does on the remote host. */
   readonly hasShell: boolean;
   /** It has operators that look like a shell's. */
   readonly compares: boolean;
@@ -87,7 +87,7 @@ function readProgram(raw: string): Program {
   };
 }
 
-/** Before the first is read. */
+/** The initial value, before a program is read. */
 const NO_PROGRAM: Program = {
   keepsVariables: false,
   takesNames: false,
@@ -102,7 +102,7 @@ const TO_FILES = "Use StandardOutput=append:/path or a related key, or a shell: 
 const LIST = /^(?:\|\|?|\|&|&&?)[\w./]*$/;
 const REDIRECTION = /^(?:\d|&)?>>?(?:&\d|[/$.\w%].*)?$|^<(?:\/.*)?$/;
 
-/** An argument that is no argument to a shell; `isFile`: a file comes next. */
+/** Detects a shell operator or redirection. `isFile` is true if an absolute path follows. */
 function findOperator(
   raw: string,
   { hasShell, compares }: Program,
@@ -127,7 +127,7 @@ function findSubstitution(raw: string): Finding | undefined {
 
 const TAKES_NAMES = /^(?:cat|chgrp|chmod|chown|cp|ln|ls|mkdir|mv|rm|rmdir|touch)$/;
 
-/** In quotes a shell would not look for files either. */
+/** Detects an unquoted glob in a path. A shell would not expand a quoted one either. */
 function findPattern(raw: string): Finding | undefined {
   if (!/^\/.*\*/.test(raw)) return undefined;
   return {
@@ -136,14 +136,16 @@ function findPattern(raw: string): Finding | undefined {
   };
 }
 
-/** `a; b`, where only a lone `;` parts commands. In braces, as nft has them, it is the program's own. */
+/**
+ * Detects `a; b`: only a lone `;` separates commands. In braces, as for nft, it is the program's.
+ */
 function findSemicolon(raw: string, left: number): Finding | undefined {
   if (left === 0 || !/^[^\s;=,'"\\]+;$/.test(raw)) return undefined;
   const message = `The ; is part of the argument ${raw.slice(0, -1)}.`;
   return { message, hint: "Put a space before it to start another command." };
 }
 
-/** What shells do themselves, and the setting that does it here. */
+/** Shell builtins, each with a hint that names the equivalent setting. */
 const BUILTINS: Readonly<Record<string, string>> = {
   cd: "Use WorkingDirectory=.",
   export: "Use Environment=.",
@@ -152,17 +154,17 @@ const BUILTINS: Readonly<Record<string, string>> = {
   umask: "Use UMask=.",
 };
 
-/** The names of those that are no programs. */
+/** The names of the shell builtins that are reported when used as a program. */
 export const SHELL_BUILTINS: readonly string[] = Object.keys(BUILTINS);
 
-/** `"/bin/a --b"`: a program's name hardly has an option or a path in it. */
+/** Detects a quoted command line such as `"/bin/a --b"`. Program names rarely contain options. */
 function findQuotedLine(raw: string, text: string): Finding | undefined {
   if (!/["']/.test(raw) || !/\s[-/]/.test(text)) return undefined;
   const message = "The whole quoted string is treated as the program name.";
   return { message, hint: "Remove them, and quote only arguments with spaces." };
 }
 
-/** A command that only a shell has. */
+/** Detects a shell builtin or a variable assignment in place of the program. */
 function findBuiltin(program: string, hasPrefixes: boolean): Finding | undefined {
   const name = hasPrefixes ? program.replace(/^[-@:+!]+/, "") : program;
   if (/^[A-Za-z_]\w*=/.test(name)) {
@@ -173,7 +175,7 @@ function findBuiltin(program: string, hasPrefixes: boolean): Finding | undefined
   return { message: `${name} is a shell builtin, not a program.`, hint: BUILTINS[name]! };
 }
 
-/** A format of date(1), or of its like, whose letters systemd has a meaning of its own for. */
+/** Matches strftime formats, as for date(1), which systemd would expand as specifiers. */
 const DATE_FORMAT = /%Y[-_.]?%m|%H[-_:]?%M/;
 
 function findDate(raw: string, isDated: boolean): Finding | undefined {
@@ -190,8 +192,8 @@ function findDate(raw: string, isDated: boolean): Finding | undefined {
 }
 
 /**
- * `--port=$PORT`, or `$HOME/a`: only a whole word can be a variable without braces. Text with blanks may be a script,
- * and behind an apostrophe a shell would replace nothing either.
+ * Detects `--port=$PORT` or `$HOME/a`: without braces, a variable must be a whole word. Text with
+ * whitespace may be a script, and a shell would not expand after a single quote either.
  */
 function findBareVariable(raw: string, text: string): Finding | undefined {
   const name = /^[^$']*\$([A-Za-z_]\w*)/.exec(raw)?.[1];
@@ -203,15 +205,17 @@ function findBareVariable(raw: string, text: string): Finding | undefined {
 
 const MQTT_TOPIC = /^\$(?:SYS|share|queue)\//;
 
-/** Not `PATH=${PATH}:/a`, which adds to one of the unit's. */
+/**
+ * Matches variables that a script sets, except `PATH=${PATH}:/a`, which extends a unit variable.
+ */
 const SET_VARIABLES = /(?:^|[\s;&|(])(?:(?:for|read)\s+(\w+)|(\w+)=(?!["']?[\w/.:-]*\$\{\2\}))/g;
 
-/** A shell's own variable in its script, written so that systemd looks for it among the unit's. */
+/** Detects a script's own variable written as `${NAME}`, which systemd expands before the shell. */
 function findLostVariable(script: string): Finding | undefined {
-  // Most set none, and to go through matches takes longer than to look for one.
+  // Most scripts set none, and a search is cheaper than iterating over matches.
   if (!script.includes("${") || script.search(SET_VARIABLES) === -1) return undefined;
   let own: ReadonlySet<string | undefined> | undefined;
-  // $$ is a dollar sign for the shell.
+  // Skip `$$`, which reaches the shell as a literal dollar sign.
   for (const [whole, name] of script.matchAll(/\$\$|\$\{(\w+)\}/g)) {
     if (name === undefined) continue;
     own ??= new Set(Array.from(script.matchAll(SET_VARIABLES), ([, one, other]) => one ?? other));

@@ -9,7 +9,7 @@ const NUMBER_BY_NAME: ReadonlyMap<string, number> = new Map(
   BY_NUMBER.map((name, number) => [name, number] as const).slice(1),
 );
 
-/** Those that are not real-time signals, by their full names. */
+/** The full names of all signals except the real-time ones. */
 export const SIGNAL_NAMES: readonly string[] = [...NUMBER_BY_NAME.keys()];
 
 /** Linux's first and last real-time signal (glibc keeps 32 and 33 for itself). */

@@ -2,13 +2,15 @@ import { UnitsError } from "../errors.js";
 import { unescapeUnitName } from "../names/escape.js";
 import type { MachineSpecifiers, UnitName } from "../types.js";
 
-/** Paths of control groups. Their manual has forgotten them; systemd 252 still replaces them, and warns. */
+/**
+ * Cgroup path specifiers. They are no longer documented, but systemd 252 expands them and warns.
+ */
 export const OLD_SPECIFIERS = "crR";
 
 /** Every specifier that systemd 252 knows in unit files (systemd.unit(5), "Specifiers"). */
 const KNOWN = `aAbBCdEfgGhHiIjJlLmMnNopPqsStTuUvVwWyY${OLD_SPECIFIERS}`;
 
-/** Those that are safe in unit names, and so in dependencies. */
+/** The specifiers allowed in unit names, and therefore in dependencies. */
 export const NAME_SPECIFIERS = "abABgGHijlmMnNopquUvwW";
 
 /** The result of an expansion. Specifiers that could not be expanded stay in the text. */
@@ -67,7 +69,9 @@ interface Expanding extends Omit<Expansion, "text"> {
   readonly failed: string[];
 }
 
-/** Undefined for what is kept, which is then told in one of the lists. */
+/**
+ * Returns a specifier's value, or undefined to keep it unexpanded. Problems are added to the lists.
+ */
 function replacement(letter: string, expanding: Expanding): string | undefined {
   const { name, machine, allowed, unknown, unresolved, failed } = expanding;
   if (!allowed.includes(letter)) {

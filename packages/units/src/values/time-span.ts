@@ -28,7 +28,7 @@ const UNITS: ReadonlyMap<string, bigint> = new Map(
   ).flatMap(([names, size]) => names.split(" ").map((name) => [name, size] as const)),
 );
 
-/** Letters of the longest unit. */
+/** The length of the longest unit name. */
 const UNIT_LENGTH_MAX = 7;
 
 /**
@@ -69,7 +69,7 @@ export function parseMicroseconds(text: string, defaultUnit: bigint = SECOND): b
   throw new UnitsError("invalid-value", `${shown} is not a time span.`, { hint });
 }
 
-/** As `parseMicroseconds`, with a word for what cannot be read. */
+/** Like `parseMicroseconds`, but returns an error code instead of throwing. */
 export function readMicroseconds(
   text: string,
   defaultUnit: bigint = SECOND,
@@ -82,7 +82,7 @@ const NANOSECOND_UNITS: ReadonlyMap<string, bigint> = new Map([
   ...(["nsec", "ns"] as const).map((name) => [name, 1n] as const),
 ]);
 
-/** The same in nanoseconds, which a number without a unit is, too. */
+/** Like `readMicroseconds`, but both the result and the default unit are nanoseconds. */
 export function readNanoseconds(text: string): bigint | "invalid" | "out-of-range" {
   return readSpan(text, NANOSECOND_UNITS, 1n);
 }
@@ -119,7 +119,7 @@ function readSpan(
   return total;
 }
 
-/** The longest unit that begins there. */
+/** Reads the longest unit name that starts at `at`. */
 function readUnit(
   text: string,
   at: number,
@@ -134,7 +134,7 @@ function readUnit(
   return undefined;
 }
 
-/** Vertical white space is what the C library skips before a number. */
+/** Skips whitespace, including vertical whitespace, as the C library does before a number. */
 function skipBlank(text: string, from: number): number {
   let at = from;
   while (at < text.length && " \t\n\r\v\f".includes(text[at]!)) at++;

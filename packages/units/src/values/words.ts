@@ -91,13 +91,13 @@ function isBlank(code: number): boolean {
   return code === 32 || code === 9 || code === 10 || code === 13;
 }
 
-/** The end of a word without quotes and backslashes, which most are; -1 for others. */
+/** Fast path: returns the end of a word without quotes or backslashes, or -1 for other words. */
 function plainEnd(text: string, from: number): number {
   const end = literalEnd(text, from, false);
   return end === text.length || isBlank(text.charCodeAt(end)) ? end : -1;
 }
 
-/** The next quote, backslash or, unless it is `quoted`, blank; the end of the text where there is none. */
+/** Finds the next quote, backslash or (unless `quoted`) whitespace, or else the end of the text. */
 function literalEnd(text: string, from: number, quoted: boolean): number {
   for (let at = from; at < text.length; at++) {
     const code = text.charCodeAt(at);
@@ -173,8 +173,8 @@ const SIMPLE: Readonly<Record<string, string>> = {
 };
 
 /**
- * Bytes over 0x7f that `\xHH` and `\nnn` make are held as private-use characters until the word is
- * whole, since several of them can form one UTF-8 character.
+ * Escaped bytes above 0x7f (`\xHH`, `\nnn`) are stored as private-use characters until the word is
+ * complete, because several of them can form one UTF-8 character.
  */
 const BYTE_BASE = 0x10f700;
 
@@ -209,7 +209,7 @@ function byte(value: number, nul: boolean): { text: string; length: number } | u
   return { text, length: 4 };
 }
 
-/** Runs of escaped bytes become the characters they encode. */
+/** Decodes runs of escaped bytes as UTF-8. */
 function decodeBytes(word: string): string {
   if (!word.includes("\udbfd")) return word;
   return word.replace(/[\u{10f780}-\u{10f7ff}]+/gu, (run) => {
