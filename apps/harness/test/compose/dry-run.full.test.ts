@@ -115,7 +115,7 @@ describe.runIf(canRunNetworkCluster).concurrent("compose up --dry-run", () => {
         const context = `SEED=${SEED}, step ${number}: ${args.join(" ")} of ${JSON.stringify(model)}`;
 
         const before = await observe(project);
-        const { containers } = JSON.parse(await app.ok(...args, "--dry-run", "--format=json"));
+        const { containers } = JSON.parse(await app.ok(...args, "--dry-run", "-o", "json"));
         expect(await observe(project), context).toEqual(before);
         const { code, stderr } = await app.run(...args);
         expect(code, `${context}\n${stderr}`).toBe(0);
