@@ -39,7 +39,7 @@ describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla 
     );
   });
 
-  it("stop, cp and start keep the data", async () => {
+  it("stop, cp and start keep the container's files", async () => {
     const web = { ...IDLE, restart: "always", volumes: ["data:/data"], labels: { tier: "front" } };
     const { ok, read } = shellProject(
       cluster,
@@ -48,15 +48,15 @@ describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla 
       { "in/new": "new\n" },
     );
     const output = await ok(`flotilla compose up -d >&2
-      flotilla compose exec -w /data -e A=a web sh -c 'echo $A >volume'
+      flotilla compose exec -w /data -e A=a web sh -c 'echo $A >volume; echo b >/layer'
       flotilla compose stop >&2
       flotilla compose ps -q
       flotilla compose cp web:/data out
-      flotilla compose cp in web:/data
+      flotilla compose cp in web:/etc
       flotilla compose start >&2
-      flotilla compose exec -u 7:8 web sh -c 'id -g; cat /data/in/new'
+      flotilla compose exec -u 7:8 web sh -c 'id -g; cat /layer /etc/in/new'
       flotilla compose ps --format '{{.Service}} {{.Label "tier"}}'`);
-    expect(output).toBe("8\nnew\nweb front\n");
+    expect(output).toBe("8\nb\nnew\nweb front\n");
     expect(read("out/volume")).toBe("a\n");
   });
 });

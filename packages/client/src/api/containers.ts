@@ -77,7 +77,7 @@ export interface ContainerRoutes {
     query: MachineQuery;
     gives: ProcessInfo[];
   };
-  /** Signals a container's main process. The response is 409 if it has none. */
+  /** Signals a container's main process. After SIGKILL it is not restarted. The response is 409 if it has none. */
   "POST /flotilla/v1/units/:name/signal": {
     role: "deploy";
     query: MachineQuery;

@@ -92,7 +92,8 @@ async function place(
 ): Promise<MountPlan> {
   const { context } = invocation;
   let required: string | undefined;
-  if (/^(Sticky|Machine|MachineMetadata)=/m.test(content)) {
+  const isTied = /^(Sticky|Machine|MachineMetadata)=/m.test(content);
+  if (isTied) {
     const { services, snapshot } = await readTargets(invocation, [service]);
     const [first] = containersOf(services, snapshot);
     required = first?.state?.machine ?? first?.unit.target;
@@ -107,7 +108,9 @@ async function place(
       names.includes(name) && machine && (state === "ready" || state === "pending"),
   )?.machine;
   const targets = (project.services[service]?.volumes ?? []).map(({ target }) => target);
-  return planMounts(context, mounts, { own: await ownMachine(context), required, targets });
+  // Without a replica, nothing shows whether this machine meets the service's constraints.
+  const own = isTied && required === undefined ? undefined : await ownMachine(context);
+  return planMounts(context, mounts, { own, required, targets });
 }
 
 async function detach(

@@ -64,9 +64,8 @@ export async function kill(
   for (const container of running) {
     const sent = context.api.containers.kill(container.unit.name, signal, machineOf(container));
     await sent.catch(ignoreExited);
-    // At once, before the restart policy starts it again.
-    if (signal === "SIGKILL") await context.api.put(container.unit.name, { desired: "loaded" });
-    else await context.output.say(`  ${printable(container.name)}: sent ${signal}\n`);
+    if (signal !== "SIGKILL")
+      await context.output.say(`  ${printable(container.name)}: sent ${signal}\n`);
   }
   if (signal === "SIGKILL") await stopContainers(context, containers, undefined);
 }

@@ -1,13 +1,12 @@
 import type { Project } from "@flotilla/compose";
 import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
 import { tryParseReference } from "@flotilla/image/reference";
-import { CliError, Exit, errorText } from "../../errors.js";
+import { Exit, errorText } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { transfer } from "../images/manage.js";
 import { assignments, toCliError } from "../images/shared.js";
-import type { Invocation } from "./invocation.js";
+import { type Invocation, loadWithSelection } from "./invocation.js";
 import { localFiles } from "./local-files.js";
-import { loadComposeProject } from "./project.js";
 import { digestOf, fetchImage } from "./up/images.js";
 
 /** The options that `pull`, `build` and `push` share. */
@@ -145,18 +144,28 @@ function muted(invocation: Invocation, { quiet }: TransferOptions): Invocation {
 
 /** Converts only the keys that describe images, so that a missing secret or mount stops no pull. */
 async function selectImages(
-  { command, environment }: Invocation,
+  invocation: Invocation,
   names: readonly string[],
   { includeDeps }: TransferOptions,
 ): Promise<{ readonly project: Project; readonly services: readonly ConvertedService[] }> {
-  const project = await loadComposeProject(command, environment, { services: names });
-  const selected = Object.entries(project.services)
-    .filter(([name]) => includeDeps || names.length === 0 || names.includes(name))
-    .map(([name, { image, build, platform, pull_policy }]) => [
-      ...[name, { ...(image && { image }), ...(build && { build }), platform, pull_policy }],
-    ]);
-  if (selected.length === 0) throw new CliError("no service selected", { exitCode: 1 });
+  const { project, selected } = await loadWithSelection(invocation, names);
+  const wanted = includeDeps || names.length === 0 ? [...selected] : names;
+  const reduced = new Map<string, object>();
+  const needed = new Set(wanted);
+  // The loop also visits the services whose images these are built from.
+  for (const name of needed) {
+    const service = project.services[name];
+    if (service === undefined) continue;
+    const { image, build, platform, pull_policy } = service;
+    reduced.set(name, { ...(image && { image }), ...(build && { build }), platform, pull_policy });
+    for (const context of Object.values(build?.additional_contexts ?? {})) {
+      if (context.startsWith("service:")) needed.add(context.slice("service:".length));
+    }
+  }
   const { "x-flotilla": _, ...rest } = project;
-  const reduced = { ...rest, networks: {}, volumes: {}, services: Object.fromEntries(selected) };
-  return { project, services: (await convertProject(reduced, { files: localFiles })).services };
+  const { services } = await convertProject(
+    { ...rest, networks: {}, volumes: {}, services: Object.fromEntries(reduced) },
+    { files: localFiles },
+  );
+  return { project, services: services.filter(({ service }) => wanted.includes(service)) };
 }

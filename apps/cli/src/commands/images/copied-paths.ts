@@ -33,6 +33,7 @@ export async function copyPathsIn(
     for (const { source, target, isDirectory } of writable) {
       const path = isDirectory ? `${target}/.` : target;
       await unpackPath(await api.containers.copyFrom(unit, { path }), source, {
+        owners: process.getuid?.() === 0,
         keeps: (local, { size, mtime }) => sent.get(local) === `${size} ${mtime}`,
       });
     }

@@ -29,7 +29,7 @@ import { type ContainerRoutesOptions, machineOf } from "./container-routes.js";
 export interface ControlRoutesOptions extends Pick<ContainerRoutesOptions, "view" | "models"> {
   readonly machineId: string;
   readonly peers: Peers;
-  readonly supervisor: Pick<LocalSupervisor, "control" | "peek">;
+  readonly supervisor: Pick<LocalSupervisor, "control" | "peek" | "stop">;
   readonly attachments: Attachments;
   readonly inEngine: boolean;
 }
@@ -94,9 +94,12 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
   });
   on("POST /flotilla/v1/units/:name/signal", async (call) => {
     const { signal } = checked(Signal, await readJson(call.request));
+    const { name } = unitName(call.parameters);
     if (!(await controlOf(call, options).signal(signal))) {
-      throw new NodeError("not-launched", `unit ${unitName(call.parameters).name} is not running`);
+      throw new NodeError("not-launched", `unit ${name} is not running`);
     }
+    // As in Docker, the restart policy does not apply to a container that was killed on request.
+    if (signal === "SIGKILL") await supervisor.stop(name);
     sendJson(call.response, 200, null);
   });
   on("PUT /flotilla/v1/units/:name/stop-timeout", async (call) => {

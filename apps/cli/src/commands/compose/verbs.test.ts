@@ -1,0 +1,49 @@
+import { expect, it } from "vitest";
+import { createProgram } from "../../program.js";
+import { parseRunMount } from "../images/run-mounts.js";
+import { formatRows } from "./template.js";
+
+it.each([
+  ["watch web --no-up", "up --build"],
+  ["scale web=3", "up --scale"],
+  ["exec -d web ls", "run -d"],
+  ["up --exit-code-from test", "run --rm"],
+  ["stop --dry-run", "up, create and down"],
+])("names the alternative to compose %s", async (words, hint) => {
+  const parsed = createProgram({}).parseAsync(["compose", ...words.split(" ")], { from: "user" });
+  await expect(parsed).rejects.toMatchObject({ exitCode: 2, hint: expect.stringContaining(hint) });
+});
+
+const ROWS = [{ fields: { Name: "web\u001b", Ports: [80] }, labels: { tier: "front" } }];
+const FIELDS = ["Name", "Ports"];
+
+it.each([
+  ["json", '{"Name":"web\\u001b","Ports":[80]}\n'],
+  ['{{ json .Ports }}\\t{{.Label "tier"}}/{{.Label "constructor"}}', "[80]\tfront/\n"],
+  ['table {{.Ports}}\\t{{.Label "tier"}}', "PORTS\tTIER\n[80]\tfront\n"],
+])("formats rows with %s", (format, text) => {
+  expect(formatRows(format, ROWS, FIELDS)).toBe(text);
+});
+
+it("escapes control characters in a field", () => {
+  expect(formatRows("{{.Name}}", ROWS, FIELDS)).toMatch(/^web[ -~]+\n$/);
+});
+
+it.each(["{{.Nmae}}", "{{range .Ports}}"])("refuses %s even without rows", (format) => {
+  expect(() => formatRows(format, [], FIELDS)).toThrow(`cannot evaluate ${format}`);
+});
+
+it.each([
+  ["data:/data:ro,z", { kind: "volume", source: "data", target: "/data", readOnly: true }],
+  ["/cache/", { kind: "volume", source: undefined, target: "/cache", readOnly: false }],
+  [".:/src", { kind: "local", source: process.cwd() }],
+  ["/project/dumps:/dumps", { kind: "local", source: "/project/dumps" }],
+  ["/project-2:/other", { kind: "host" }],
+])("reads the mount %s", (text, mount) => {
+  expect(parseRunMount(text, "/project")).toMatchObject(mount);
+});
+
+it.each(["a:b", "a:/", "a/b:/c", "a:/b:rx", "a:/b:ro:z", "a:/b\nUser=0", ":/b"])(
+  "refuses the mount %j",
+  (text) => expect(() => parseRunMount(text, "/project")).toThrow("invalid volume"),
+);
