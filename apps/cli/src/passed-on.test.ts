@@ -18,6 +18,8 @@ it.each([
   ["compose rm -fsv web", "compose rm --force -s -v web"],
   ["compose run -p80 -Tu web app ls -p", "compose run --publish 80 -T -u web app -- ls -p"],
   ["compose exec -Te -f app ls -fl", "compose exec -T -e -f app -- ls -fl"],
+  ["compose run --entrypoint sh app -ec ls", "compose run --entrypoint sh app -- -ec ls"],
+  ["run --entrypoint sh alpine --rm -c ls", "run --entrypoint sh alpine --rm -- -c ls"],
   ["run -itv a:/a alpine sh -it", "run -i -t -v a:/a alpine -- sh -it"],
   ["stop exec ssh -o json", "stop exec ssh -o json"],
 ])("leaves a program its own options: %s", (line, separated) => {

@@ -21,6 +21,11 @@ export function separatePassedOn(program: Command, given: readonly string[]): st
       const option = [command, command.parent, program]
         .flatMap((each) => each?.options ?? [])
         .find(({ long, short }) => long === word || short === word);
+      // The command of `run` may be only options for the entrypoint. After an image, ours still count.
+      const isTheirs = command.parent !== program || !(option || /^--(help$|.*=)/.test(word));
+      if (command.name() === "run" && left === 0 && isTheirs) {
+        return [...argv.slice(0, at), "--", ...argv.slice(at)];
+      }
       if (option?.required) at++;
     } else if (left === undefined) {
       command = command.commands.find((each) => each.name() === word) ?? program;
@@ -44,6 +49,7 @@ function spellOut(verb: Command, argv: readonly string[]): string[] {
   let operands = 0;
   for (let at = 0; at < words.length && words[at] !== "--"; at++) {
     const word = words[at] ?? "";
+    if (operands > 0 && verb.name() === "run" && verb.parent?.name() === "compose") break;
     const isShort = /^-[^-]/.test(word);
     if (!word.startsWith("-") && operands++ === ARGUMENTS_BEFORE[verb.name()]) break;
     const option = verb.options.find(({ long, short }) =>

@@ -1,4 +1,4 @@
-import type { Project } from "@flotilla/compose";
+import type { Project, Service } from "@flotilla/compose";
 import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
 import { tryParseReference } from "@flotilla/image/reference";
 import { Exit, errorText } from "../../errors.js";
@@ -150,14 +150,21 @@ async function selectImages(
 ): Promise<{ readonly project: Project; readonly services: readonly ConvertedService[] }> {
   const { project, selected } = await loadWithSelection(invocation, names);
   const wanted = includeDeps || names.length === 0 ? [...selected] : names;
-  const reduced = new Map<string, object>();
+  const reduced = new Map<string, Service>();
   const needed = new Set(wanted);
   // The loop also visits the services whose images these are built from.
   for (const name of needed) {
     const service = project.services[name];
     if (service === undefined) continue;
     const { image, build, platform, pull_policy } = service;
-    reduced.set(name, { ...(image && { image }), ...(build && { build }), platform, pull_policy });
+    reduced.set(name, {
+      image,
+      build,
+      platform,
+      pull_policy,
+      command: null,
+      entrypoint: null,
+    } as Service);
     for (const context of Object.values(build?.additional_contexts ?? {})) {
       if (context.startsWith("service:")) needed.add(context.slice("service:".length));
     }

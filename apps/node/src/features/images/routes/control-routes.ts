@@ -38,7 +38,9 @@ export interface ControlRoutesOptions extends Pick<ContainerRoutesOptions, "view
 const MOUNT_MS = 600_000;
 /** How long a copy waits for a container that is starting or stopping. */
 const SETTLE_MS = 30_000;
-const POLL_MS = 100;
+const POLL_MS = 20;
+/** Well below the 5 s that another machine waits for the response. */
+const KILL_POLLS = 100;
 
 const Signal = v.strictObject({
   signal: v.pipe(
@@ -95,11 +97,18 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
   on("POST /flotilla/v1/units/:name/signal", async (call) => {
     const { signal } = checked(Signal, await readJson(call.request));
     const { name } = unitName(call.parameters);
+    const pid = supervisor.peek?.(name)?.mainPid;
     if (!(await controlOf(call, options).signal(signal))) {
       throw new NodeError("not-launched", `unit ${name} is not running`);
     }
-    // As in Docker, the restart policy does not apply to a container that was killed on request.
-    if (signal === "SIGKILL") await supervisor.stop(name);
+    if (signal === "SIGKILL") {
+      // A stop that came before the exit would be recorded as its cause.
+      for (let polls = 0; polls < KILL_POLLS && supervisor.peek?.(name)?.mainPid === pid; polls++) {
+        await sleep(POLL_MS, call.signal);
+      }
+      // As in Docker, the restart policy does not apply to a container that was killed on request.
+      await supervisor.stop(name);
+    }
     sendJson(call.response, 200, null);
   });
   on("PUT /flotilla/v1/units/:name/stop-timeout", async (call) => {
