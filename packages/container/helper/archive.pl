@@ -226,7 +226,7 @@ sub unpack_archive {
   }
   set_attributes(@$_) for reverse @directories;
   call('syncfs', fileno $_) == 0 or die "cannot sync $path: $!\n" for values %file_systems;
-  1 while sysread STDIN, my $rest, $CHUNK;
+  1 while sysread(STDIN, my $rest, $CHUNK);
 }
 
 sub make_parents {
