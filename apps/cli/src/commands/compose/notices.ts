@@ -9,7 +9,7 @@ export function printNotices({ warn }: Context, notices: readonly Notice[]): voi
   for (const notice of notices) {
     const { kind, key, message } = notice;
     const group = kind === "warning" ? key : `${key.split(".").slice(2)} ${message}`;
-    groups.set(group, [...(groups.get(group) ?? []), notice]);
+    if (!groups.get(group)?.push(notice)) groups.set(group, [notice]);
   }
   for (const [first, ...others] of groups.values()) {
     if (first === undefined) continue;
