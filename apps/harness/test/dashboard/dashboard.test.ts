@@ -151,6 +151,14 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     for (const i of [1, 2, 3]) expect((await api.unit(`web@${i}.service`)).content).toBe(web("v1"));
   });
 
+  it("leaves the restart of several instances to the cluster", async () => {
+    const page = await openPage(browser, dashboard.url);
+    await visit(page, "units/web@.service");
+    await act(page, "Restart", "web@", { step: "Restart web@2" });
+    const { phase, units } = await api.rollingRestart("web@.service");
+    expect([phase, units.map(({ restarted }) => restarted)]).toEqual(["done", [true, true, true]]);
+  });
+
   it("stops, starts and restarts a unit, and cordons and drains a machine", async () => {
     const page = await openPage(browser, dashboard.url);
     const stateOf = async () => (await api.unit("web@1.service")).states[0];
