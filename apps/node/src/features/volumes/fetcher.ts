@@ -14,7 +14,7 @@ export interface CopySource {
 }
 
 /** Pauses between attempts, in milliseconds. The source's daemon may be restarting. */
-const RETRY_MS = [500, 1_000, 2_000, 4_000];
+const RETRY_MS = [500, 1_000, 2_000, 4_000, 8_000, 15_000, 15_000];
 
 /** Fetches and verifies the volumes that are being moved to this machine, one per move at a time. */
 export class Fetcher {
