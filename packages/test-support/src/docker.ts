@@ -54,6 +54,15 @@ export class TestDocker implements AsyncDisposable {
     }
   }
 
+  /** The text of a shell script that acts as `docker`, with its caller's directory and variables. */
+  get script(): string {
+    const { enter, environment, socket } = this.#engine;
+    const quoted = (words: readonly string[]): string => words.map((word) => `'${word}'`).join(" ");
+    const variables = Object.entries({ ...environment, DOCKER_HOST: `unix://${socket}` });
+    const env = quoted(variables.map((pair) => pair.join("=")));
+    return `#!/bin/sh\nexec ${quoted(enter)} --wdns="$PWD" env ${env} docker "$@"\n`;
+  }
+
   /** Runs `docker` with these arguments, whatever its exit status. */
   async attempt(args: readonly string[], options: DockerOptions = {}): Promise<DockerResult> {
     const { enter, environment, socket } = this.#engine;

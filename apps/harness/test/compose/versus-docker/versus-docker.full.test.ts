@@ -1,0 +1,47 @@
+// The same scripts run under Docker Compose and under Flotilla. observed/ has Docker's results,
+// which the first suite confirms. Flotilla's must be the same, except for those in differences.ts.
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { dockerUnavailable } from "@flotilla/test-support";
+import { afterAll, beforeAll, describe, it } from "vitest";
+import { canRunNetworkCluster } from "../../network/cluster.js";
+import { DIFFERENCES } from "./differences.js";
+import { type Observations, Target } from "./targets.js";
+
+const SCRIPTS = readdirSync(join(import.meta.dirname, "scripts")).map((file) => file.slice(0, -3));
+const TIMEOUT = { timeout: 1_200_000 };
+
+const underDocker = (script: string): Observations =>
+  JSON.parse(readFileSync(join(import.meta.dirname, "observed", `${script}.json`), "utf8"));
+
+function compare(start: () => Promise<Target>, place?: "machine" | "client"): void {
+  let target: Target;
+  beforeAll(async () => {
+    target = await start();
+    await target.buildImage();
+  }, TIMEOUT.timeout);
+  afterAll(() => target?.[Symbol.asyncDispose]());
+
+  it.concurrent.for(SCRIPTS)("%s", TIMEOUT, async (script, { expect, onTestFailed }) => {
+    const { seen, log } = await target.observe(script);
+    onTestFailed(() => console.error(`Messages of ${script}:\n${log}`));
+    const expected = underDocker(script);
+    for (const { only = place, values } of place ? DIFFERENCES[script] : []) {
+      for (const [label, value] of only === place ? Object.entries(values) : []) {
+        // Docker's result is always right.
+        if (seen[label] !== expected[label]) expected[label] = value;
+      }
+    }
+    expect(seen).toEqual(expected);
+  });
+}
+
+describe.skipIf(dockerUnavailable())("Docker Compose", () => compare(Target.docker));
+
+describe.runIf(canRunNetworkCluster)("Flotilla on one machine", () =>
+  compare(() => Target.flotilla("machine"), "machine"),
+);
+
+describe.runIf(canRunNetworkCluster)("Flotilla from a client of three machines", () =>
+  compare(() => Target.flotilla("client"), "client"),
+);
