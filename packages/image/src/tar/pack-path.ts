@@ -11,6 +11,8 @@ export interface PackPathOptions {
   readonly name?: string;
   /** Paths relative to the packed directory whose content is left out. */
   readonly skip?: readonly string[];
+  /** Paths relative to the packed directory that get no entry at all. */
+  readonly omit?: readonly string[];
   /** Makes the archive depend only on content: root owns everything, all can read it, times are fixed. */
   readonly reproducible?: boolean;
   /** If false, a path that is itself a symbolic link is packed as that link. Default: true. */
@@ -37,12 +39,13 @@ export async function* packPath(
   path: string,
   options: PackPathOptions = {},
 ): AsyncGenerator<Uint8Array> {
-  const { name = ".", skip = [], create = [], follow = true } = options;
+  const { name = ".", skip = [], omit = [], create = [], follow = true } = options;
   const ifCreated = (error: NodeJS.ErrnoException): undefined => {
     if (error.code !== "ENOENT" || create.length === 0) throw error;
   };
   const root = toBytes((follow && (await realpath(path).catch(ifCreated))) || path);
   const skipped = new Set(skip.map((inner) => `${root}/${toBytes(inner)}`));
+  const omitted = new Set(omit.map((inner) => `${root}/${toBytes(inner)}`));
   const created = create.map((inner) => `${root}/${toBytes(inner)}`);
   async function* packChildren(
     from: ByteString,
@@ -53,7 +56,7 @@ export async function* packPath(
       .filter((one) => one.startsWith(`${from}/`))
       .flatMap((one) => one.slice(from.length + 1).split("/", 1)[0] || []);
     for (const child of [...new Set([...found, ...wanted])].sort()) {
-      yield* pack(`${from}/${child}`, `${to}/${child}`);
+      if (!omitted.has(`${from}/${child}`)) yield* pack(`${from}/${child}`, `${to}/${child}`);
     }
   }
   async function* pack(from: ByteString, to: ByteString): AsyncGenerator<Uint8Array> {

@@ -11,6 +11,8 @@ import { TarReader } from "./reader.js";
 export interface UnpackPathOptions {
   /** Keeps numeric owners, and the setuid and setgid bits of files. It needs root. */
   readonly owners?: boolean;
+  /** Paths relative to the destination that are not extracted, with all that is below them. */
+  readonly omit?: readonly string[];
   /** Returns true for an entry whose local path is to be left as it is. */
   readonly keeps?: (
     path: string,
@@ -37,7 +39,7 @@ function refuse(path: ByteString, reason: string): never {
 export async function unpackPath(
   archive: AsyncIterable<Buffer>,
   destination: string,
-  { owners = false, keeps }: UnpackPathOptions = {},
+  { owners = false, omit = [], keeps }: UnpackPathOptions = {},
 ): Promise<void> {
   const wantsDirectory = /\/\.?$/.test(destination);
   const given = wantsDirectory ? await fs.realpath(destination).catch(() => undefined) : undefined;
@@ -59,12 +61,13 @@ export async function unpackPath(
   const directories = new Map<ByteString, TarHeader | undefined>(
     isInside ? [[top, undefined]] : [],
   );
+  const omitted = omit.map((inner) => `${resolve(top, toBytes(inner))}/`);
   const files = new Set<ByteString>();
   const reader = new TarReader(archive);
   try {
     for (let entry = await reader.next(); entry; entry = await reader.next()) {
       const to = place(entry.path);
-      if (to === top && isInside) continue;
+      if ((to === top && isInside) || omitted.some((one) => `${to}/`.startsWith(one))) continue;
       if (to !== top && !directories.has(dirname(to))) refuse(to, "its parent is not a directory");
       const isKept = keeps?.(Buffer.from(to, "latin1").toString(), entry) === true;
       if (isKept && entry.type !== "directory") {

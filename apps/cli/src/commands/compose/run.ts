@@ -1,6 +1,8 @@
 import { randomBytes } from "node:crypto";
+import { posix } from "node:path";
 import type { Mount, Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
+import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { runOneOff } from "../images/one-off.js";
@@ -57,7 +59,7 @@ export async function runInService(
   // The service's own data must end up where the one-off writes it.
   const pin = (): Promise<void> => up(invocation, [service], { deps: false, start: false });
   const converted = await provideService(invocation, changed, service, images, pin);
-  const plan = await place(invocation, changed, converted, others);
+  const plan = await place(invocation, converted, others);
   const content = oneOffUnit(converted.content, { project: project.name, service }, plan, options);
   const name = options.name ?? `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
   if (options.detach) return detach(given, `${name}.service`, content, plan, options);
@@ -86,8 +88,7 @@ function asProjectMount(project: Project, mount: RunMount): Mount | undefined {
 /** Named volumes keep the container on their machine. Other ties are those of the first replica. */
 async function place(
   invocation: Invocation,
-  project: Project,
-  { service, content, volumes, externals }: ConvertedService,
+  { service, unit, content, volumes, externals }: ConvertedService,
   mounts: readonly RunMount[],
 ): Promise<MountPlan> {
   const { context } = invocation;
@@ -107,7 +108,10 @@ async function place(
     ({ name, state, machine }) =>
       names.includes(name) && machine && (state === "ready" || state === "pending"),
   )?.machine;
-  const targets = (project.services[service]?.volumes ?? []).map(({ target }) => target);
+  const container = loadUnit(unit, parseUnitFile(content)).unit?.container;
+  const targets = (
+    container ? [...container.volumes, ...container.binds, ...container.tmpfs] : []
+  ).map(({ destination }) => posix.resolve("/", destination));
   // Without a replica, nothing shows whether this machine meets the service's constraints.
   const own = isTied && required === undefined ? undefined : await ownMachine(context);
   return planMounts(context, mounts, { own, required, targets });

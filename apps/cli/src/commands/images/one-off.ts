@@ -1,7 +1,13 @@
 import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Client, ClientError, type PostRun, type RunProgress } from "@flotilla/client";
+import {
+  type Client,
+  ClientError,
+  type PostRun,
+  type RunProgress,
+  type UnitStateInfo,
+} from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError, Exit, messageOf } from "../../errors.js";
 import { OwnInput, terminalOption } from "../exec/own-input.js";
@@ -73,12 +79,13 @@ export async function runOneOff(
   own?.[Symbol.dispose]();
   for (const each of SIGNALS) process.off(each, interrupt);
 
-  if (outcome.status === "fulfilled") {
-    await copyBack?.().catch((error: unknown) => {
-      throw new CliError(`cannot copy the container's changes back: ${messageOf(error)}`, {
-        hint: `they are kept in the unit ${unit} and its volumes; see flotilla volume ls`,
-      });
+  const notCopied = (error: unknown): never => {
+    throw new CliError(`cannot copy the container's changes back: ${messageOf(error)}`, {
+      hint: `they are kept in the unit ${unit} and its volumes; see flotilla volume ls`,
     });
+  };
+  if (outcome.status === "fulfilled") {
+    await copyBack?.().catch(notCopied);
     if (given.remove) await removeOneOff(api, unit);
     const { exitCode, reason } = outcome.value;
     if (reason !== undefined) warn(`flotilla: ${printable(reason)}`);
@@ -86,11 +93,27 @@ export async function runOneOff(
     return;
   }
   if (!signal.aborted) throw outcome.reason;
+  // A mount would have what the container wrote before it was interrupted.
+  if (copyBack !== undefined && copies.some(({ readOnly }) => !readOnly)) {
+    await stopOneOff(api, unit).then(copyBack).catch(notCopied);
+  }
   // The daemon does the same when the connection closes. This makes sure that it is done on return.
   if (unit !== "" && given.remove) await removeOneOff(api, unit);
   else if (unit !== "") await api.put(unit, { desired: "loaded" }).catch(ignoreUnknown);
   if (typeof signal.reason !== "string") throw signal.reason;
   throw new Exit(128 + constants.signals[signal.reason as NodeJS.Signals]);
+}
+
+/** Stops a one-off container, and waits until it writes no more. */
+async function stopOneOff(api: Client, unit: string): Promise<void> {
+  await api.put(unit, { desired: "loaded" });
+  const deadline = performance.now() + UNLOAD_MS;
+  const isRunning = ({ name, active, launched }: UnitStateInfo): boolean =>
+    name === unit && (launched || (active !== "inactive" && active !== "failed"));
+  while ((await api.states()).some(isRunning)) {
+    if (performance.now() > deadline) throw new Error("timed out waiting for it to stop");
+    await sleep(POLL_MS);
+  }
 }
 
 /** Destroys a one-off container with its anonymous volumes, as `docker run --rm` does. */

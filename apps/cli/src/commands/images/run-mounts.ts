@@ -20,6 +20,8 @@ export interface CopiedPath {
   readonly target: string;
   readonly readOnly: boolean;
   readonly isDirectory: boolean;
+  /** The relative paths that other mounts hide. They are copied in neither direction. */
+  readonly hidden: readonly string[];
 }
 
 /** The mounts of a one-off container. */
@@ -81,6 +83,7 @@ export async function planMounts(
   const home = homes.find(({ name, state }) => names.includes(name) && state === "ready");
   const hasPaths = mounts.some(({ kind }) => kind !== "volume");
   const isDirect = hasPaths && own !== undefined && own === (required ?? home?.machine ?? own);
+  const allTargets = [...targets, ...mounts.map((one) => one.target)];
   const volumes: string[] = [];
   const copies: CopiedPath[] = [];
   for (const { kind, source, target, readOnly } of mounts) {
@@ -95,9 +98,10 @@ export async function planMounts(
       continue;
     }
     const isDirectory = stats.isDirectory();
-    const above = [...targets, ...mounts.map((one) => one.target)].find((other) =>
-      target.startsWith(`${other}/`),
-    );
+    const above = allTargets.find((other) => target.startsWith(`${other}/`));
+    const hidden = allTargets
+      .filter((other) => other.startsWith(`${target}/`))
+      .map((other) => posix.relative(target, other));
     if (!isDirectory && (above !== undefined || !stats.isFile())) {
       const reason = above === undefined ? "it is no ordinary file" : `${target} is in a mount`;
       throw new CliError(`cannot copy ${source} to the container's machine: ${reason}`, {
@@ -105,7 +109,7 @@ export async function planMounts(
       });
     }
     if (isDirectory) volumes.push(`:${target}:nocopy`);
-    copies.push({ source: await realpath(path), target, readOnly, isDirectory });
+    copies.push({ source: await realpath(path), target, readOnly, isDirectory, hidden });
   }
   return { volumes, copies, machine: isDirect ? own : required };
 }
