@@ -25,13 +25,14 @@ export async function createStopped(
       add = [],
       remove = [],
     } = plans.find((one) => one.service === service) ?? {};
-    const isKept = ["none", "start", "scale", "schedule"].includes(action);
-    await destroyUnits(api, action === "restart" ? [...remove, ...instances] : remove);
+    // A container that is due for a restart is only stopped, so that it keeps its files.
+    const isKept = ["none", "start", "scale", "schedule", "restart"].includes(action);
+    await destroyUnits(api, remove);
     if (!isKept) await api.put(unit, { content, desired: "inactive", replace: true });
     if (timer && action !== "none") {
       await api.put(timer.unit, { content: timer.content, desired: "loaded", replace: true });
     }
-    for (const name of isKept ? add : instances) {
+    for (const name of isKept && action !== "restart" ? add : instances) {
       // The stored file has the pins, so all replicas get the same image.
       const stored = (await api.unit(unit)).content;
       await api.put(name, { content: stored, desired: "loaded", replace: true });

@@ -169,6 +169,15 @@ export class Containers {
     await this.#discarding;
     this.#layers?.add(idOf(name));
     const owner = this.#ownerOf(request);
+    // A copy is no start, so it must not replace the layer that the last run left.
+    if (request.filesOnly && owner === undefined && !this.#options.inEngine) {
+      const left = await service
+        .run("adopt", { container: idOf(name), owner }, { signal })
+        .catch((error: unknown) => {
+          if (toJobError(error).code !== "not-found") throw error;
+        });
+      if (left !== undefined) return left;
+    }
     const image = await service.run(
       "prepare",
       { container: idOf(name), digest, owner },
