@@ -59,7 +59,7 @@ export async function runInService(
   // The service's own data must end up where the one-off writes it.
   const pin = (): Promise<void> => up(invocation, [service], { deps: false, start: false });
   const converted = await provideService(invocation, changed, service, images, pin);
-  const plan = await place(invocation, converted, others);
+  const plan = await place(invocation, changed, converted, others);
   const content = oneOffUnit(converted.content, { project: project.name, service }, plan, options);
   const name = options.name ?? `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
   if (options.detach) return detach(given, `${name}.service`, content, plan, options);
@@ -88,6 +88,7 @@ function asProjectMount(project: Project, mount: RunMount): Mount | undefined {
 /** Named volumes keep the container on their machine. Other ties are those of the first replica. */
 async function place(
   invocation: Invocation,
+  project: Project,
   { service, unit, content, volumes, externals }: ConvertedService,
   mounts: readonly RunMount[],
 ): Promise<MountPlan> {
@@ -108,10 +109,13 @@ async function place(
     ({ name, state, machine }) =>
       names.includes(name) && machine && (state === "ready" || state === "pending"),
   )?.machine;
+  // Only the unit has inherited mounts, and only the project has those that became config files.
   const container = loadUnit(unit, parseUnitFile(content)).unit?.container;
-  const targets = (
-    container ? [...container.volumes, ...container.binds, ...container.tmpfs] : []
-  ).map(({ destination }) => posix.resolve("/", destination));
+  const inUnit = container ? [...container.volumes, ...container.binds, ...container.tmpfs] : [];
+  const targets = [
+    ...inUnit.map(({ destination }) => destination),
+    ...(project.services[service]?.volumes ?? []).map(({ target }) => target),
+  ].map((target) => posix.resolve("/", target));
   // Without a replica, nothing shows whether this machine meets the service's constraints.
   const own = isTied && required === undefined ? undefined : await ownMachine(context);
   return planMounts(context, mounts, { own, required, targets });
