@@ -1,6 +1,6 @@
 import { join, relative } from "node:path";
 import type { Project } from "../model/project.js";
-import { type BindKind, classifyBind, isConfigTarget } from "./bind-kinds.js";
+import { type BindKind, classifyBind, isConfigFile, isConfigTarget } from "./bind-kinds.js";
 import { type BindVolumes, OUTER } from "./bind-volumes.js";
 import { replicasOf } from "./context.js";
 import { isInside, type LocalPath, type Use, viewsThrough } from "./local-paths.js";
@@ -167,8 +167,14 @@ async function whyInPlace(
     const { autoscale } = (service["x-flotilla"] ?? {}) as { autoscale?: unknown };
     return replicasOf(service) > 1 || autoscale !== undefined;
   });
-  if (path.facts?.kind !== "file" && !isSpread) {
-    if (uses.some(({ mount }) => !mount.read_only)) return "it is writable";
+  const writers = uses.filter(({ mount }) => !mount.read_only);
+  if (path.facts?.kind === "file") {
+    // People often leave out `:ro` for a configuration file, which should not tie a service down.
+    const mayBeState =
+      !isConfigFile(path.shown) && writers.some(({ mount }) => !isConfigTarget(mount.target));
+    if (mayBeState && !isSpread) return "it is writable";
+  } else if (!isSpread) {
+    if (writers.length > 0) return "it is writable";
     const [action] = classify(path, uses, project, () => true);
     if (action === "pin" || enclosesVolume) return "other programs may put files in it";
   }

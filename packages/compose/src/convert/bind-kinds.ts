@@ -60,6 +60,11 @@ export function classifyBind({ shown, facts, writableTargets, isSource }: BindUs
   return ["pin", "it is writable, and may hold data"];
 }
 
+/** Tells whether a file has a usual name for configuration. */
+export function isConfigFile(path: string): boolean {
+  return CONFIG_FILE.test(path.slice(path.lastIndexOf("/") + 1));
+}
+
 /** Tells whether a container's path is a usual place for configuration. */
 export function isConfigTarget(target: string): boolean {
   return /^\/(etc\/|docker-entrypoint)/.test(target);

@@ -36,8 +36,10 @@ export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
     const text = `${linkedPath} on ${place} is used in place, as volume ${volume}`;
     return [verb, shown, isNew ? `${reason}; ${text}, and its services stay there` : text];
   }
-  if (!isNew)
-    return [verb, shown, `pinned on ${place} in volume ${volume}; the local path is not read`];
+  if (!isNew) {
+    const unread = "the local path is not read; compose cp copies in and out";
+    return [verb, shown, `pinned on ${place} in volume ${volume}; ${unread}`];
+  }
   const start = bind.hasContent ? ", which starts as a copy" : "";
   return [
     verb,
