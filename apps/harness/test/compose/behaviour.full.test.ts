@@ -129,6 +129,9 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
     });
     await cluster.ok("cordon", manager.name);
     await app.ok("up");
+    const tied = testProject(cluster, "tied");
+    tied.write({ db: script("exec sleep 1000", { volumes: ["db:/db"] }) }, { volumes: { db: {} } });
+    await tied.ok("up");
     await cluster.ok("uncordon", manager.name);
     await waitFor(
       "the exit's record",
@@ -142,6 +145,8 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
     expect((await cluster.api.unit("once-setup@1.service")).target).toBeUndefined();
     expect(await app.ok("ps", "-a")).toMatch(/setup-1\s+-\s+exited/);
     expect(await app.ok("up")).toContain("setup-1: exited on n1");
+    expect((await tied.run("up")).stderr).toMatch(/which is down.*it starts as soon as a machine/s);
+    expect((await tied.run("run", "--rm", "db", "true")).stderr).toContain("may be down");
 
     await manager.restartDaemon("SIGTERM");
     await waitFor("the server", async () => (await stateOf("once-server@1.service"))?.mainPid > 0);

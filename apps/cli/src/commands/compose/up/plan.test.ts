@@ -35,7 +35,7 @@ it.each([
     "an update stopped halfway",
     {},
     { units: CURRENT.units.with(1, unit(web(1), { hash: "x" })) },
-    { action: "update" },
+    { action: "update", changed: ["the version that replicas run"] },
   ],
   [
     "it becomes global",

@@ -97,7 +97,9 @@ function planUnits(
     )
     .map(({ name }) => name);
   const changed = current.content === undefined ? [] : changedKeys(content, current);
-  if (changed.length === 0 && kept.some(({ hash }) => hash !== own?.hash)) changed.push("replicas");
+  if (changed.length === 0 && kept.some(({ hash }) => hash !== own?.hash)) {
+    changed.push("the version that replicas run");
+  }
   if (changed.length === 0 && recreate) changed.push("--force-recreate");
   const plan = { service, changed, add, start, remove, replace: [] };
   if (own === undefined && kept.length === 0) return { ...plan, changed: [], action: "create" };

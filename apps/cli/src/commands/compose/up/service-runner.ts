@@ -291,7 +291,9 @@ export class ServiceRunner {
     return new CliError(`cannot start ${service}: ${containerName(service, unit)} ${reason}`, {
       code: "service-failed",
       details: await lastLines(this.#api, unit, { replaced: false }),
-      hint: `flotilla compose logs ${service} shows more; fix it and run up again`,
+      hint: reason.startsWith("has no machine")
+        ? `it starts as soon as a machine can run it; flotilla explain ${unit} shows more`
+        : `flotilla compose logs ${service} shows more; fix it and run up again`,
     });
   }
 

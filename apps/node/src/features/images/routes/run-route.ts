@@ -129,6 +129,14 @@ async function findOrPull(
   return formatReference({ ...name, digest });
 }
 
+/** `options` has the option for which each live machine refuses the container. */
+function refusalHint(options: readonly (string | undefined)[]): string {
+  if (options.includes("Ports")) return "publish another port, or destroy the unit that has it";
+  return options.every((option) => option === "MachineID")
+    ? "the machine that it needs may be down; see flotilla machine ls"
+    : "flotillad's log names what a machine lacks to run containers";
+}
+
 async function untilLoaded(
   unit: string,
   signal: AbortSignal,
@@ -139,11 +147,9 @@ async function untilLoaded(
     const reasons = refusals.map(
       ({ machine, refusals: [first] }) => `${catalog.nameOf(machine)}: ${first?.reason}`,
     );
-    const isPortTaken = refusals.some(({ refusals: [first] }) => first?.option === "Ports");
+    const options = refusals.map(({ refusals: [first] }) => first?.option);
     throw new NodeError("failed", `no machine can run the container: ${reasons.join("; ")}`, {
-      hint: isPortTaken
-        ? "publish another port, or destroy the unit that has it"
-        : "flotillad's log names what a machine lacks to run containers",
+      hint: refusalHint(options),
     });
   }
   const deadline = performance.now() + PLACEMENT_MS;
