@@ -88,8 +88,16 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
       "firstseededstatehunter2executed\n",
     );
 
+    expect((await app.run("start")).stderr).not.toContain("warning");
     writeFileSync(join(app.directory, "app.conf"), "second");
     writeFileSync(join(app.directory, "token"), "hunter3");
+    for (const verb of ["restart", "start"]) {
+      const { code, stderr } = await app.run(verb);
+      expect(code).toBe(0);
+      expect(stderr).toMatch(
+        /web does not get the local changes to (\.\/app\.conf, secret token|secret token, \.\/app\.conf);/,
+      );
+    }
     expect(await app.ok("up")).toMatch(/update +web +changed: (Config, Secret|Secret, Config)\n/);
     await app.ok("down");
     expect(existsSync("/var/cache/flotilla-compose/files-web@1.service")).toBe(false);
@@ -205,11 +213,13 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
             ...{ ...IDLE, command: serve(text), depends_on: ["proxy"] },
             deploy: { update_config: { monitor: "0s", order: "start-first" } },
           },
-          once: { image: BUSYBOX, command: "true" },
+          once: { image: BUSYBOX, command: ["sh", "-c", "echo one; echo two"] },
         },
       });
     write("first");
     expect(await app.ok("up")).toContain("once-1: exited");
+    expect(await app.ok("logs", "once")).toBe("once-1 | one\nonce-1 | two\n");
+    expect(await app.ok("logs", "--tail", "1", "once")).toBe("once-1 | two\n");
     write("second");
     expect(await app.ok("up", "web")).toContain("web-2: removed");
     expect(await app.ok("exec", "-T", "proxy", "wget", "-qO-", "http://web/")).toBe("second\n");
@@ -227,6 +237,21 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
       },
     );
     expect(output).toContain("web-1 | second");
+
+    app.write({
+      services: { slow: { ...IDLE, healthcheck: { test: "false", start_period: "1h" } } },
+    });
+    const { stderr } = await flotillaAt(
+      `unix://${cluster.machines[0].data}/api.sock`,
+      ["compose", "-p", "order", "-f", join(app.directory, "compose.yaml"), "up"],
+      {
+        onSpawn: (child) => {
+          const watch = (chunk: Buffer) => chunk.includes("slow-1: ") && child.kill("SIGINT");
+          for (const stream of [child.stdout, child.stderr]) stream.on("data", watch);
+        },
+      },
+    );
+    expect(stderr).toContain("Interrupted. The cluster finishes the updates in progress");
   });
 
   it("leaves a start-first update to the cluster, and names the replica that fails", async () => {

@@ -6,6 +6,7 @@ import { followUnits } from "../journal/follow.js";
 import { linesOf, queryOf } from "../journal/index.js";
 import { containerName, selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
+import { isRoutine, shownLines, TAIL_MARGIN } from "./log-lines.js";
 
 /** Options of `flotilla compose logs`. */
 export interface LogsOptions {
@@ -45,9 +46,13 @@ export async function logs(
     const roots = services.flatMap(({ units }) =>
       units.map(({ name }) => name.replace(/@.*/, "@")),
     );
-    return followUnits(context, new Selection([...new Set(roots)]), query, show);
+    return followUnits(context, new Selection([...new Set(roots)]), query, async (line) => {
+      if (!isRoutine(line)) await show(line);
+    });
   }
+  const { lines } = query;
+  const wider = lines === undefined ? query : { ...query, lines: lines + TAIL_MARGIN };
   // A container without a machine, such as a finished job, may have lines on an earlier one.
-  const readers = instances.map(({ name }) => linesOf(context, name, query));
+  const readers = instances.map(({ name }) => shownLines(linesOf(context, name, wider), lines));
   for await (const line of inOrder(readers)) await show(line);
 }

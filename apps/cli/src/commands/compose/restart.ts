@@ -6,6 +6,7 @@ import { inStopOrder, readDependencies } from "./dependencies.js";
 import { type DeployedService, selectDeployed, timerOf } from "./deployed.js";
 import { finishRestart } from "./finish-restart.js";
 import type { Invocation } from "./invocation.js";
+import { warnOfLocalEdits } from "./local-edits.js";
 import { loadComposeProject } from "./project.js";
 import { startContainers } from "./start.js";
 import { setStopTimeouts, timeoutOption } from "./stop.js";
@@ -33,6 +34,7 @@ export async function restart(
     // A scheduled job runs out of turn only if it is named.
     (one) => wanted.has(one.service) && (timerOf(one) === undefined || names.includes(one.service)),
   );
+  await warnOfLocalEdits(invocation, { project, snapshot, services: chosen });
   const dependencies = await readDependencies(context.api, chosen);
   const needed = new Set([...dependencies.values()].flat());
   for (const batch of inStopOrder(dependencies).toReversed()) {

@@ -12,6 +12,7 @@ import {
 import { inStopOrder, readDependencies } from "./dependencies.js";
 import { type DeployedService, selectDeployed, timerOf } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
+import { warnOfLocalEdits } from "./local-edits.js";
 import { setTimers } from "./timers.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
 import { lastLines } from "./up/last-lines.js";
@@ -42,6 +43,7 @@ export async function start(invocation: Invocation, names: readonly string[]): P
   // The loop also visits the services that it adds.
   for (const service of wanted)
     for (const other of dependencies.get(service) ?? []) wanted.add(other);
+  await warnOfLocalEdits(invocation, { project, snapshot, services: [...wanted] });
   for (const batch of inStopOrder(dependencies).toReversed()) {
     const chosen = batch.filter((service) => wanted.has(service));
     await setTimers(context, chosen, "launched");

@@ -18,6 +18,7 @@ import { withLiveCount } from "./autoscaled.js";
 import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js";
 import { containerChanges } from "./container-changes.js";
 import { digestOf, fetchImage, type ImageOptions, planImages } from "./images.js";
+import { explainInterruption } from "./interruption.js";
 import { planServices } from "./plan-services.js";
 import { containersText, type ProjectPlan, planText } from "./plan-text.js";
 import { deploymentsOf, regroupedUnits, withPodMates } from "./pods.js";
@@ -159,6 +160,7 @@ export async function up(
     await createStopped(context, deployments, plan.services, poller);
     return output.show(plan, () => "");
   }
+  using _interruption = explainInterruption(context);
   await applyPlans(deployments, plan.services, {
     ...{ context, poller, initial, machineName: hostNames(context) },
     timeoutMs: timeoutMs || undefined,
