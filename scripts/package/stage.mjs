@@ -59,7 +59,10 @@ export function stagePackage(directory) {
   stageModules(directory);
 }
 
-/** Optional dependencies are left out: they are native code, and the package runs on any CPU. */
+/**
+ * Optional dependencies are left out: most are native code, and the package runs on any CPU. So the
+ * apps list openpgp themselves.
+ */
 function requiredBy({ dependencies = {}, peerDependencies = {}, ...manifest }) {
   const isOptional = (name) =>
     manifest.peerDependenciesMeta?.[name]?.optional ||

@@ -11,7 +11,11 @@ const RANGES = 4094;
  * Larger IDs map to one range that all containers share, because 32 bits have no room for more.
  * Hosts leave it unused. Its start and size fit into 31 bits, as crun 1.8 requires.
  */
-const SHARED = { containerID: ID_COUNT, hostID: 0x7fff_0000, size: 0x7fff_ffff };
+const SHARED: { containerID: number; hostID: number; size: number } = {
+  containerID: ID_COUNT,
+  hostID: 0x7fff_0000,
+  size: 0x7fff_ffff,
+};
 
 /** The largest user or group ID in a user namespace. Docker's limit for a user is 2^31 - 1. */
 export const ID_MAX: number = SHARED.containerID + SHARED.size - 1;

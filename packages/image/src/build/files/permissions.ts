@@ -38,7 +38,11 @@ function lookUp(tree: Tree, kind: "user" | "group", name: string, unknownId?: st
  * Resolves `USER[:GROUP]` in an image. The default group is the user's own, or a numeric user's ID.
  * An unknown name is an error. With `orRoot`, such a user is root and such a group is left out.
  */
-export function resolveOwner(tree: Tree, text: string, { orRoot = false } = {}): Owner {
+export function resolveOwner(
+  tree: Tree,
+  text: string,
+  { orRoot = false }: { readonly orRoot?: boolean } = {},
+): Owner {
   const [user, group] = text.split(":");
   const [, , uid = "", primary = ""] = lookUp(tree, "user", user || "0", orRoot ? "0" : undefined);
   const gid = group
