@@ -54,7 +54,7 @@ export function isCertificateError(error: unknown): boolean {
 const NETWORK_CODE =
   /^(?:UND_ERR_(?:SOCKET|\w*TIMEOUT|RES_CONTENT_LENGTH_MISMATCH)|ECONN\w+|EPIPE|ETIMEDOUT|EAI_AGAIN|E(?:HOST|NET)(?:UNREACH|DOWN)|ERR_STREAM_PREMATURE_CLOSE)$/;
 
-function explain(error: unknown): { reason: string; hint?: string } {
+function explain(error: unknown, operation: string): { reason: string; hint?: string } {
   const code = codeOf(error);
   const message = (error instanceof Error && error.message) || code || String(error);
   if (isCertificateError(error)) {
@@ -72,7 +72,9 @@ function explain(error: unknown): { reason: string; hint?: string } {
   if (code === "ECONNREFUSED") {
     return {
       reason: message,
-      hint: "check the image's name and its registry; build or load a localhost/ image before using it",
+      hint: / localhost\//.test(operation)
+        ? "check the image's name; build or load a localhost/ image before using it"
+        : "check the host and port, and that the server is running",
     };
   }
   return { reason: /TIMEOUT/.test(code) ? "the server did not respond in time" : message };
@@ -116,7 +118,7 @@ export class Backoff {
       });
     }
     const count = this.#failures > 1 ? ` (${this.#failures} attempts)` : "";
-    const { reason, hint } = explain(error);
+    const { reason, hint } = explain(error, this.#operation);
     throw new ImageError("unavailable", `${prefix}: ${reason}${count}`, { cause: error, hint });
   }
 

@@ -199,9 +199,13 @@ test.each(["", "HTTP/1.1 403 Forbidden\r\n\r\n"])(
   },
 );
 
-test("suggests checking the image's name if the connection is refused", async () => {
+test.each([
+  ["localhost/wbe", "check the image's name"],
+  ["registry.test:5000/web", "that the server is running"],
+  ["localhost:5000/web", "that the server is running"],
+])("gives a hint that fits %s if the connection is refused", async (name, hint) => {
   const refused = Object.assign(new Error("connect ECONNREFUSED"), { code: "ECONNREFUSED" });
   await expect(
-    new Backoff("pull localhost/wbe", noWait).run(() => Promise.reject(refused)),
-  ).rejects.toMatchObject({ hint: expect.stringContaining("check the image's name") });
+    new Backoff(`pull ${name}`, noWait).run(() => Promise.reject(refused)),
+  ).rejects.toMatchObject({ hint: expect.stringContaining(hint) });
 });
