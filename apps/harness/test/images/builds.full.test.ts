@@ -93,6 +93,7 @@ describe.skipIf(!canRunNetworkCluster)("builds on two managers", () => {
     await n2.ok("image", "build-settings", "--network=private");
     expect(await reachable(targets)).toEqual([`${OUTSIDE} 7000`]);
     expect(await reachable(["127.0.0.1 7000"], "--network=host")).toHaveLength(1);
+    expect(await reachable(["127.0.0.1 7000"], "--network=default")).toEqual([]);
 
     const Dockerfile = `FROM ${BUSYBOX}\nRUN --network=host true`;
     const refused = await n1.flotilla("image", "build", writeFiles(cluster.root, { Dockerfile }));
@@ -134,5 +135,37 @@ CMD ["sleep", "1000"]`,
     expect(await upThrough(n2)).toEqual(first);
     writeFileSync(join(directory, "shared/version"), "2\n");
     expect((await upThrough(n2)).state).toMatch(/^http:\/\/proxy.test\n2\n/);
+  }, 400_000);
+
+  it("builds a `service:` context once, first and with the command's flags", async () => {
+    const user = '{build: {context: user, additional_contexts: {base: "service:base"}}}';
+    const directory = writeFiles(cluster.root, {
+      // One user comes before the base, and one after it.
+      "compose.yaml": `name: chain
+services:
+  api: ${user}
+  base: {build: base}
+  web: ${user}
+`,
+      "base/Dockerfile": `FROM ${BUSYBOX}
+ARG VERSION=default
+LABEL version=$VERSION
+RUN cat /proc/sys/kernel/random/uuid >/random`,
+      "user/Dockerfile": "FROM base",
+    });
+    const build = (...args: string[]) =>
+      n1.ok("compose", "-f", join(directory, "compose.yaml"), "build", ...args);
+    const names = ["base", "api", "web"].map((name) => `localhost/chain-${name}`);
+    expect((await build("--no-cache", "--build-arg=VERSION=2")).trim().split("\n")).toEqual(
+      names.map((name) => `Building ${name}`),
+    );
+    const contents = await Promise.all(
+      names.map((name) => n1.ok("run", "--rm", name, "cat", "/random")),
+    );
+    expect(new Set(contents).size).toBe(1);
+    const inspect = () => n1.ok("image", "inspect", "localhost/chain-base");
+    expect(await inspect()).toContain('"version": "2"');
+    await build("--build-arg=VERSION=3", "web");
+    expect(await inspect()).toContain('"version": "3"');
   }, 400_000);
 });

@@ -5,7 +5,7 @@ import { ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
 import { StoredFiles } from "./stored-files.js";
-import { fetchImage, type ImageOptions, planImages } from "./up/images.js";
+import { fetchImages, type ImageOptions, planImages } from "./up/images.js";
 import { checkCluster } from "./up/preflight.js";
 
 /**
@@ -45,9 +45,7 @@ export async function provideService(
   data.check([name]);
   // Another service may be the one that builds the image.
   const users = services.filter(({ image }) => image.reference === service.image.reference);
-  for (const image of planImages(users, images, options)) {
-    await fetchImage(invocation, image, users, options);
-  }
+  await fetchImages(invocation, planImages(users, images, options), users, options);
   await stored.store(service.files);
   const binds = await data.binds([service]);
   for (const { action, isShared, isWritable, isFile, shown } of binds) {

@@ -1,5 +1,5 @@
 import type { Project, Service } from "@flotilla/compose";
-import { type ConvertedService, convertProject } from "@flotilla/compose/convert";
+import { type BuildPlan, type ConvertedService, convertProject } from "@flotilla/compose/convert";
 import { tryParseReference } from "@flotilla/image/reference";
 import { Exit, errorText } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -7,7 +7,7 @@ import { transfer } from "../images/manage.js";
 import { assignments, toCliError } from "../images/shared.js";
 import { type Invocation, loadWithSelection } from "./invocation.js";
 import { localFiles } from "./local-files.js";
-import { digestOf, fetchImage } from "./up/images.js";
+import { digestOf, fetchImages } from "./up/images.js";
 
 /** The options that `pull`, `build` and `push` share. */
 interface TransferOptions {
@@ -83,23 +83,26 @@ export async function build(
   const selection = { includeDeps: options.withDependencies, quiet: options.quiet };
   const { services } = await selectImages(invocation, names, selection);
   const args = assignments(options.buildArg, invocation.environment);
-  const done = new Set<string>();
+  const withFlags = (plan: BuildPlan): BuildPlan => ({
+    ...plan,
+    noCache: plan.noCache || !options.cache,
+    args: { ...plan.args, ...args },
+    prerequisites: (plan.prerequisites ?? []).map(withFlags),
+  });
+  const builders = new Map<string, ConvertedService>();
   for (const service of services) {
     const { build: given, reference } = service.image;
-    if (given === undefined || done.has(reference)) continue;
-    done.add(reference);
-    const noCache = given.noCache || !options.cache;
-    const image = {
-      ...service.image,
-      build: { ...given, noCache, args: { ...given.args, ...args } },
-    };
-    const action = { action: "build", reference, services: [service.service] } as const;
-    await fetchImage(muted(invocation, options), action, [{ ...service, image }], {
-      ...(options.pull && { pull: "always" }),
-      ...(options.quiet && { quiet: true }),
-    });
+    if (given === undefined || builders.has(reference)) continue;
+    builders.set(reference, { ...service, image: { ...service.image, build: withFlags(given) } });
   }
-  if (done.size === 0) invocation.context.warn("warning: no services to build");
+  const actions = [...builders].map(
+    ([reference, { service }]) => ({ action: "build", reference, services: [service] }) as const,
+  );
+  await fetchImages(muted(invocation, options), actions, [...builders.values()], {
+    ...(options.pull && { pull: "always" }),
+    ...(options.quiet && { quiet: true }),
+  });
+  if (builders.size === 0) invocation.context.warn("warning: no services to build");
   if (options.push) await push(invocation, names, selection);
 }
 

@@ -18,7 +18,7 @@ export interface BuildOptions {
   readonly secret?: readonly string[];
   readonly target?: string;
   readonly platform?: string;
-  readonly network?: BuildSettings["network"];
+  readonly network?: BuildSettings["network"] | "default";
   readonly cache: boolean;
   readonly pull?: boolean;
   readonly quiet?: boolean;
@@ -53,7 +53,7 @@ export async function build(
     ...(directory === "-" && file !== undefined && { dockerfile: file }),
     ...(target !== undefined && { target }),
     ...(platform !== undefined && { platform }),
-    ...(network !== undefined && { network }),
+    ...(network !== undefined && network !== "default" && { network }),
     ...(pull !== undefined && { pull }),
   };
   using progress = new TransferProgress(process.stderr, { quiet });

@@ -29,8 +29,8 @@ const formatOption = (): Option =>
     "oci",
     "aci",
   ]);
-const networkOption = (help: string): Option =>
-  new Option("--network <mode>", help).choices(["host", "private", "none"]);
+const networkOption = (help: string, ...more: string[]): Option =>
+  new Option("--network <mode>", help).choices(["host", "private", "none", ...more]);
 
 /** Commands for container images. */
 export function addImages(program: Command, contextOf: ContextOf, environment: Environment): void {
@@ -63,7 +63,9 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
     )
     .option("--target <stage>", "stage to build")
     .option("--platform <os/arch>", "build on a machine of this platform")
-    .addOption(networkOption("network of RUN instructions (default: see build-settings)"))
+    .addOption(
+      networkOption("network of RUN instructions (default: see build-settings)", "default"),
+    )
     .option("--no-cache", "run every instruction again")
     .option("--pull", "check registries for newer base images")
     .option(...QUIET)

@@ -72,40 +72,75 @@ export function planImages(
   return actions;
 }
 
-/** Builds or pulls an image, and prints the progress to standard error. */
-export async function fetchImage(
+/**
+ * Builds and pulls images, and prints the progress to standard error. An image that other builds use
+ * as a `service:` context is built first and only once, so that they get the service's own image.
+ */
+export async function fetchImages(
   invocation: Invocation,
-  { action, reference, services: names, fallback }: ImageAction,
+  actions: readonly ImageAction[],
   services: readonly ConvertedService[],
   options: ImageOptions,
 ): Promise<void> {
-  const { context, environment } = invocation;
-  const { build, platform } = sourceOf(services.filter(({ service }) => names.includes(service)));
-  await context.output.say(`${action === "build" ? "Building" : "Pulling"} ${reference}\n`);
-  using progress = new TransferProgress(process.stderr, options);
-  if (action === "build" && build !== undefined) {
-    const pull = build.pull || options.pull === "always";
-    await buildImage(invocation, { ...build, pull }, platform, progress);
-    return;
+  const { context } = invocation;
+  const built = new Set<string | undefined>();
+  async function buildAfterContexts(plan: BuildPlan, platform: string | undefined): Promise<void> {
+    for (const other of plan.prerequisites ?? []) {
+      if (!built.has(other.tags[0])) await buildAfterContexts(other, platform);
+    }
+    await context.output.say(`Building ${plan.tags[0]}\n`);
+    using progress = new TransferProgress(process.stderr, options);
+    const pull = plan.pull || options.pull === "always";
+    await buildImage(invocation, { ...plan, pull }, platform, progress);
+    built.add(plan.tags[0]);
   }
+
+  const ordered = actions
+    .map((action) => ({
+      ...sourceOf(services.filter(({ service }) => action.services.includes(service))),
+      action,
+    }))
+    .sort((a, b) => depthOf(a.build) - depthOf(b.build));
+  for (const { action, build, platform } of ordered) {
+    const mustBuild =
+      action.action === "build" ||
+      (await pullImage(invocation, action, platform, options)) === "build";
+    if (mustBuild && build !== undefined) await buildAfterContexts(build, platform);
+  }
+}
+
+/** Returns the length of the longest chain of builds that this one waits for. */
+function depthOf(build: BuildPlan | undefined): number {
+  return Math.max(0, ...(build?.prerequisites ?? []).map((other) => depthOf(other) + 1));
+}
+
+/** Pulls an image. Returns the action's fallback if the pull failed and the action has one. */
+async function pullImage(
+  { context, environment }: Invocation,
+  { reference, fallback }: ImageAction,
+  platform: string | undefined,
+  options: ImageOptions,
+): Promise<ImageAction["fallback"]> {
+  const heading = `Pulling ${reference}`;
+  await context.output.say(`${heading}\n`);
+  using progress = new TransferProgress(process.stderr, options);
+  // The machine announces the pull too.
+  const onProgress: TransferProgress["onProgress"] = async (event) => {
+    if (event.type !== "status" || event.text !== heading) await progress.onProgress(event);
+  };
   try {
     const credentials = await credentialsFor([reference], environment, context);
     await context.api.images.pull(
       { reference, credentials, ...(platform && { platform }) },
-      progress,
+      { onProgress },
     );
+    return undefined;
   } catch (error) {
     if (fallback === undefined || !ClientError.is(error) || error.code === "unreachable")
       throw error;
     const next = fallback === "build" ? "building it instead" : "keeping the cluster's image";
     context.warn(`warning: ${printable(error.message)}; ${next}`);
-    if (fallback === "keep") return;
-    await fetchImage(
-      invocation,
-      { action: "build", reference, services: names },
-      services,
-      options,
-    );
+    return fallback;
   }
 }
 
@@ -124,8 +159,7 @@ async function buildImage(
 ): Promise<void> {
   const { context: directory, dockerfile, tags, labels, target, network, noCache, pull } = build;
   const { context, environment } = invocation;
-  const { contexts, prerequisites = [] } = build;
-  for (const other of prerequisites) await buildImage(invocation, other, platform, progress);
+  const { contexts } = build;
   const buildArgs = { ...(await implicitBuildArgs(context, environment)), ...build.args };
   const bases = await contextImages({ directory, dockerfile, target, buildArgs, contexts });
   const secrets = Object.entries(build.secrets).map(([id, value]) => [

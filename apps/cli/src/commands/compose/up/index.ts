@@ -17,7 +17,7 @@ import { applyPlans, submitNew } from "./apply.js";
 import { withLiveCount } from "./autoscaled.js";
 import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js";
 import { containerChanges } from "./container-changes.js";
-import { digestOf, fetchImage, type ImageOptions, planImages } from "./images.js";
+import { digestOf, fetchImages, type ImageOptions, planImages } from "./images.js";
 import { explainInterruption } from "./interruption.js";
 import { planServices } from "./plan-services.js";
 import { containersText, type ProjectPlan, planText } from "./plan-text.js";
@@ -139,7 +139,7 @@ export async function up(
 
   let initial = snapshot;
   if (plan.images.length > 0) {
-    for (const image of plan.images) await fetchImage(invocation, image, services, options);
+    await fetchImages(invocation, plan.images, services, options);
     await data.warnOfAnonymousVolumes(services, () => true);
     initial = await readSnapshot(api);
     services = servicesAt(initial);
