@@ -19,21 +19,29 @@ const UNPACK = 'rm -rf "$0" && umask 077 && mkdir -p "$0" && cat "$@" | tar -xpz
 
 const IS_WRITTEN = '[ -s version ] && [ "$(find content -cnewer version -print -quit 2>&1)" ]';
 
-/** Reuses a copy that the container has written to, until a version differs in more than times. */
-const UNPACK_WRITABLE = [
+/**
+ * Reuses a copy that the container has written to, until a version differs in more than times. The
+ * copy is then set aside, and returns with its version, as in a rollback. It still counts as written,
+ * because `version` gets the oldest time.
+ */
+export const UNPACK_WRITABLE: string = [
   'set -e; umask 077; mkdir -p "$0"; cd "$0"',
-  `new=$({ cat "$@" | tar -tvzf - | sed 's/ [0-9]*-..-.. [0-9:]* / /'; cat "$@" | tar -xzOf -; } | sha256sum)`,
-  `if ${IS_WRITTEN}; then [ "$new" != "$(cat version)" ] || exit 0`,
-  "rm -rf previous; mv content previous",
-  'echo "flotilla: a new upload replaces files that this container changed; they are in $0/previous"; fi',
-  'rm -rf version content; cat "$@" | tar -xpzf -',
+  `new=$({ cat "$@" | tar -tvzf - | sed 's/ [0-9]*-..-.. [0-9:]* / /'; cat "$@" | tar -xzOf -; } | sha256sum | cut -c-16)`,
+  `if [ -e content ] && ${IS_WRITTEN}; then old=$(cat version); [ "$new" != "$old" ] || exit 0`,
+  'mv -T content "previous.$old"',
+  'echo "flotilla: a new upload replaces files that this container changed; they are in $0/previous.$old"; fi',
+  "rm -rf version content",
+  'if [ -e "previous.$new" ]; then echo "$new" >version; touch -d @0 version; sync version',
+  'mv -T "previous.$new" content; echo "flotilla: an earlier upload is back, with the changes that this container made to it"; exit 0; fi',
+  'cat "$@" | tar -xpzf -',
   'if [ -d content ]; then sync -f .; else sync content; fi; echo "$new" >version',
 ].join("; ");
 
-const RELEASE_WRITABLE = [
+/** Deletes a copy after the container has stopped, unless it has written to it. */
+export const RELEASE_WRITABLE: string = [
   `cd "$0" || exit 0; if ${IS_WRITTEN}`,
   'then echo "flotilla: the changes to an upload exist only on this machine, in $0/content"',
-  'else rm -rf version content; [ -e previous ] || rmdir "$0"; fi',
+  'else rm -rf version content; [ "$(ls -A)" ] || rmdir "$0"; fi',
 ].join("; ");
 
 /**
