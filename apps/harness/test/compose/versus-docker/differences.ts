@@ -64,12 +64,6 @@ export const DIFFERENCES: Record<string, readonly Difference[]> = {
       },
     },
     {
-      reason:
-        "A configuration file is an upload too, so writes to it stay in the container's copy.",
-      only: "machine",
-      values: { "local view of written configuration": "written|written|settings" },
-    },
-    {
       reason: "The machines cannot mount the files of another computer, and get a copy.",
       only: "client",
       values: {
