@@ -92,7 +92,8 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
     expect(service).toEqual([expect.stringMatching(/^[\d.]+$/)]);
     expect(instances).not.toContain(service[0]);
     expect(await lookUp("client", "WWW")).toEqual(service);
-    expect(await lookUp("web@2", "web.shop")).toEqual(service);
+    expect(await lookUp("client", "web.shop")).toEqual(service);
+    expect(await lookUp("web@2", "web.shop")).toEqual(instances.toSorted());
     expect(await lookUp("client", "web-2")).toEqual([instances[1]]);
     expect(await lookUp("blog", "web")).toEqual([expect.not.stringMatching(`^${service}$`)]);
     for (const name of ["web.shop", "web-1", "www"]) {

@@ -37,8 +37,10 @@ export class SystemdHost implements AsyncDisposable {
   }
 
   static async boot(directory: string): Promise<SystemdHost> {
-    const binds = [REPOSITORY, dirname(process.execPath)].filter(
-      (path) => !path.startsWith("/usr/"),
+    // Some builds of Node load libnode from the lib folder of their prefix.
+    const node = ["..", "../../lib"].map((path) => join(process.execPath, path));
+    const binds = [REPOSITORY, ...node].filter(
+      (path) => !path.startsWith("/usr/") && existsSync(path),
     );
     const env = { BINDS: binds.join(":") };
     const script = 'umask 022; exec "$0" start "$1" >/dev/null 2>&1';
