@@ -8,7 +8,7 @@ export interface Clock {
   setTimer(ms: number, run: () => void): () => void;
 }
 
-/** A moment by both clocks: the one that is set counts for dates, the other for time spans. */
+/** A point in time on both clocks: `wall` for dates, `steady` for durations. */
 export interface Moment {
   readonly wall: number;
   readonly steady: number;

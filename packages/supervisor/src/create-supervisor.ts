@@ -51,7 +51,10 @@ export async function createSupervisor(options: SupervisorOptions): Promise<Loca
   return supervisor;
 }
 
-/** The mounts, automounts and swaps that go on. One that was there before its unit was started has no sandbox. */
+/**
+ * Returns the mount, automount and swap units to adopt. Sandboxes cannot identify them: an entry
+ * that existed before its unit started has none.
+ */
 function entriesOf(remains: RuntimeRemains): readonly string[] {
   return [...readKeptUnits(remains).units]
     .filter(([name]) => /\.(?:mount|automount|swap)$/.test(name))

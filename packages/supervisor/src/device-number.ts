@@ -1,4 +1,4 @@
-/** The major number of a device as glibc's makedev(3) puts both together. */
+/** Extracts the major number from a device number encoded by glibc's makedev(3). */
 export function majorOf(device: number): number {
   return Number(((BigInt(device) >> 8n) & 0xfffn) | ((BigInt(device) >> 32n) & 0xfffff000n));
 }

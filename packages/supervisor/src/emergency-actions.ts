@@ -26,7 +26,7 @@ type ActionKey = (typeof ACTIONS)[number];
 /** For a process that was killed, which has no exit status. */
 const STATUS_OF_KILLED = 255;
 
-/** Passes on what units ask for when they fail, are done, start too often or take too long. */
+/** Forwards the actions that units request on failure, success, start limit or job timeout. */
 export class EmergencyActions {
   readonly #act: SupervisorOptions["onEmergencyAction"];
   readonly #log: (unit: string, message: string) => void;
@@ -39,7 +39,7 @@ export class EmergencyActions {
     this.#log = log;
   }
 
-  /** Takes a unit's change of state, and what it is like after it. */
+  /** Handles a unit's state change. `status` is the status after the change. */
   notify({ before, after }: CoarseChange, status: UnitStatus, settings: UnitSettings): void {
     const wasDown = before === "inactive" || before === "failed";
     const { name } = status;
@@ -81,7 +81,7 @@ export class EmergencyActions {
     });
   }
 
-  /** Whoever relies on them should know before it matters. */
+  /** Warns at start that the actions are not enforced, before they are needed. */
   #tellOfNone(unit: string, settings: UnitSettings): void {
     if (this.#act) return;
     const asked = ACTIONS.filter((key) => actionOf(settings, key) !== undefined);
@@ -97,12 +97,12 @@ function actionOf(settings: UnitSettings, key: ActionKey): EmergencyAction["acti
     : (action as EmergencyAction["action"]);
 }
 
-/** Some of them stood in [Service] once, and may still. */
+/** Also reads [Service], where systemd still accepts some of these settings. */
 function lastOf(settings: UnitSettings, key: string): string | undefined {
   return settings.last("Unit", key) ?? settings.last("Service", key);
 }
 
-/** That of the unit's main process, unless the unit says otherwise. */
+/** Returns the configured exit status, or else that of the unit's main process. */
 function exitStatusOf(
   settings: UnitSettings,
   key: ActionKey,

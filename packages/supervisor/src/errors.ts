@@ -55,7 +55,7 @@ export class SupervisorError extends Error {
   }
 }
 
-/** Why a mount or a swap cannot be unloaded. */
+/** Creates the error for unloading a mount or swap that is in use. */
 export function stillInUse(unit: string): SupervisorError {
   return new SupervisorError("conflict", `${unit} is in use and stays active`);
 }

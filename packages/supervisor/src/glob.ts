@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { pathMatch } from "@flotilla/units";
 
-/** The paths that fit a pattern of the shell, sorted (glob(3)); a dot in front has to be written. */
+/** Returns the sorted paths that match a shell pattern (glob(3)). Wildcards skip dotfiles. */
 export function globPaths(pattern: string): readonly string[] {
   const parts = pattern.split("/").filter(Boolean);
   return parts.reduce<readonly string[]>((paths, part) => paths.flatMap(below(part)), ["/"]);
@@ -19,7 +19,7 @@ function below(part: string): (path: string) => readonly string[] {
       .filter(existsSync);
 }
 
-/** Empty for what cannot be read. */
+/** Lists a directory. Returns an empty list if it is unreadable. */
 export function entriesOf(path: string): readonly string[] {
   try {
     return readdirSync(path);

@@ -6,22 +6,22 @@ import type { ActiveState, ServiceResult } from "./types.js";
 import type { UnitChange, UnitDefinition, UnitSurroundings } from "./unit.js";
 
 /**
- * What sockets and paths have in common: the runtime listens for them. To begin and to end that takes a
- * moment; no unit waits before all of its listeners are there.
+ * Base class of socket and path units, whose listeners the runtime holds. Opening and closing are
+ * asynchronous; a unit enters its waiting state only when all its listeners are open.
  */
 export abstract class ListeningUnit extends TriggeringUnit {
-  /** What the state is called in which it waits for something to come. */
+  /** The name of the sub-state in which the unit waits for an event. */
   protected abstract readonly waiting: "listening" | "waiting";
-  /** How often it may trigger. */
+  /** The trigger rate limit. */
   protected limit: StartLimit;
   protected listeners: readonly Listener[] = [];
   readonly #limitOf: (settings: UnitSettings) => StartLimit;
-  /** Grows with each time of waiting, to tell what comes late. */
+  /** Incremented on each open, wait and stop, to detect stale callbacks. */
   #turn = 0;
-  /** The turn in which the listeners are being made. systemd has no state for that. */
+  /** The turn in which the listeners are being opened. systemd has no state for this. */
   #opening = -1;
   #closing = false;
-  /** Listeners are made and closed one after the other. */
+  /** Serializes opening and closing the listeners. */
   #work: Promise<void> = Promise.resolve();
 
   constructor(
@@ -48,13 +48,16 @@ export abstract class ListeningUnit extends TriggeringUnit {
     return this.definition.settings;
   }
 
-  /** What to listen to; throws where that cannot be. */
+  /** Returns the listeners to open. Throws if that is not possible. */
   protected abstract specs(): readonly ListenerSpec[];
 
-  /** Called when something waits at a listener; again where that has neither triggered nor listened anew. */
+  /**
+   * Called when a listener has a pending event. It is called again unless it triggers the unit or
+   * reopens the listeners.
+   */
   protected abstract incoming(listener: Listener): void | Promise<void>;
 
-  /** Whether a change of the other unit says that somebody has started it. */
+  /** True if a change of the triggered unit shows that it has been started. */
   protected abstract isServed(change: UnitChange): boolean;
 
   adopt(given: unknown): void {
@@ -70,14 +73,14 @@ export abstract class ListeningUnit extends TriggeringUnit {
     return { ...super.image(), listeners: this.listeners.map(({ id }) => id) };
   }
 
-  /** Has the listeners of a unit that is active without them. */
+  /** Reopens the listeners after adoption, or after the runtime lost them. */
   async #resume(had: ReadonlySet<string>): Promise<void> {
     if (!(await this.listen(had))) return;
     if (this.sub === "running") this.lookAtTriggered();
     else this.wait();
   }
 
-  /** The runtime loses all of them at once. */
+  /** The runtime loses all listeners at once. */
   #lost(): void {
     this.#forsake();
     if (this.#closing || this.active !== "active") return;
@@ -85,13 +88,13 @@ export abstract class ListeningUnit extends TriggeringUnit {
     void this.#resume(new Set(this.listeners.map(({ id }) => id)));
   }
 
-  /** What becomes of the listeners is not this unit's business any more. */
+  /** Stops reacting to the loss of the listeners. */
   #forsake(): void {
     for (const listener of this.listeners) listener.onLost = undefined;
   }
 
   override start(accepted: () => void): void {
-    // While the listeners are being made, what is asked for is on its way.
+    // While the listeners are being opened, the start is already in progress.
     if (this.active === "activating") accepted();
     else super.start(accepted);
   }
@@ -101,7 +104,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
     if (this.#closing) return;
     this.retire();
     this.#closing = true;
-    // Stopped means that nothing can come in any more, and that the next start finds nothing of this.
+    // Report the stop only after cleanup, so that no event arrives and the next start is clean.
     void this.#inTurn(() => this.end()).then((result) => {
       this.#closing = false;
       this.result = result;
@@ -112,7 +115,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
   override triggeredChanged(change: UnitChange): void {
     super.triggeredChanged(change);
     if (this.sub !== this.waiting || this.#closing || !this.isServed(change)) return;
-    // What comes is the business of who started it.
+    // The triggered unit now handles incoming events.
     this.retire();
     this.setState("running");
   }
@@ -120,7 +123,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
   override async abandon(): Promise<void> {
     this.#forsake();
     await super.abandon();
-    // Some may have been on their way.
+    // Some listeners may still have been opening.
     await this.#inTurn(async () => this.#forsake());
   }
 
@@ -142,15 +145,17 @@ export abstract class ListeningUnit extends TriggeringUnit {
     this.#turn += 1;
   }
 
-  /** Until it listens nothing is done about the other unit's end, nor while that is only restarted. */
+  /**
+   * Ignores the triggered unit while listeners open or close, and while it has a job (a restart).
+   */
   override lookAtTriggered(): void {
     const hasJob = this.surroundings.triggering.hasJob(this.triggers);
     if (!this.#closing && !this.#isOpening && !hasJob) super.lookAtTriggered();
   }
 
   /**
-   * Listens anew: what came so far does not count. `had`: of the file's listeners only those, if there are any. False
-   * where it was stopped meanwhile, or failed.
+   * Reopens the listeners and discards earlier events. If `had` is not empty, opens only those
+   * listeners. Resolves to false on failure, or if the unit was stopped meanwhile.
    */
   protected async listen(had: ReadonlySet<string> = new Set()): Promise<boolean> {
     if (this.#closing) return false;
@@ -173,8 +178,8 @@ export abstract class ListeningUnit extends TriggeringUnit {
   }
 
   /**
-   * Waits for what comes or, where somebody has started the other unit, for the end of that. With `flush` what has
-   * come already does not count.
+   * Waits for an event or, if the triggered unit is active, for it to stop. `flush` discards
+   * pending events.
    */
   protected wait({ flush = false }: { readonly flush?: boolean } = {}): void {
     const isServed = this.surroundings.triggering.activeOf(this.triggers) === "active";
@@ -200,12 +205,12 @@ export abstract class ListeningUnit extends TriggeringUnit {
     if (turn === this.#turn) this.fail("resources", `Failed to listen: ${error.message}`);
   }
 
-  /** There is more to do than to close when it ends. */
+  /** True if stopping involves more than closing the listeners. */
   protected get endsSlowly(): boolean {
     return false;
   }
 
-  /** All that a stop does; resolves to what went wrong. */
+  /** Performs the stop and resolves to its result. */
   protected async end(): Promise<ServiceResult> {
     await this.close();
     return "success";
@@ -216,7 +221,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
     else this.failAtOnce(result, message);
   }
 
-  /** Failed means, as stopped does, that nothing can come in any more. */
+  /** Closes the listeners before entering `failed`, so that no event arrives afterwards. */
   #endFailed(result: ServiceResult, message: string): void {
     this.log(message);
     this.retire();
@@ -228,14 +233,14 @@ export abstract class ListeningUnit extends TriggeringUnit {
     });
   }
 
-  /** Fails where there is nothing to end yet. */
+  /** Fails without cleanup, for use when nothing is open yet. */
   protected failAtOnce(result: ServiceResult, message: string): void {
     super.fail(result, message);
   }
 
   /**
-   * Goes by a file that was loaded anew without a start: closes what that does not name. Gives those of its listeners
-   * that are not there.
+   * Applies a reloaded definition without a restart: closes the listeners that it no longer names.
+   * Resolves to the IDs of those that it names and that are not open.
    */
   protected async leaveUnnamed(): Promise<readonly string[]> {
     return this.#inTurn(async () => {
@@ -267,7 +272,6 @@ export abstract class ListeningUnit extends TriggeringUnit {
     return runtime.listen(spec);
   }
 
-  /** Ends all listeners. */
   protected async close(): Promise<void> {
     const { listeners } = this;
     this.listeners = [];

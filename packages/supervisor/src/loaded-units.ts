@@ -13,10 +13,10 @@ import type { ActiveState, JobMode } from "./types.js";
 import type { ManagedUnit, UnitDefinition } from "./unit.js";
 import type { Definition, UnitEntry } from "./unit-entry.js";
 
-/** IgnoreOnIsolate= is their default. */
+/** The unit types for which IgnoreOnIsolate= defaults to yes. */
 const STAYS_ON_ISOLATE = /\.(?:slice|device|mount|automount|swap)$/;
 
-/** The units that are loaded, and what their definitions say of one another. */
+/** The loaded units and their dependency graph. */
 export class LoadedUnits {
   readonly #entries = new Map<string, UnitEntry>();
   readonly #activeElsewhere: { has(unit: string): boolean };
@@ -24,7 +24,9 @@ export class LoadedUnits {
   readonly #neededDevices = new NeededDevices();
   readonly #waitsForDevices = hasUdev();
 
-  /** `activeElsewhere`: units beside the well-known targets that are active without being loaded. */
+  /**
+   * `activeElsewhere` lists units, besides the boot targets, that are active without being loaded.
+   */
   constructor(activeElsewhere: readonly string[] | { has(unit: string): boolean }) {
     this.#activeElsewhere = "has" in activeElsewhere ? activeElsewhere : new Set(activeElsewhere);
   }
@@ -33,7 +35,7 @@ export class LoadedUnits {
     return this.#entries.get(name);
   }
 
-  /** What runs the unit, once a usable definition was loaded. */
+  /** Returns the unit's state machine, which exists once a usable definition has been loaded. */
   managed(name: string): ManagedUnit | undefined {
     return this.#entries.get(name)?.managed;
   }
@@ -42,14 +44,14 @@ export class LoadedUnits {
     return [...this.#entries.values()];
   }
 
-  /** The names of those that another unit's isolation stops, and whose jobs it cancels. */
+  /** Returns the units that an isolate request may stop, and whose jobs it cancels. */
   isolated(): readonly string[] {
     return this.all()
       .map(({ name }) => name)
       .filter((name) => !this.flag(name, "IgnoreOnIsolate", STAYS_ON_ISOLATE.test(name)));
   }
 
-  /** A definition takes the place of the one before; `make` makes the unit where there was none. */
+  /** Adds or replaces a definition. `make` creates the state machine if there is none. */
   put(
     name: string,
     definition: Definition,
@@ -82,7 +84,7 @@ export class LoadedUnits {
     this.#graph = undefined;
   }
 
-  /** The devices that others need and nobody has loaded, and those that were made for that and nobody needs any more. */
+  /** Returns the device units to load implicitly, and the implicit ones no longer needed. */
   changedDevices(): { readonly missing: readonly string[]; readonly needless: readonly string[] } {
     const { names } = this.#neededDevices;
     return {
@@ -104,12 +106,12 @@ export class LoadedUnits {
     return entry;
   }
 
-  /** Throws when nobody may ask for this by hand. */
+  /** Throws `refused` if the unit forbids this manual operation. */
   assertManual(name: string, key: "RefuseManualStart" | "RefuseManualStop"): void {
     if (this.flag(name, key)) throw new SupervisorError("refused", `${name} has ${key}=yes`);
   }
 
-  /** A boolean of [Unit]; false for a unit that is not loaded. */
+  /** Returns a boolean of [Unit], or `otherwise` if it is unset or the unit is not loaded. */
   flag(name: string, key: string, otherwise = false): boolean {
     const settings = this.#entries.get(name)?.definition.settings;
     return settings?.flag("Unit", key, otherwise) ?? otherwise;
@@ -118,7 +120,7 @@ export class LoadedUnits {
   /** OnFailureJobMode= or OnSuccessJobMode= of a unit. */
   followerMode(name: string, key: "OnFailureJobMode" | "OnSuccessJobMode"): JobMode {
     const settings = this.#entries.get(name)?.definition.settings;
-    // By its older name it is a boolean.
+    // OnFailureIsolate= is the legacy boolean form.
     const keys = key === "OnFailureJobMode" ? [key, "OnFailureIsolate"] : [key];
     return (
       settings?.typed<JobMode>("Unit", keys).at(-1) ??
@@ -133,12 +135,12 @@ export class LoadedUnits {
     return BUILTIN_TARGETS.has(name) || this.#activeElsewhere.has(name) ? "builtin" : "absent";
   }
 
-  /** Upholds= of a unit that is loaded names it. Asked with each load: the graph would take too long. */
+  /** True if a loaded unit names it in Upholds=. Runs on each load, so it avoids the slow graph. */
   isUpheld(name: string): boolean {
     return this.all().some(({ definition }) => definition.model?.unit.upholds.includes(name));
   }
 
-  /** Inactive, failed or not loaded, and not one of those that are active all the same. */
+  /** True if the unit is inactive, failed or not loaded, and does not count as built in. */
   isGone(name: string): boolean {
     const state = this.stateOf(name);
     return state === "absent" || (state !== "builtin" && isDown(state));
@@ -165,7 +167,7 @@ export class LoadedUnits {
     });
   }
 
-  /** Whether a unit can be started, or (a template) made units of. */
+  /** True if the unit can be started or, for a template, instantiated. */
   canStart(name: string): boolean {
     const entry = this.#entries.get(name);
     return (
@@ -173,7 +175,7 @@ export class LoadedUnits {
     );
   }
 
-  /** Whether a reload does something to the unit, or to those that it goes on to. */
+  /** True if the unit supports reloading or propagates reloads. */
   canReload(name: string): boolean {
     const { service, mount, socket } = this.#entries.get(name)?.definition.model ?? {};
     if (mount) return true;
@@ -182,7 +184,7 @@ export class LoadedUnits {
     return this.dependencies.get(name, "propagatesReloadTo").size > 0;
   }
 
-  /** The names of the units that were made of a template for connections. */
+  /** Returns the names of a template's per-connection instances. */
   madeOf(template: string): readonly string[] {
     return this.all()
       .filter(({ ofTemplate }) => ofTemplate === template)
@@ -196,7 +198,10 @@ export class LoadedUnits {
     );
   }
 
-  /** Those of Slice=, and system.slice where it is loaded, with the limits of those that are loaded. */
+  /**
+   * Returns the unit's slice and its ancestors, with the limits of the loaded ones. The default
+   * system.slice is included only if it is loaded.
+   */
   slicesAround({ model, settings }: UnitDefinition): readonly SliceControl[] {
     const slice = sliceOf(model.name, settings);
     if (slice === undefined) return [];

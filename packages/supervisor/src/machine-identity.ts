@@ -9,7 +9,7 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
   riscv64: "riscv64",
 };
 
-/** As systemd names it; undefined for one that this list does not have. */
+/** Returns systemd's name for the CPU architecture, or undefined if it is not listed. */
 export function architecture(): string | undefined {
   return ARCHITECTURES[arch()];
 }
@@ -20,8 +20,9 @@ export function osRelease(): Readonly<Record<string, string>> {
 }
 
 /**
- * What specifiers stand for on this machine (systemd.unit(5), "Specifiers"), as for a system's manager: folders are
- * those that RuntimeDirectory= and its kin use, whoever runs the supervisor. What is not known is left out.
+ * Returns this machine's specifier values (systemd.unit(5), "Specifiers"), omitting unknown ones.
+ * Directories are those of a system manager, as used by RuntimeDirectory= and similar settings,
+ * whichever user runs the supervisor.
  */
 export function machineSpecifiers(): MachineSpecifiers {
   const host = hostname();
@@ -48,7 +49,7 @@ export function machineSpecifiers(): MachineSpecifiers {
   return Object.fromEntries(known);
 }
 
-/** Whom the supervisor runs as. In containers that may be a number without a name. */
+/** Returns the specifiers of the supervisor's user. In a container, the UID may have no name. */
 function accountSpecifiers(): Readonly<Record<string, string>> {
   try {
     const { username, uid, gid, homedir, shell } = userInfo();
@@ -62,7 +63,7 @@ function accountSpecifiers(): Readonly<Record<string, string>> {
   }
 }
 
-/** Of the first of these files that there is. */
+/** Parses the first of these files that exists and is not empty. */
 function variablesOf(...paths: readonly string[]): Readonly<Record<string, string>> {
   return parseEnvironmentFile(paths.map(text).find((one) => one !== "") ?? "").variables;
 }

@@ -3,15 +3,15 @@ import { mkdir } from "node:fs/promises";
 import { FOLDER_ITSELF, openFolder } from "./service/folders.js";
 
 /**
- * With those above it, each with this mode, whatever the umask is. Not by Node's `recursive`, which tries for ever
- * where the kernel takes no directory, as below /proc.
+ * Creates a directory and its parents with `mode`, regardless of the umask. Avoids Node's
+ * `recursive`, which retries forever where the kernel refuses directories, as under /proc.
  */
 export async function makeDirectory(path: string, mode: number): Promise<void> {
   for (const part of downTo(path)) {
     const isNew = await mkdir(part, { mode }).then(() => true, notNew);
     const folder = isNew ? await openFolder(part) : undefined;
     try {
-      // What the umask took; a group may have come from the directory above.
+      // Restore the bits that the umask cleared, and keep an inherited setgid bit.
       await folder?.chmod((await folder.stat()).mode | mode);
     } finally {
       await folder?.close();
@@ -19,7 +19,7 @@ export async function makeDirectory(path: string, mode: number): Promise<void> {
   }
 }
 
-/** As `makeDirectory`, at once. */
+/** Synchronous version of `makeDirectory`. */
 export function makeDirectorySync(path: string, mode: number): void {
   for (const part of downTo(path)) {
     try {
@@ -37,13 +37,13 @@ export function makeDirectorySync(path: string, mode: number): void {
   }
 }
 
-/** A path and those above it, the highest first. */
+/** Returns a path's ancestors and the path itself, outermost first. */
 function downTo(path: string): readonly string[] {
   const parts = path.split("/").filter(Boolean);
   return parts.map((_, index) => `/${parts.slice(0, index + 1).join("/")}`);
 }
 
-/** Takes the error of one that was there already, which is not new; throws any other. */
+/** Returns false for EEXIST, and rethrows any other error. */
 function notNew(error: NodeJS.ErrnoException): false {
   if (error.code !== "EEXIST") throw error;
   return false;

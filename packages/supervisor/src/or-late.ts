@@ -1,6 +1,6 @@
 import type { Clock } from "./clock.js";
 
-/** Waits for the work, but no longer than this. */
+/** Waits for `work`, for at most `ms`. */
 export async function orLate(work: Promise<unknown>, ms: number, clock: Clock): Promise<void> {
   await new Promise<void>((resolve) => {
     const cancel = clock.setTimer(ms, resolve);

@@ -7,33 +7,32 @@ import { StartLimit } from "./service/start-limit.js";
 import type { ActiveState, JobMode, JobResult } from "./types.js";
 import type { UnitChange } from "./unit.js";
 
-/** Upholds= may start one unit this often in this time, as systemd's limit for automatic starts. */
+/** The rate limit for starts of one unit by Upholds=, as in systemd. */
 const UPHOLD_BURST = 16;
 const UPHOLD_INTERVAL_MS = 10_000;
 
-/** How a unit keeps another from being stopped by StopWhenUnneeded=. */
+/** The relations that keep a unit from being stopped by StopWhenUnneeded=. */
 const KEEPS: readonly Relation[] = [...NEEDS, "wants", "upholds"];
 
-/** What reactions need of the supervisor. */
 export interface ReactionsOptions {
   readonly clock: Clock;
   readonly graph: () => DependencyGraph;
   readonly activeOf: (unit: string) => ActiveState | undefined;
-  /** Inactive, failed or not loaded, and not one of those that are active all the same. */
+  /** True if the unit is inactive, failed or not loaded, and does not count as built in. */
   readonly isGone: (unit: string) => boolean;
   /** StopWhenUnneeded= of the unit. */
   readonly stopsUnneeded: (unit: string) => boolean;
   readonly hasJob: (unit: string) => boolean;
-  /** How the units of OnFailure= and OnSuccess= are started. */
+  /** Returns the job mode for the units of OnFailure= or OnSuccess=. */
   readonly modeOf: (unit: string, key: "OnFailureJobMode" | "OnSuccessJobMode") => JobMode;
-  /** Asks for a job; nobody waits for it. */
+  /** Submits a job without waiting for it. */
   readonly submit: (type: JobType, unit: string, why: string, mode?: JobMode) => void;
 }
 
 /**
- * What a unit's change of state, or the end of its job, does without anybody asking: OnFailure=, OnSuccess=,
- * PropagatesReloadTo=, PropagatesStopTo=, StopWhenUnneeded=, and BindsTo= and Upholds= of the others
- * (systemd.unit(5)).
+ * Submits the jobs that follow automatically from a state change or a finished job: OnFailure=,
+ * OnSuccess=, PropagatesReloadTo=, PropagatesStopTo=, StopWhenUnneeded=, and other units' BindsTo=
+ * and Upholds= (systemd.unit(5)).
  */
 export class Reactions {
   readonly #options: ReactionsOptions;
@@ -45,7 +44,7 @@ export class Reactions {
     this.#options = options;
   }
 
-  /** Takes a change; `expected` when a job of the unit explains it. */
+  /** Handles a state change. `expected` is true if the unit's job caused it. */
   notify(change: UnitChange, expected: boolean): void {
     if (this.#stopped) return;
     if (!change.willRestart) this.#startFollowers(change);
@@ -58,7 +57,7 @@ export class Reactions {
     } else if (change.after === "active") this.lookAt(change.name);
   }
 
-  /** What the file of an active unit asks for all the time: it has become active, or files were read anew. */
+  /** Enforces an active unit's continuous constraints, after it starts or definitions change. */
   lookAt(unit: string): void {
     if (this.#stopped) return;
     for (const other of this.#options.graph().get(unit, "upholds")) this.#checkUpheld(other);
@@ -66,7 +65,7 @@ export class Reactions {
     this.#checkBonds(unit);
   }
 
-  /** A job of the unit is over: what was put off for its sake is looked at again. */
+  /** Repeats the checks that were deferred while the unit had a job. */
   jobEnded(unit: string, result: JobResult): void {
     if (this.#stopped) return;
     // Other failures show in the unit's state.
@@ -76,14 +75,13 @@ export class Reactions {
     this.#checkBonds(unit);
   }
 
-  /** Forgets a unit. */
   forget(unit: string): void {
     this.#upholdLimits.delete(unit);
     this.#timers.get(unit)?.();
     this.#timers.delete(unit);
   }
 
-  /** No reaction any more. */
+  /** Disables all further reactions. */
   stop(): void {
     this.#stopped = true;
     for (const unit of [...this.#timers.keys()]) this.forget(unit);
@@ -99,7 +97,7 @@ export class Reactions {
     }
   }
 
-  /** It came up by itself, as a device does when it is plugged in: what it needs and wants is to follow. */
+  /** Starts the dependencies of a unit that came up without a job, such as a plugged-in device. */
   #startNeeded(name: string): void {
     const graph = this.#options.graph();
     for (const relation of ["requires", "bindsTo", "wants"] as const) {
@@ -112,7 +110,7 @@ export class Reactions {
     }
   }
 
-  /** A service has said that it reloads. For a reload that was asked for there are jobs already. */
+  /** Propagates a reload that a service began itself. A requested reload already has these jobs. */
   #reloadFollowers(name: string): void {
     for (const other of this.#options.graph().get(name, "propagatesReloadTo")) {
       if (this.#options.activeOf(other) !== "active") continue;
@@ -127,7 +125,7 @@ export class Reactions {
     }
   }
 
-  /** Where a job stops the unit, its transaction stops these, too. */
+  /** Propagates a stop that no job caused. A stop job's transaction already does this. */
   #stopWith({ name, before, after }: UnitChange): void {
     const wasUp = before === "active" || before === "activating" || before === "reloading";
     const isUp = after === "active" || after === "activating" || after === "reloading";
@@ -142,14 +140,14 @@ export class Reactions {
     }
   }
 
-  /** Those that the unit needed may not be needed any more. */
+  /** Checks whether the dependencies of a stopped unit are still needed. */
   #checkNeeded(name: string): void {
     const graph = this.#options.graph();
     const needed = KEEPS.flatMap((relation) => [...graph.get(name, relation)]);
     for (const unit of new Set(needed)) this.#checkNeed(unit);
   }
 
-  /** StopWhenUnneeded=: later in this turn, so that a restart of the one that needed it comes first. */
+  /** Checks StopWhenUnneeded=, deferred so that a restart of the dependent unit comes first. */
   #checkNeed(unit: string): void {
     if (!this.#options.stopsUnneeded(unit)) return;
     this.#options.clock.setTimer(0, () => this.#stopIfUnneeded(unit));
@@ -165,7 +163,10 @@ export class Reactions {
     if (!isNeeded) this.#options.submit("stop", unit, "no longer needed");
   }
 
-  /** BindsTo=: it came up beside a unit that did not, or was bound later. Jobs that follow have their way first. */
+  /**
+   * Checks BindsTo=, since the other unit may not have started or the binding may be new. Deferred
+   * so that follow-up jobs come first.
+   */
   #checkBonds(unit: string): void {
     if (this.#options.graph().get(unit, "bindsTo").size === 0) return;
     this.#options.clock.setTimer(0, () => this.#stopIfUnbound(unit));
@@ -179,7 +180,7 @@ export class Reactions {
     if (gone !== undefined) submit("stop", unit, `it is bound to ${gone}, which is not active`);
   }
 
-  /** Later in this turn, so that an automatic restart or a job that follows has its way first. */
+  /** Checks Upholds=, deferred so that an automatic restart or a follow-up job comes first. */
   #checkUpheld(unit: string): void {
     if (this.#options.graph().get(unit, "upheldBy").size === 0 || this.#timers.has(unit)) return;
     this.#checkAfter(unit, 0);
@@ -205,7 +206,7 @@ export class Reactions {
     const limit = this.#upholdLimits.get(unit) ?? new StartLimit(UPHOLD_INTERVAL_MS, UPHOLD_BURST);
     this.#upholdLimits.set(unit, limit);
     if (limit.admit(this.#options.clock.steady())) {
-      // What is about to start in its place has the right of way.
+      // The mode `fail` gives priority to a conflicting unit that is about to start.
       this.#options.submit("start", unit, "upheld by an active unit", "fail");
     } else {
       this.#checkAfter(unit, UPHOLD_INTERVAL_MS);

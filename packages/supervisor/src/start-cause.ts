@@ -1,13 +1,15 @@
 import type { LoadedUnits } from "./loaded-units.js";
 import { exitVariables } from "./service/exit-status.js";
 
-/** What tells a service why it is started (systemd.exec(5), "$TRIGGER_UNIT" and "$MONITOR_UNIT"). */
+/**
+ * Returns the variables for a start's cause (systemd.exec(5), "$TRIGGER_UNIT", "$MONITOR_UNIT").
+ */
 export function causeVariables(service: string, units: LoadedUnits): Record<string, string> {
   const triggers = units.triggersOf(service).map((unit) => unit.causeVariables);
   return Object.assign({}, ...triggers, monitored(service, units));
 }
 
-/** Of the unit whose OnFailure= or OnSuccess= it is; of several nobody could tell which. */
+/** Describes the unit that names this one in OnFailure= or OnSuccess=, if there is exactly one. */
 function monitored(service: string, units: LoadedUnits): Record<string, string> {
   const graph = units.dependencies;
   const watched = new Set([

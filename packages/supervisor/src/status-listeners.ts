@@ -1,12 +1,12 @@
 import type { UnitStatus } from "./types.js";
 
-/** Who wants to know of every change of state. */
+/** The subscribers to unit state changes. */
 export class StatusListeners {
   readonly #listeners = new Set<(status: UnitStatus) => void>();
 
-  /** Gives back what ends it. */
+  /** Adds a listener and returns a function that removes it. */
   add(listener: (status: UnitStatus) => void): () => void {
-    // Wrapped, so that a function that listens twice is told twice and can leave one by one.
+    // Wrapped, so that a function added twice is called twice and removed separately.
     const own = (status: UnitStatus): void => listener(status);
     this.#listeners.add(own);
     return () => {
@@ -18,7 +18,9 @@ export class StatusListeners {
     this.#listeners.clear();
   }
 
-  /** A listener that throws is its owner's fault and must not stop a unit: it comes out as uncaught. */
+  /**
+   * Calls the listeners. An exception is rethrown as uncaught, so that it cannot disrupt a unit.
+   */
   tell(status: UnitStatus): void {
     for (const listener of this.#listeners) {
       try {

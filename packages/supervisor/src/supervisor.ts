@@ -42,7 +42,7 @@ const SHUTDOWN_TIMEOUT_MS = 120_000;
 /** How long a shutdown waits for hooks to release what they hold. */
 const RELEASE_TIMEOUT_MS = 5_000;
 
-/** Puts the parts together: units, their jobs, what they do to one another, journal and successor. */
+/** The supervisor, which wires together units, jobs, reactions, the journal and handover. */
 export class UnitSupervisor implements LocalSupervisor {
   readonly #options: SupervisorOptions;
   readonly #clock: Clock;
@@ -60,11 +60,11 @@ export class UnitSupervisor implements LocalSupervisor {
   readonly #served: ServedConnections;
   readonly #log: UnitLog;
   readonly #listeners = new StatusListeners();
-  /** Loads and unloads of one unit go one after the other. */
+  /** Serializes the loads and unloads of each unit. */
   readonly #turns = new Turns();
-  /** How many are under way. */
+  /** The number of loads in progress. */
   #loads = 0;
-  /** Files have come since that may ask something of units that are active. */
+  /** Newly loaded definitions may affect units that are already active. */
   #hasNews = false;
   #shutdown: Promise<void> | undefined;
 
@@ -142,7 +142,7 @@ export class UnitSupervisor implements LocalSupervisor {
       });
     } finally {
       this.#loads -= 1;
-      // Of those that are loaded together one may need what another one has left.
+      // Wait for the whole batch: one unit may need a dependency that another has dropped.
       if (this.#loads === 0 && this.#hasNews) this.#heedFiles();
     }
   }
@@ -152,7 +152,7 @@ export class UnitSupervisor implements LocalSupervisor {
       const entry = this.#units.get(name);
       if (!entry || entry.isImplied) return;
       await this.#jobs.stopWholly(entry);
-      // Whoever hears that it is gone may mount the same disk elsewhere.
+      // A caller that sees the unload succeed may mount the same disk elsewhere.
       if (/\.(?:mount|swap)$/.test(name) && isUp(entry) && !this.#shutdown) throw stillInUse(name);
       await entry.managed?.dispose();
       this.#units.delete(name);
@@ -268,7 +268,7 @@ export class UnitSupervisor implements LocalSupervisor {
     return this.#shutdown;
   }
 
-  /** Takes up what an earlier supervisor left in the runtime. Call it once, before anything else. */
+  /** Adopts an earlier supervisor's units and jobs. Call it once, before anything else. */
   async adopt(): Promise<void> {
     const { runtime } = this.#options;
     if (!runtime.remains) return;
@@ -315,9 +315,9 @@ export class UnitSupervisor implements LocalSupervisor {
     };
   }
 
-  /** RestartSec= is over. */
+  /** Called when RestartSec= has elapsed. */
   #restart(name: string): void {
-    // What is to stop once others have is not to come back until then.
+    // Do not restart a unit whose stop job is waiting for other units.
     if (this.#jobs.willStop(name))
       this.#log.write(name, "Not restarting: the unit is about to stop.");
     else this.#jobs.submitForUnit("restart", name, "Restart=");
@@ -329,7 +329,7 @@ export class UnitSupervisor implements LocalSupervisor {
     if (refusal) throw refusal;
   }
 
-  /** As after `systemctl daemon-reload`: what the files ask for now counts for those that are up already. */
+  /** Applies new dependencies to active units, as `systemctl daemon-reload` does. */
   #heedFiles(): void {
     this.#hasNews = false;
     for (const { name, managed } of this.#units.all()) {
@@ -341,7 +341,7 @@ export class UnitSupervisor implements LocalSupervisor {
     if (this.#shutdown) throw new SupervisorError("stopped", "The supervisor is shutting down");
   }
 
-  // ── what happens ──────────────────────────────────────────────────────────────────────────────
+  // ── events ─────────────────────────────────────────────────────────────────────────────────────
 
   #changed(entry: UnitEntry, change: UnitChange): void {
     this.#log.changed(entry, change);
@@ -361,7 +361,7 @@ export class UnitSupervisor implements LocalSupervisor {
     this.#reactions.jobEnded(name, result);
     const settings = this.#units.get(name)?.definition.settings;
     if (settings && !this.#shutdown) this.#emergencies.jobEnded(name, result, settings);
-    // The change of state that has ended the job is told first.
+    // Deferred, so that the state change that ended the job is reported first.
     const triggers = this.#units.triggersOf(name);
     if (triggers.length > 0) {
       queueMicrotask(() => {
@@ -371,7 +371,7 @@ export class UnitSupervisor implements LocalSupervisor {
   }
 
   async #stopAll(): Promise<void> {
-    // The field that says so is set when this function returns its promise.
+    // Yield, so that the caller sets `#shutdown` before the work begins.
     await Promise.resolve();
     this.#reactions.stop();
     const ms = this.#options.shutdownTimeoutMs ?? SHUTDOWN_TIMEOUT_MS;

@@ -45,7 +45,7 @@ export class TargetUnit implements ManagedUnit {
     this.#become(false);
   }
 
-  /** A target has nothing to reload: it is told as done. */
+  /** A target has nothing to reload, so this reports success at once. */
   reload(accepted: () => void): void {
     accepted();
     this.#become(this.#reached);
@@ -77,7 +77,7 @@ export class TargetUnit implements ManagedUnit {
   }
 }
 
-/** What such a unit tells when it has changed, or has done what it was asked for. */
+/** Describes a simple unit's state change, or its completion of a request. */
 export function changeOf({ name, active, state }: ManagedUnit, before: ActiveState): UnitChange {
   const { sub, result } = state;
   return { name, before, after: active, sub, result, willRestart: false, reloadResult: "success" };

@@ -20,8 +20,8 @@ const ACTIVE: Readonly<Partial<Record<UnitSubState, ActiveState>>> = {
 };
 
 /**
- * What timers, paths and sockets have in common: they wait, start another unit when it is time, and
- * wait again when that unit has come to rest.
+ * Base class of timer, path and socket units. They wait for an event, start another unit, and wait
+ * again once that unit has stopped.
  */
 export abstract class TriggeringUnit implements ManagedUnit {
   readonly name: string;
@@ -69,7 +69,7 @@ export abstract class TriggeringUnit implements ManagedUnit {
     this.setState("dead");
   }
 
-  /** There is nothing to reload: it is told as done. */
+  /** There is nothing to reload, so this reports success at once. */
   reload(accepted: () => void): void {
     accepted();
     this.setState(this.sub);
@@ -97,7 +97,10 @@ export abstract class TriggeringUnit implements ManagedUnit {
 
   abstract adopt(image: unknown): void;
 
-  /** Called before anybody hears that the triggered service rests. Whoever hears it finds this one ready. */
+  /**
+   * Called before the triggered service's stop is announced, so that observers find this unit
+   * ready.
+   */
   async triggeredWillRest(): Promise<void> {}
 
   /** Called with each change of the triggered unit. */
@@ -109,23 +112,23 @@ export abstract class TriggeringUnit implements ManagedUnit {
     }
   }
 
-  /** What it fails with when the other unit's start limit is hit; undefined where it goes on all the same. */
+  /** The failure result if the triggered unit hits its start limit; undefined to keep running. */
   protected readonly limitResult: ServiceResult | undefined;
 
-  /** What a service that it has just started is told of it. */
+  /** The variables that describe this trigger to the service it has started. */
   get causeVariables(): Readonly<Record<string, string>> {
     return {};
   }
 
-  /** Begins to wait, with a first look whether it is time already. */
+  /** Starts waiting, and checks whether the trigger is already due. */
   protected abstract enterActive(): void;
   /** Stops waiting, without a change of state. */
   protected abstract retire(): void;
 
-  /** The triggered unit has come to rest again. */
+  /** Called when the triggered unit is inactive or failed again. */
   protected abstract rested(): void;
 
-  /** Starts the other unit, and is `running` until that rests again. */
+  /** Starts the triggered unit, and stays `running` until it stops. */
   protected trigger(): void {
     this.retire();
     const ended = (): void => this.lookAtTriggered();
@@ -134,7 +137,7 @@ export abstract class TriggeringUnit implements ManagedUnit {
     } else this.fail("resources", `${this.triggers} cannot be started.`);
   }
 
-  /** Called, too, when a job of the triggered unit is over: that may have changed nothing. */
+  /** Checks the triggered unit. Also called after its jobs, which may not change its state. */
   lookAtTriggered(): void {
     const state = this.surroundings.triggering.activeOf(this.triggers);
     if (this.sub === "running" && (state === "inactive" || state === "failed")) this.rested();

@@ -8,7 +8,7 @@ import { causeVariables } from "./start-cause.js";
 import { ClockWatch } from "./timer/clock-watch.js";
 import type { Triggering } from "./unit.js";
 
-/** What starts units by itself sees of the others, and asks for, through this. */
+/** Creates the interface through which triggering units query and start other units. */
 export function triggeringOver(
   options: SupervisorOptions,
   clock: Clock,

@@ -1,4 +1,4 @@
-/** What is done to one unit is done one after the other. */
+/** Serializes asynchronous operations per unit. */
 export class Turns {
   readonly #last = new Map<string, Promise<unknown>>();
 

@@ -14,7 +14,7 @@ const OF_SWAPS: typeof WORDS = {
   ...{ stopping: "Deactivating swap", stopped: "Deactivated swap" },
 };
 
-/** A change of state in the words of systemd's log; undefined for one that nobody needs to read of. */
+/** Returns systemd's log message for a state change, or undefined if it is not worth logging. */
 export function describeChange(
   name: string,
   { before, after }: CoarseChange,
@@ -34,7 +34,7 @@ function wordsOf(name: string): typeof WORDS {
   return name.endsWith(".swap") ? OF_SWAPS : WORDS;
 }
 
-/** What a change tells of when the unit was started or came to rest. */
+/** Returns the timestamp to record if a change leaves or enters the inactive or failed state. */
 export function restTimes({ before, after }: UnitChange, now: number): RestTimes {
   const rested = before === "inactive" || before === "failed";
   const rests = after === "inactive" || after === "failed";

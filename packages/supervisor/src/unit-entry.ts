@@ -21,16 +21,16 @@ import { stateOf } from "./target-unit.js";
 import type { ActiveState, HealthFailure, LoadState, UnitStatus } from "./types.js";
 import type { ManagedUnit, RestTimes } from "./unit.js";
 
-/** A definition as it was loaded: usable, or why not. */
+/** A loaded definition, or the reason why it is unusable. */
 export interface Definition {
   readonly load: LoadState;
-  /** That of a mount or swap, or of a socket with commands, has a `service`, too: how its processes are run. */
+  /** Mounts, swaps and sockets with commands also have a `service`, for their processes. */
   readonly model: UnitModel | undefined;
   readonly content: string;
-  /** What the model does not carry; there when there is a model. */
+  /** The settings that are not in the model. Present whenever the model is. */
   readonly settings: UnitSettings | undefined;
   readonly diagnostics: readonly Diagnostic[];
-  /** LogExtraFields=: what each line of its journal has. */
+  /** LogExtraFields=: the fields added to each journal entry. */
   readonly logFields?: Readonly<Record<string, string>>;
   /** Why the unit cannot be started. */
   readonly refusal: SupervisorError | undefined;
@@ -43,20 +43,20 @@ export interface UnitEntry {
   managed: ManagedUnit | undefined;
   loadedAt: number;
   times: RestTimes;
-  /** The state that the journal says it is entering: it is not told again once it is there. */
+  /** The state already announced in the journal, so that it is not logged twice. */
   toldOf?: ActiveState | undefined;
-  /** It was made of a template for one connection, and goes when that is over. */
+  /** The template of a per-connection instance, which is unloaded when it stops. */
   ofTemplate?: string;
   healthFailure?: HealthFailure;
-  /** A device without a file: others need it. */
+  /** A device unit without a file, loaded because other units depend on it. */
   isImplied?: boolean;
 }
 
 const NAME_LENGTH_MAX = 255;
-/** Escaped, as it is noted for a successor, it still fits into a message to the runtime's helper. */
+/** Small enough to fit in a message to the runtime's helper when escaped as handover state. */
 const CONTENT_LENGTH_MAX = 1 << 20;
 
-/** Throws `invalid-name` unless `name` is one of a unit, with a known suffix. Templates of services are. */
+/** Throws `invalid-name` unless `name` is a valid unit name. Only services can be templates. */
 export function assertUnitName(name: string): void {
   const type = UNIT_TYPES.find((suffix) => name.endsWith(`.${suffix}`));
   const stem = type ? name.slice(0, -type.length - 1) : "";
@@ -66,7 +66,7 @@ export function assertUnitName(name: string): void {
   }
 }
 
-/** Throws `bad-setting` for a text that is too long to be a unit's. */
+/** Throws `bad-setting` if a unit file is too long. */
 export function assertUnitSize(name: string, { length }: string): void {
   if (length <= CONTENT_LENGTH_MAX) return;
   const message = `${name} has ${length} characters; the limit is ${CONTENT_LENGTH_MAX}`;
@@ -147,7 +147,9 @@ function withServiceNames({ section, key, value }: Assignment): Omit<Assignment,
   return { section, key, value: isNames ? value.replace(/\S+/g, serviceNameOf) : value };
 }
 
-/** Undefined for a service, and for what runs nothing. */
+/**
+ * Returns the section with the process settings; undefined for services and units without commands.
+ */
 function ownerOfProcesses(
   { type }: UnitName,
   assignments: readonly { readonly section: string; readonly key: string }[],
@@ -193,7 +195,7 @@ const WITHOUT_PROCESSES: ReadonlySet<string> = new Set([
   "automount",
 ]);
 
-/** What to do in place of a setting that is refused. */
+/** The suggested alternative to each refused setting. */
 const INSTEAD: Readonly<Record<string, string>> = {
   RootDirectory: "mount and swap commands must run in the host's file system",
   ListenUSBFunction: "open the USB gadget in the service instead",

@@ -12,7 +12,6 @@ import {
 } from "./unit-entry.js";
 import { makeUnit } from "./unit-kinds.js";
 
-/** What loading needs of the supervisor. */
 export interface UnitLoaderOptions {
   readonly units: LoadedUnits;
   readonly remembrance: Remembrance;
@@ -22,7 +21,7 @@ export interface UnitLoaderOptions {
   readonly surroundingsOf: (entry: UnitEntry) => UnitSurroundings;
 }
 
-/** Makes units of their files, and notes for a successor what they are made of. */
+/** Creates units from their files, and saves the definitions as handover state. */
 export class UnitLoader {
   readonly #options: UnitLoaderOptions;
 
@@ -39,7 +38,7 @@ export class UnitLoader {
     );
   }
 
-  /** The definition takes the place of the unit's last one. `ofTemplate`: it is made for a connection. */
+  /** Adds or replaces a unit's definition. `ofTemplate` is set for a per-connection instance. */
   take(name: string, definition: Definition, loadedAt: number, ofTemplate?: string): UnitEntry {
     const { units, surroundingsOf } = this.#options;
     const entry = units.put(name, definition, loadedAt, (made, usable) =>
@@ -51,7 +50,7 @@ export class UnitLoader {
     return entry;
   }
 
-  /** Devices have units as soon as others name them. Gives those that are no more, as nobody does. */
+  /** Loads the device units that others refer to. Unloads and returns those no longer needed. */
   settleDevices(now: number): readonly string[] {
     const { units, surroundingsOf } = this.#options;
     const { missing, needless } = units.changedDevices();
@@ -69,8 +68,8 @@ export class UnitLoader {
   }
 
   /**
-   * First on the definition that it runs on, then with the newest. A service whose state or file
-   * this version cannot read goes on from `running`, which is what its sandbox shows.
+   * Adopts a unit with the definition it was running, then loads the newest one. A service whose
+   * state or file this version cannot read resumes from `running`, inferred from its sandbox.
    */
   adopt(name: string, kept: KeptUnit, sandbox: Sandbox | undefined, running?: ForeignState): void {
     const { content, loadedAt, ofTemplate } = kept;

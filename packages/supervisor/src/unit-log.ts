@@ -5,7 +5,7 @@ import type { CoarseChange, UnitChange } from "./unit.js";
 import { describeChange } from "./unit-change.js";
 import type { UnitEntry } from "./unit-entry.js";
 
-/** Writes into the journals of units, and tells there of their changes of state. */
+/** Writes messages and state changes to the journals of units. */
 export class UnitLog {
   readonly #journal: Journal;
   readonly #units: LoadedUnits;
@@ -15,7 +15,7 @@ export class UnitLog {
     this.#units = units;
   }
 
-  /** What the supervisor has to say of a unit. */
+  /** Writes a supervisor message about a unit. */
   write(name: string, message: string, priority: number = INFORMATION): void {
     const entry = this.#units.get(name);
     const { pid } = process;
@@ -40,18 +40,18 @@ export class UnitLog {
     return this.#journal.room(journalOf(entry));
   }
 
-  /** A change is about to begin: what the unit writes in it comes after the word of it. */
+  /** Logs a change in advance, so that the message precedes the unit's output. */
   begins(entry: UnitEntry, change: CoarseChange): void {
     if (this.#tellOf(entry, change)) entry.toldOf = change.after;
   }
 
   changed(entry: UnitEntry, change: UnitChange): void {
-    // In auto-restart it waits for RestartSec=; the job that follows starts it.
+    // auto-restart only waits for RestartSec=; the start is logged by the job that follows.
     if (change.sub !== "auto-restart" && entry.toldOf !== change.after) this.#tellOf(entry, change);
     entry.toldOf = undefined;
   }
 
-  /** False where nobody needs to read of it. */
+  /** Logs a change. Returns false if it is not worth logging. */
   #tellOf({ name, definition }: UnitEntry, change: CoarseChange): boolean {
     const message = describeChange(name, change, definition.model?.unit.description || name);
     if (message !== undefined) this.write(name, message);
@@ -59,7 +59,7 @@ export class UnitLog {
   }
 }
 
-/** What serves one connection writes with the others of its kind: there may be thousands. */
+/** Per-connection instances share their template's journal, since there may be thousands. */
 function journalOf({ name, ofTemplate }: UnitEntry): string {
   return ofTemplate ?? name;
 }

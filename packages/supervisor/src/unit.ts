@@ -17,35 +17,38 @@ import type { ActiveState, ExecOptions, ServiceResult, UnitSubState } from "./ty
 /** A usable definition with the text that it came from. */
 export interface UnitDefinition {
   readonly model: UnitModel;
-  /** What the model does not carry. */
+  /** The settings that are not in the model. */
   readonly settings: UnitSettings;
   readonly content: string;
 }
 
-/** What every kind of unit needs of the supervisor. */
+/** The supervisor services that every unit type uses. */
 export interface UnitSurroundings {
   readonly runtime: Runtime;
   readonly clock: Clock;
   /** See `machineEnvironment` of `SupervisorOptions`. */
   readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
-  /** What PassEnvironment= takes from. */
+  /** The variables available to PassEnvironment=. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Appends to the unit's journal. */
   readonly log: (entry: GivenEntry) => void;
   /** Resolves when the unit's journal has room for more. Undefined if it has room now. */
   readonly roomInLog: () => Promise<void> | undefined;
   readonly onChange: (change: UnitChange) => void;
-  /** Called before a command runs that a change of state follows: what it writes comes after the word of that. */
+  /**
+   * Called before a command that leads to a state change, so that the log message precedes its
+   * output.
+   */
   readonly onBegin: (change: CoarseChange) => void;
-  /** RestartSec= is over: a restart job is due. */
+  /** Called when RestartSec= has elapsed and a restart job is due. */
   readonly onRestart: () => void;
-  /** A job stops the unit, or is about to. */
+  /** True if the unit has a queued or running stop job. */
   readonly willStop: () => boolean;
-  /** The unit's end is the first half of a restart that somebody asked for. */
+  /** True if a job will start the unit again, as in a requested restart. */
   readonly willStart: () => boolean;
-  /** Calls back once when no job is left, of whatever unit. */
+  /** Calls back once when no unit has a job. */
   readonly whenNoJobs: (run: () => void) => void;
-  /** Called before anything is done about an event, with what to go on from should we be killed. */
+  /** Saves the state for a successor. Called before acting on an event, in case of a crash. */
   readonly onImage: (image: unknown) => void;
   readonly triggering: Triggering;
   readonly tables: KernelTables;
@@ -55,16 +58,16 @@ export interface UnitSurroundings {
   readonly slicesAround: (definition: UnitDefinition) => readonly SliceControl[];
 }
 
-/** What units that start other units need. */
+/** The supervisor services for units that start other units. */
 export interface Triggering {
-  /** The supervisor's directory, for what has to be known after it. */
+  /** The supervisor's directory, for state that must outlive it. */
   readonly directory: string;
-  /** When the supervisor began, by the clock that nobody sets. */
+  /** The supervisor's start time on the monotonic clock. */
   readonly startedAt: number;
-  /** When the machine began, by the same clock. Read once: each look at it gives a slightly other time. */
+  /** The boot time on the same clock. Computed once, because each computation differs slightly. */
   readonly bootedAt: number;
   readonly clockWatch: ClockWatch;
-  /** From 0 up to 1. */
+  /** Returns a number in [0, 1). */
   readonly random: () => number;
   isLoaded(unit: string): boolean;
   activeOf(unit: string): ActiveState | undefined;
@@ -73,49 +76,49 @@ export interface Triggering {
   timesOf(unit: string): RestTimes;
   /** The sockets that a service is handed when it starts. */
   listenersOf(service: string): readonly HandedListener[];
-  /** Variables that tell a service why it is started. */
+  /** Returns the variables that tell a service what triggered it. */
   causeOf(service: string): Readonly<Record<string, string>>;
-  /** The names of the units that were made of a template for connections. */
+  /** Returns the names of a template's per-connection instances. */
   madeOf(template: string): readonly string[];
-  /** Makes a unit of a template for a connection, which is closed here when the unit has it. */
+  /** Instantiates a template for a connection, and closes this copy once the unit has it. */
   serve(template: string, instance: string, connection: HandedConnection): void;
-  /** Called before a service tells that it rests; resolves when what triggers it is ready for that. */
+  /** Called before a service reports its stop. Resolves when its triggering units are ready. */
   willRest(service: string): Promise<unknown>;
-  /** Asks for a start; `ended` is called when the job is over. False when there can be no job. */
+  /** Queues a start, or returns false if it cannot. Calls `ended` when the job finishes. */
   start(unit: string, by: string, ended: () => void): boolean;
-  /** The same for a stop. */
+  /** Like `start`, for a stop. */
   stop(unit: string, by: string, ended: () => void): boolean;
 }
 
-/** When a unit was last started, and when it last came to rest, by the clock that nobody sets. */
+/** The monotonic times at which a unit last left and entered the inactive or failed state. */
 export interface RestTimes {
   readonly leftRestAt?: number;
   readonly restedAt?: number;
 }
 
-/** What there is to tell of a unit. */
+/** The state that a unit reports for its status. */
 export interface UnitState {
   readonly sub: UnitSubState;
   readonly result: ServiceResult;
   readonly mainPid: number;
   readonly statusText: string;
-  /** Of a service that told of an error: its number. */
+  /** For a service: the errno that it reported. */
   readonly statusErrno?: number;
   readonly exit: ProcessExit | undefined;
   readonly restarts: number;
   readonly stateChangedAt: number;
   readonly willRestart: boolean;
-  /** Of a service: that of its newest activation. */
+  /** For a service: the ID of its newest activation. */
   readonly invocationId?: string;
-  /** Of a container unit that has been prepared. */
+  /** For a container unit that has been prepared. */
   readonly container?: ImageSettings;
-  /** Of a timer: when it elapses next. */
+  /** For a timer: its next elapse. */
   readonly nextTriggerAt?: number;
 }
 
 /**
- * What every kind of unit offers to the supervisor and its job engine. Requests are taken at once
- * and done in time.
+ * The interface of every unit type to the supervisor and job engine. Requests return immediately
+ * and complete asynchronously.
  */
 export interface ManagedUnit {
   readonly name: string;
@@ -123,28 +126,28 @@ export interface ManagedUnit {
   readonly state: UnitState;
   /** Why it cannot be started now: the job fails, and the unit stays as it is. */
   readonly refusal?: string | undefined;
-  /** `accepted` is called just before the request takes effect: changes told earlier are not its own. */
+  /** `accepted` is called just before the request takes effect. Earlier changes are unrelated. */
   start(accepted: () => void): void;
   stop(accepted: () => void): void;
   reload(accepted: () => void): void;
   resetFailed(): void;
-  /** Counts at once, but for what was begun with the old one: processes, listeners. */
+  /** Applies a new definition at once, except to existing processes and listeners. */
   replace(definition: UnitDefinition): void;
-  /** Goes on from the last image of another unit of this name, with the sandbox that it left. */
+  /** Adopts the saved state and sandbox of an earlier unit with this name. */
   adopt(image: unknown, sandbox: Sandbox | undefined): void;
   /** Undefined while nothing runs. */
   usage(): Promise<ResourceUsage | undefined>;
-  /** Runs a command beside what runs: see `LocalSupervisor.exec`. Only services can. */
+  /** Runs an ad hoc command; see `LocalSupervisor.exec`. Only services have it. */
   exec?(command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined>;
   /** Only services have it. */
   readonly control?: ServiceControl;
-  /** Kills what is left and clears every timer; the unit is of no use afterwards. */
+  /** Kills the remaining processes and clears all timers. The unit is unusable afterwards. */
   dispose(): Promise<void>;
-  /** Ends without touching what runs; the unit is of no use afterwards. */
+  /** Detaches and leaves the processes running. The unit is unusable afterwards. */
   abandon(): Promise<void>;
 }
 
-/** From one ActiveState= to another. */
+/** A change of ActiveState=. */
 export interface CoarseChange {
   readonly before: ActiveState;
   readonly after: ActiveState;
@@ -155,9 +158,9 @@ export interface UnitChange extends CoarseChange {
   readonly name: string;
   readonly sub: UnitSubState;
   readonly result: ServiceResult;
-  /** The unit starts again by itself, so that nothing else should be done about its end. */
+  /** The unit will restart automatically, so its stop should trigger no reactions. */
   readonly willRestart: boolean;
   readonly reloadResult: ServiceResult;
-  /** It would have started, but too often. */
+  /** The start was refused by the start limit. */
   readonly startLimitHit?: boolean;
 }

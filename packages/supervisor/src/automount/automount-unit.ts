@@ -7,24 +7,24 @@ import { forgetEntry, noteEntry } from "../table/left-entries.js";
 import { TriggeringUnit } from "../triggering-unit.js";
 import type { ActiveState, ServiceResult } from "../types.js";
 
-/** As in systemd, it is looked three times in TimeoutIdleSec= whether the file system is idle, but no more often. */
+/** As in systemd, idleness is checked three times per TimeoutIdleSec=, but at most this often. */
 const LOOK_MS_MIN = 1_000;
 
 /**
- * An automount (systemd.automount(5)): whoever looks at its place waits there until its mount has been started. It is
- * `waiting` while nothing is mounted, and `running` from then on.
+ * An automount unit (systemd.automount(5)). Access to its path blocks until its mount has started.
+ * It is `waiting` while nothing is mounted, and `running` otherwise.
  */
 export class AutomountUnit extends TriggeringUnit {
   protected override readonly limitResult = "mount-start-limit-hit";
   #automount: Automount | undefined;
-  /** What the kernel has somebody wait for. */
+  /** Kernel requests that have not been answered yet. */
   #wishes: readonly AutomountWish[] = [];
-  /** What systemd does at once, and has no state for. */
+  /** Setup is in progress. systemd does it synchronously and has no state for it. */
   #isOpening = false;
   #isClosing = false;
-  /** Another supervisor goes on with it. */
+  /** The unit has been handed over to another supervisor. */
   #isLeft = false;
-  /** Grows with each beginning and end, to tell what comes late. */
+  /** Incremented on each open and close, to detect stale results. */
   #turn = 0;
   #work: Promise<void> = Promise.resolve();
   #cancelLook: (() => void) | undefined;
@@ -100,7 +100,7 @@ export class AutomountUnit extends TriggeringUnit {
     this.#cancelLook?.();
   }
 
-  /** The mount may be up or down by anybody's doing. While it is on its way, everybody waits. */
+  /** Answers pending requests once the mount unit is stable, whatever started or stopped it. */
   override lookAtTriggered(): void {
     const { triggering } = this.surroundings;
     const state = triggering.activeOf(this.triggers);
@@ -117,7 +117,7 @@ export class AutomountUnit extends TriggeringUnit {
 
   protected rested(): void {}
 
-  // ── what the kernel wants ─────────────────────────────────────────────────────────────────────
+  // ── Kernel requests ────────────────────────────────────────────────────────────────────────────
 
   #wanted(wish: AutomountWish): void {
     if (this.#isLeft || this.#isClosing) return;
@@ -125,7 +125,7 @@ export class AutomountUnit extends TriggeringUnit {
     if (this.active === "active" && this.#automount) this.#pursue(wish);
   }
 
-  /** What was wanted before it was known that the place waits. */
+  /** Handles the requests that arrived before the unit became active. */
   #pursueAll(): void {
     for (const wish of this.#wishes) this.#pursue(wish);
     this.lookAtTriggered();
@@ -139,7 +139,7 @@ export class AutomountUnit extends TriggeringUnit {
       return;
     }
     this.log(`Process ${wish.pid} requested a mount of ${this.#section.where}.`);
-    // Who waits there may be what has to stop before this unit.
+    // The blocked process may belong to a unit that must stop before this one.
     if (willStop()) this.#settle(wish, false);
     else this.trigger();
   }
@@ -163,14 +163,14 @@ export class AutomountUnit extends TriggeringUnit {
     return timeoutIdleMs > 0 && Number.isFinite(timeoutIdleMs) ? timeoutIdleMs : undefined;
   }
 
-  // ── the kernel's automount ────────────────────────────────────────────────────────────────────
+  // ── Opening and closing the automount point ────────────────────────────────────────────────────
 
-  /** Has an automount that is active without one, or whose runtime has to find it again. */
+  /** Reopens the automount point after adoption, or after the runtime lost it. */
   async #resume(): Promise<void> {
     if (await this.#open(false)) this.#pursueAll();
   }
 
-  /** False where it has failed, or was stopped meanwhile. */
+  /** Resolves to false if opening failed or the unit was stopped meanwhile. */
   async #open(isNew: boolean): Promise<boolean> {
     const turn = ++this.#turn;
     const { where, directoryMode, extraOptions } = this.#section;
@@ -180,7 +180,7 @@ export class AutomountUnit extends TriggeringUnit {
         if (!runtime.automount) throw new Error("the kernel does not support autofs");
         if (isNew) {
           await makeDirectory(where, directoryMode);
-          // One that a killed runtime has left would have this process wait.
+          // An automount left by a killed runtime would block this process.
           if (!tables.automounts.has(where)) await assertRealPath(where);
           await noteEntry(triggering.directory, this.name, where);
         }
@@ -225,7 +225,7 @@ export class AutomountUnit extends TriggeringUnit {
       await automount?.close();
       await forgetEntry(this.surroundings.triggering.directory, this.name);
     }).catch((error: Error) => this.log(error.message));
-    // Its mount has gone with it.
+    // Closing the automount also removed its mount.
     this.surroundings.tables.mounts.look();
   }
 

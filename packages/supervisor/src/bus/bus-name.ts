@@ -6,12 +6,12 @@ const BUS = "org.freedesktop.DBus";
 const DEFAULT_ADDRESS = "unix:path=/run/dbus/system_bus_socket";
 const CALL_TIMEOUT_MS = 20_000;
 
-/** A name on a bus, and whether somebody has it. */
+/** A watch on the ownership of a D-Bus name. */
 export interface BusName {
   close(): void;
 }
 
-/** Where the system bus is, by the variable that all of D-Bus goes by. */
+/** Returns the system bus address from the standard D-Bus variable, or the default. */
 export function systemBusAddress(
   environment: Readonly<Record<string, string | undefined>>,
 ): string {
@@ -19,8 +19,8 @@ export function systemBusAddress(
 }
 
 /**
- * Tells whether a name has an owner, at once and with every change. Rejects where there is no bus. Should
- * the bus go away later, `onLost` is called, and what was told last stands.
+ * Reports whether a name has an owner, initially and on each change. Rejects if there is no bus. If
+ * the bus disconnects later, `onLost` is called and the last report stays in effect.
  */
 export async function watchBusName(
   address: string,

@@ -1,6 +1,6 @@
 import { SupervisorError } from "../errors.js";
 
-/** `dbus-native` is an optional peer dependency: only who speaks to a bus needs it. */
+/** Loads `dbus-native`, an optional peer dependency that only D-Bus features need. */
 export async function loadDbusLibrary(): Promise<typeof import("dbus-native")> {
   try {
     const library = await import("dbus-native");

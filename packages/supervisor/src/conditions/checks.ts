@@ -12,10 +12,10 @@ import { pressureHolds } from "./pressure.js";
 import { compared, compareVersions } from "./versions.js";
 import { cpuFlags, isVirtualized } from "./virtualization.js";
 
-/** Undefined for an argument that cannot be read: neither it nor its opposite holds. */
+/** Returns undefined for an invalid argument, which fails both the condition and its negation. */
 type Check = (argument: string) => boolean | undefined;
 
-/** Conditions by their names without `Condition`: all of systemd 252. */
+/** All conditions of systemd 252, by name without the `Condition` prefix. */
 export const CHECKS: Readonly<Record<string, Check>> = {
   PathExists: (path) => mode(path) !== undefined,
   PathExistsGlob: (pattern) => globPaths(pattern).length > 0,
@@ -56,7 +56,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   IOPressure: (argument) => pressureHolds("io", argument),
 };
 
-/** False for what throws: what is not there has no property. */
+/** Runs a check and treats an exception, such as a missing file, as false. */
 function probe(look: () => boolean): boolean {
   try {
     return look();
@@ -99,7 +99,7 @@ function hasKernelArgument(argument: string): boolean {
   );
 }
 
-/** ConditionSecurity=, as far as files tell. */
+/** ConditionSecurity= checks, limited to what files reveal. */
 const SECURITY: Readonly<Record<string, () => boolean>> = {
   selinux: () => existsSync("/sys/fs/selinux/enforce"),
   apparmor: () => text("/sys/module/apparmor/parameters/enabled").startsWith("Y"),
@@ -111,7 +111,7 @@ const SECURITY: Readonly<Record<string, () => boolean>> = {
   tpm2: () => entriesOf("/sys/class/tpmrm").length > 0,
 };
 
-/** The kernel's end of audit's sockets is there, and answers those who see the machine's own users. */
+/** Audit needs the kernel's netlink socket, which only serves the initial user namespace. */
 function hasAudit(): boolean {
   const sockets = text("/proc/net/netlink").split("\n");
   return sockets.some((line) => line.split(/\s+/)[1] === AUDIT) && !isVirtualized("private-users");
@@ -120,14 +120,14 @@ function hasAudit(): boolean {
 /** NETLINK_AUDIT of netlink(7). */
 const AUDIT = "9";
 
-/** Of those that this process may ever have. */
+/** Checks this process's capability bounding set. */
 function hasCapability(name: string): boolean {
   const number = [...CAPABILITIES].indexOf(name.toUpperCase());
   const [, set = "0"] = /^CapBnd:\s*(\w+)/m.exec(text("/proc/self/status")) ?? [];
   return number >= 0 && ((BigInt(`0x${set}`) >> BigInt(number)) & 1n) === 1n;
 }
 
-/** Since systemd-update-done(8) last saw to it, /usr has changed. */
+/** True if /usr has changed since systemd-update-done(8) last ran. */
 function needsUpdate(path: string): boolean {
   if (!isWritable(path)) return false;
   const done = join(path, ".updated");
@@ -143,7 +143,7 @@ function versionHolds(expression: string, version: string): boolean {
   return compared(operator, compareVersions(version, wanted));
 }
 
-/** Without an operator the machine must have at least that much. */
+/** Compares a quantity of the machine. The default operator is `>=`. */
 function numberHolds(argument: string, has: number, parse: (text: string) => number): boolean {
   const [, operator = "", wanted = ""] = OPERATOR.exec(argument) ?? [];
   return probe(() => compared(operator || ">=", has - parse(wanted)));
@@ -182,7 +182,7 @@ function hasController(name: string): boolean {
   return v2.includes(name) || mode(`/sys/fs/cgroup/${name}`) === "directory";
 }
 
-/** As systemd: a machine that tells of no supply at all is on mains. */
+/** As in systemd, a machine that reports no mains supply counts as being on AC power. */
 function onMains(): boolean {
   const root = "/sys/class/power_supply";
   const mains = entriesOf(root).filter((name) => text(join(root, name, "type")).trim() === "Mains");

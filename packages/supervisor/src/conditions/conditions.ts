@@ -12,9 +12,9 @@ const KINDS = [
 ] as const;
 
 /**
- * Looks at Condition…= and Assert…= of a unit, as systemd does just before it starts one
- * (systemd.unit(5), "Conditions and Asserts"): all must hold, and of those with `|` at least one.
- * What cannot be evaluated here does not hold.
+ * Evaluates a unit's Condition…= and Assert…= settings, as systemd does just before a start
+ * (systemd.unit(5), "Conditions and Asserts"). All plain ones must be met, and at least one of
+ * those with `|`. A condition that cannot be evaluated is not met.
  */
 export function checkConditions(settings: UnitSettings): Admission {
   for (const [prefix, verdict] of KINDS) {
@@ -36,7 +36,7 @@ function firstUnmet(prefix: string, settings: UnitSettings): string | undefined 
 
 interface Condition {
   readonly text: string;
-  /** `|`: one of those that have it is enough. */
+  /** A triggering condition (`|`): only one of these must be met. */
   readonly triggers: boolean;
   readonly holds: () => boolean;
 }

@@ -5,10 +5,13 @@ import { entriesOf } from "../glob.js";
 import { fieldsOf } from "../table/kernel-table.js";
 import { text } from "./files.js";
 
-/** Block devices that may lie on one another. */
+/** Maximum depth of stacked block devices. */
 const DEPTH_MAX = 10;
 
-/** ConditionPathIsEncrypted=: whether all that the file system lies on is encrypted by dm-crypt. Throws for no path. */
+/**
+ * ConditionPathIsEncrypted=: true if all devices under the path's file system use dm-crypt. Throws
+ * if the path does not exist.
+ */
 export function isEncrypted(path: string): boolean {
   const found = lstatSync(path);
   if (found.isSymbolicLink()) return false;
@@ -27,7 +30,7 @@ function deviceIsEncrypted(device: string, depth: number): boolean {
   );
 }
 
-/** Its files do not tell what they lie on; the table of mounts does. */
+/** Finds the device in the mount table, because `stat` on btrfs does not report it. */
 function btrfsDevice(path: string): number | undefined {
   const real = realpathSync(path);
   const mounts = text("/proc/self/mounts")
@@ -39,7 +42,7 @@ function btrfsDevice(path: string): number | undefined {
   return type === "btrfs" && existsSync(source) ? statSync(source).rdev : undefined;
 }
 
-/** File systems without a device have numbers of their own, with nothing in front. */
+/** File systems without a block device have major number 0. */
 function isBlockDevice(device: number): boolean {
   return majorOf(device) !== 0;
 }

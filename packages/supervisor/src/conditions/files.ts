@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-/** Empty for what cannot be read. */
+/** Reads a file. Returns an empty string if it is unreadable. */
 export function text(path: string): string {
   try {
     return readFileSync(path, "utf8");

@@ -4,7 +4,7 @@ import { pathMatch, splitWords } from "@flotilla/units";
 import { text } from "./files.js";
 import { compared, compareVersions } from "./versions.js";
 
-/** ConditionFirmware=. Undefined for what cannot be read. */
+/** ConditionFirmware=. Returns undefined for an invalid argument. */
 export function isFirmware(argument: string): boolean | undefined {
   const [, kind, inner = ""] =
     /^(device-tree-compatible|smbios-field)\((.*)\)$/s.exec(argument) ?? [];
@@ -14,7 +14,7 @@ export function isFirmware(argument: string): boolean | undefined {
   return argument === "device-tree" && existsSync("/sys/firmware/devicetree");
 }
 
-/** `FIELD OPERATOR VALUE`: as text, as versions, or (with `$`) as a pattern of the shell. */
+/** Evaluates `FIELD OPERATOR VALUE` as text, as versions, or (with `$`) as a shell pattern. */
 function smbiosHolds(expression: string): boolean | undefined {
   const [, field = "", operator = "", rest = ""] =
     /^\s*([^<>=!$/]*?)\s*(!?\$=|<>|[<>]=?|==?|!=)(.*)$/s.exec(expression) ?? [];
@@ -29,7 +29,7 @@ function smbiosHolds(expression: string): boolean | undefined {
   return compared(operator, compareVersions(value, wanted));
 }
 
-/** Whether the firmware starts only what is signed: the variable's last byte, behind four of attributes. */
+/** True if UEFI Secure Boot is on. The variable has four attribute bytes, then the value. */
 export function isSecureBoot(): boolean {
   const variable = "SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c";
   try {

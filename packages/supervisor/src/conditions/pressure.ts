@@ -4,7 +4,7 @@ import { text } from "./files.js";
 
 const CGROUPS = "/sys/fs/cgroup";
 
-/** The kernel's averages by how systemd writes their time spans. */
+/** The kernel's pressure averages, by systemd's name for their time span. */
 const AVERAGES: Readonly<Record<string, string>> = {
   "10sec": "avg10",
   "1min": "avg60",
@@ -12,8 +12,9 @@ const AVERAGES: Readonly<Record<string, string>> = {
 };
 
 /**
- * ConditionMemoryPressure= and its kin, `[SLICE:]PERCENT[/SPAN]`: holds up to that much, and where the kernel
- * does not tell. The slice is one of the machine, not of this supervisor. Undefined for what cannot be read.
+ * Evaluates `[SLICE:]PERCENT[/SPAN]` of ConditionMemoryPressure= and similar settings. It is met if
+ * pressure is at most PERCENT, or if the kernel reports none. SLICE is a slice of the host, not of
+ * this supervisor. Returns undefined for an invalid argument.
  */
 export function pressureHolds(
   resource: "memory" | "cpu" | "io",
@@ -24,7 +25,7 @@ export function pressureHolds(
   const most = parsePercent(percent);
   if (most === undefined || most > 100) return undefined;
   const told = slice === undefined ? text(`/proc/pressure/${resource}`) : ofSlice(slice, resource);
-  // Of the whole machine the kernel says `full` for the processor, too, and means nothing by it.
+  // The kernel reports a system-wide `full` line for CPU too, but it is meaningless.
   const whole = resource === "cpu" && slice === undefined ? undefined : lineOf("full", told);
   const line = whole ?? lineOf("some", told);
   const [, average] = new RegExp(`\\b${AVERAGES[span]}=([\\d.]+)`).exec(line ?? "") ?? [];

@@ -1,7 +1,7 @@
 /**
- * Compares two versions by the rules of the UAPI group's version format specification, as systemd's
- * conditions do: runs of digits as numbers, runs of letters as text, `~` before all, then `-`, `^`,
- * `.`; a longer one after its own beginning.
+ * Compares versions by the UAPI group's version format specification, as systemd's conditions do.
+ * Digits compare as numbers and letters as text. `~` sorts first, then `-`, `^` and `.`. A version
+ * sorts after its own prefix.
  */
 export function compareVersions(a: string, b: string): number {
   let [left, right] = [clean(a), clean(b)];
@@ -25,12 +25,12 @@ export function compareVersions(a: string, b: string): number {
   return left === right ? 0 : left === "" ? -1 : 1;
 }
 
-/** Other characters separate, and are skipped. */
+/** Treats all other characters as separators. */
 function clean(version: string): string {
   return version.replace(/[^0-9A-Za-z~^.-]/g, ".");
 }
 
-/** Whether an operator of conditions holds for a difference; none at all means the same. */
+/** Applies a comparison operator to a difference. The default is equality. */
 export function compared(operator: string, difference: number): boolean {
   switch (operator) {
     case "<":

@@ -2,13 +2,13 @@ import { existsSync } from "node:fs";
 import { parseBoolean } from "@flotilla/units";
 import { text } from "./files.js";
 
-/** What a file of a container's root says of who made it, as systemd-detect-virt(1) has the names. */
+/** Marker files of container managers, with their systemd-detect-virt(1) names. */
 const CONTAINER_FILES = [
   ["/run/.containerenv", "podman"],
   ["/.dockerenv", "docker"],
 ] as const;
 
-/** What firmware calls itself, by the names of systemd-detect-virt(1). */
+/** Firmware vendor strings, with their systemd-detect-virt(1) names. */
 const VENDORS: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/KVM|OpenStack/, "kvm"],
   [/Amazon EC2/, "amazon"],
@@ -23,7 +23,10 @@ const VENDORS: readonly (readonly [pattern: RegExp, name: string])[] = [
   [/QEMU/, "qemu"],
 ];
 
-/** ConditionVirtualization=: yes or no, `vm` or `container`, or a name; a container in a machine counts as one. */
+/**
+ * ConditionVirtualization=: a boolean, `vm`, `container` or a name. A container inside a VM counts
+ * only as a container.
+ */
 export function isVirtualized(argument: string): boolean {
   if (argument === "private-users")
     return !/^\s*0\s+0\s+4294967295$/m.test(text("/proc/self/uid_map"));
@@ -43,12 +46,12 @@ function containerName(): string | undefined {
     (/(?:^|\0)container=([^\0]*)/.exec(text("/proc/1/environ"))?.[1] ?? "");
   const name = told.trim();
   const file = CONTAINER_FILES.find(([path]) => existsSync(path))?.[1];
-  // Runtimes of OCI say no more than that.
+  // OCI runtimes set only the generic value "oci".
   if (name !== "" && name !== "oci") return name;
   return file ?? (name === "oci" ? "container-other" : undefined);
 }
 
-/** What the processor can do, by the kernel's names. */
+/** Returns the CPU feature flags from /proc/cpuinfo. */
 export function cpuFlags(): readonly string[] {
   return /^flags\s*: (.*)$/m.exec(text("/proc/cpuinfo"))?.[1]?.split(" ") ?? [];
 }
@@ -59,7 +62,7 @@ function machineName(): string | undefined {
     .join("\n");
   const vendor = VENDORS.find(([pattern]) => pattern.test(firmware))?.[1];
   const hasKvm = text("/sys/devices/system/clocksource/clocksource0/available_clocksource");
-  // Its firmware is QEMU's, with and without the kernel's help.
+  // The firmware says QEMU both with and without KVM.
   if ((vendor === undefined || vendor === "qemu") && /kvm-clock/.test(hasKvm)) return "kvm";
   return vendor ?? (cpuFlags().includes("hypervisor") ? "vm-other" : undefined);
 }

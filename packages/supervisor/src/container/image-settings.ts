@@ -9,7 +9,7 @@ import type { ImageRunConfig } from "../preparation/hook.js";
 import type { ServiceSettings } from "../service/service-settings.js";
 import type { ContainerHealthCheck } from "../types.js";
 
-/** Stands for the container in the service's state machine, as its only ExecStart= command. */
+/** Placeholder for the container in the service's state machine, as its only ExecStart= command. */
 export const CONTAINER_COMMAND: ExecCommand = {
   path: "the container",
   argv: [],

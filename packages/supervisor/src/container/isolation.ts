@@ -19,7 +19,7 @@ export function privilegesOf(
     add.some((one) => [name, "CAP_ALL"].includes(`CAP_${one.replace(/^CAP_/, "")}`));
   return {
     capabilities: { add, drop: [...drop, ...droppedCapabilities.filter((one) => !isAdded(one))] },
-    // An image that restricts its capabilities has listed them against the set without this one.
+    // An image's list of dropped capabilities assumes a default set without CAP_NET_RAW.
     rawSockets: droppedCapabilities.length === 0,
     ...(systemCalls && container.seccomp && { systemCalls }),
   };

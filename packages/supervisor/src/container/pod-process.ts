@@ -7,7 +7,7 @@ import { volumeMount } from "./container-process.js";
 import { CONTAINER_COMMAND, type ImageSettings } from "./image-settings.js";
 import { networkSpec } from "./network-spec.js";
 
-/** Stands for the pod's idle process in the service's state machine, as its only ExecStart= command. */
+/** Placeholder for the pod's idle process in the state machine, as its only ExecStart= command. */
 export const POD_COMMAND: ExecCommand = { ...CONTAINER_COMMAND, path: "the pod" };
 
 /** Returns the settings of a pod's run. Throws if the hooks have not provided what it needs. */

@@ -8,17 +8,17 @@ export interface BackingDevice {
   readonly relation: "requires" | "bindsTo";
 }
 
-/** Below these the kernel has its devices. */
+/** True for a path under /dev or /sys. */
 export function isDevicePath(path: string): boolean {
   return /^\/(?:dev|sys)\/./.test(path);
 }
 
-/** As in systemd, devices are waited for where udev tells of them: in most containers nobody does. */
+/** As in systemd, units wait for devices only if udev runs. Most containers have no udev. */
 export function hasUdev(): boolean {
   return existsSync("/run/udev/control");
 }
 
-/** Names for the file system of the machine's root, and no devices. */
+/** Placeholders for the root file system, which are not devices. */
 const NO_DEVICES: ReadonlySet<string> = new Set(["/dev/root", "/dev/nfs"]);
 
 /** "Implicit Dependencies" of systemd.mount(5) and systemd.swap(5). */

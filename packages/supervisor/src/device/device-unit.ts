@@ -4,8 +4,8 @@ import type { ActiveState } from "../types.js";
 import type { ManagedUnit, UnitDefinition, UnitState, UnitSurroundings } from "../unit.js";
 
 /**
- * A device (systemd.device(5)): active while its path below /dev or /sys is there, whoever makes it. A job waits for it
- * to come or to go.
+ * A device unit (systemd.device(5)). It is active while its path under /dev or /sys exists,
+ * whatever created it. Jobs only wait for the path to appear or disappear.
  */
 export class DeviceUnit implements ManagedUnit {
   readonly name: string;
@@ -75,7 +75,7 @@ export class DeviceUnit implements ManagedUnit {
   }
 }
 
-/** A name that stands for no path stands for nothing that could come. */
+/** Returns an empty path, which never appears, if the name does not encode a path. */
 function pathOf(prefix: string): string {
   try {
     return unescapeUnitName(prefix, { path: true });

@@ -2,13 +2,13 @@ import type { UnitModel } from "@flotilla/units";
 import type { BackingDevice } from "./device-of.js";
 
 /**
- * The devices that loaded units need. Hardly any has a file: as in systemd, a device's unit is there where another one
- * names it.
+ * Tracks the devices that loaded units depend on. As in systemd, a device unit rarely has a file:
+ * it exists because another unit refers to it.
  */
 export class NeededDevices {
   readonly #byUnit = new Map<string, readonly string[]>();
 
-  /** Takes what a unit's newest definition says; without one it needs none. */
+  /** Records the devices of a unit's newest definition. Without a model, it clears them. */
   set(name: string, model: UnitModel | undefined, backing: BackingDevice | undefined): void {
     const { requires = [], requisite = [], wants = [], bindsTo = [] } = model?.unit ?? {};
     const named = [...requires, ...requisite, ...wants, ...bindsTo, backing?.unit ?? ""];

@@ -4,20 +4,20 @@ import type { DependencyGraph } from "./graph.js";
 import type { OrderedJob } from "./ordering.js";
 import { inverseOf } from "./relations.js";
 
-/** The units that cannot start, for a job has ended so and left its unit in this state. */
+/** Returns the units that cannot start, given a job's result and its unit's final state. */
 export function dependentsLost(
   { unit, type }: OrderedJob,
   result: JobResult,
   active: ActiveState | undefined,
   graph: DependencyGraph,
 ): ReadonlySet<string> {
-  // Who excludes what has not stopped.
+  // Units that conflict with one that failed to stop.
   if (type === "stop" && result !== "done") return graph.get(unit, "conflictedBy");
   if (type !== "start" && type !== "verify-active") return new Set();
   if (result !== "done") {
     return new Set(NEEDS.flatMap((relation) => [...graph.get(unit, inverseOf(relation))]));
   }
-  // A oneshot that is over was started well, but is not there for those who need it active.
+  // A finished oneshot started successfully, but does not satisfy Requisite=.
   const isThere = active === "active" || active === "reloading";
   return new Set(isThere ? [] : graph.get(unit, "requisiteOf"));
 }

@@ -11,23 +11,23 @@ export interface JobLimits {
   readonly runningMs: number;
 }
 
-/** What the engine needs to know of the machine. */
+/** The job engine's interface to the supervisor. */
 export interface JobEngineOptions {
   readonly graph: () => DependencyGraph;
   readonly unit: (name: string) => ManagedUnit | undefined;
   readonly stateOf: (name: string) => ActiveState | "builtin" | "absent";
-  /** A reload does something to the unit, or to others. */
+  /** True if the unit supports reloading or propagates reloads. */
   readonly canReload: (unit: string) => boolean;
   readonly clock: Clock;
   readonly limitsOf: (unit: string) => JobLimits;
   /** Appends to a unit's journal. */
   readonly log: (unit: string, message: string) => void;
-  /** Looks at the conditions and assertions of a unit that is about to start. */
+  /** Evaluates the conditions and assertions of a unit that is about to start. */
   readonly admit: (unit: string) => Admission["verdict"];
-  /** Asks the owner for a start. `signal` aborts with the job. */
+  /** Asks the supervisor's owner for permission to start. `signal` aborts when the job ends. */
   readonly mayStart: (unit: string, signal: AbortSignal) => boolean | Promise<boolean>;
-  /** Told of all jobs that are queued or run, once they have changed. */
+  /** Called with all queued and running jobs after they change. */
   readonly onJobs: (jobs: readonly KeptJob[]) => void;
-  /** Told of a unit's job that is over. */
+  /** Called when a unit's job finishes. */
   readonly onEnd: (unit: string, result: JobResult) => void;
 }

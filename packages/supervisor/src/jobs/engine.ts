@@ -13,8 +13,8 @@ import { type PlannedJob, planTransaction, type Transaction } from "./transactio
 export type Refused = Transaction & { readonly ok: false };
 
 /**
- * Makes transactions of requests, and jobs of these: one a unit at most. A job runs once no job that goes
- * before it is left, and is over when its unit has reached (or missed) its state.
+ * Turns requests into transactions and runs their jobs, at most one per unit. A job runs when no
+ * job ordered before it remains. It finishes when its unit reaches the target state or fails to.
  */
 export class JobEngine {
   readonly #options: JobEngineOptions;
@@ -28,9 +28,9 @@ export class JobEngine {
   }
 
   /**
-   * Asks for a job and what follows from it. Gives the outcome of each unit's job, or why the request
-   * was refused. The modes `isolate` and `flush` cancel the jobs of the `others` that are not needed;
-   * `isolate` stops these, too.
+   * Queues a job and its dependencies. Returns the result of each unit's job, or the reason for
+   * refusal. The modes `isolate` and `flush` cancel unneeded jobs of `others`; `isolate` also stops
+   * those units.
    */
   submit(
     type: JobType,
@@ -66,7 +66,7 @@ export class JobEngine {
     return [...results.values()];
   }
 
-  /** Takes up jobs that another engine had, from their beginnings. */
+  /** Restarts the jobs of a previous engine from their beginning. */
   restore(jobs: readonly KeptJob[]): void {
     for (const { unit, type, insists = false } of jobs) {
       this.#queue.add(unit, type).insists = insists;
@@ -74,7 +74,7 @@ export class JobEngine {
     this.#queue.schedule();
   }
 
-  /** The unit's job is not over when the owner does not let the unit start: it is asked again. */
+  /** Makes the unit's job ask again, instead of finishing, if permission to start is denied. */
   insist(unit: string): void {
     const job = this.#queue.get(unit);
     if (job) job.insists = true;
@@ -85,7 +85,7 @@ export class JobEngine {
     return this.#queue.get(unit)?.type;
   }
 
-  /** A job is still to start the unit: one that waits, or a restart in its first half. */
+  /** True if the unit has a waiting start job, or a restart job in its stop phase. */
   willStart(unit: string): boolean {
     const job = this.#queue.get(unit);
     if (job?.type === "start") return job.request === undefined;
@@ -97,7 +97,7 @@ export class JobEngine {
     this.#queue.whenNone(run);
   }
 
-  /** Cancels the job of a unit that is no more. */
+  /** Cancels the job of an unloaded unit. */
   forget(unit: string): void {
     const job = this.#queue.get(unit);
     if (job) this.#queue.finish(job, "canceled", true);
@@ -113,12 +113,12 @@ export class JobEngine {
     for (const job of this.#queue.all()) this.#queue.finish(job, "canceled", false);
   }
 
-  /** Ends without touching the jobs, for another engine to take them up. */
+  /** Stops the engine and leaves its jobs for a successor to restore. */
   abandon(): void {
     this.#queue.abandon();
   }
 
-  /** Takes a unit's change of state. True when a job of it explains the change. */
+  /** Handles a unit's state change. Returns true if the unit's job caused it. */
   notify(change: UnitChange): boolean {
     const job = this.#queue.get(change.name);
     const expected = job?.request?.accepted === true && this.#advance(job, change);
@@ -126,7 +126,7 @@ export class JobEngine {
     return expected;
   }
 
-  /** A unit that has been told to stop is on its way down, also while it has other things to do first. */
+  /** Reports a unit as deactivating once a stop is requested, even if it has other work first. */
   #stateOf(unit: string): ActiveState | "builtin" | "absent" {
     const state = this.#options.stateOf(unit);
     const job = this.#queue.get(unit);
@@ -134,7 +134,7 @@ export class JobEngine {
     return isUp && job?.type === "stop" && job.request ? "deactivating" : state;
   }
 
-  /** Those of units that none of the new jobs is for. */
+  /** Cancels the jobs of those `units` that have no planned job. */
   #cancelJobs(units: readonly string[], planned: readonly PlannedJob[]): void {
     const needed = new Set(planned.map(({ unit }) => unit));
     for (const unit of units) {
@@ -143,7 +143,7 @@ export class JobEngine {
     }
   }
 
-  /** True when the change is what the job is for. */
+  /** Advances a job. Returns true if the job expected the change. */
   #advance(job: Job, change: UnitChange): boolean {
     const { end, isExpected } = progressOf(job.type, change);
     if (end === "half") this.#queue.turnIntoStart(job);

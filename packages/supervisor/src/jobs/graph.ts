@@ -29,7 +29,7 @@ const BY_KEY: readonly (readonly [key: string, relation: Relation])[] = [
   ["JoinsNamespaceOf", "joinsNamespaceOf"],
 ];
 
-/** What units of a type have by default: the target of their kind that they come before (bootup(7)). */
+/** The targets that units of each type are ordered before by default (bootup(7)). */
 const OF_TYPE: Readonly<Record<string, readonly string[]>> = {
   service: [],
   socket: ["sockets.target"],
@@ -121,7 +121,10 @@ export class DependencyGraph {
     }
   }
 
-  /** "Default Dependencies" of systemd.service(5) and the others: up after the system, down before it. */
+  /**
+   * Adds the "Default Dependencies" of systemd.service(5) and the other types: start after system
+   * initialization, and stop before shutdown.
+   */
   #addDefaults({ name: { name, type }, timer, mount }: UnitModel): void {
     if (mount || type === "automount" || type === "swap") {
       if (mount) this.#addMountDefaults(name, mount);
@@ -130,7 +133,7 @@ export class DependencyGraph {
         this.add(name, "after", "local-fs-pre.target");
         this.add(name, "before", "local-fs.target");
       }
-      // What is mounted and swapped to stays until the very end.
+      // Mounts and swaps stay active until the last stage of shutdown.
       this.add(name, "conflicts", "umount.target");
       this.add(name, "before", "umount.target");
       return;
@@ -162,7 +165,7 @@ export class DependencyGraph {
     if (mount.type === "tmpfs") this.add(name, "after", "swap.target");
   }
 
-  /** Whoever needs a path needs the mounts that are loaded for it and for what is above it. */
+  /** Makes units depend on the loaded mounts for the paths they need, and for their parents. */
   #addMounts(units: readonly GraphUnit[]): void {
     const mounts = new Map(
       units.flatMap(({ model }) => (model.mount ? [[model.mount.where, model.name.name]] : [])),

@@ -4,8 +4,8 @@ import type { ActiveState } from "../types.js";
 export type JobType = "start" | "verify-active" | "stop" | "restart" | "reload";
 
 /**
- * The one job that does both to a unit in a state, or undefined when they contradict each other
- * (systemd's merge table).
+ * Merges two jobs for a unit in `state`, following systemd's merge table. Returns undefined if they
+ * conflict.
  */
 export function mergeJobs(a: JobType, b: JobType, state: ActiveState): JobType | undefined {
   if (a === b) return a;
@@ -13,22 +13,22 @@ export function mergeJobs(a: JobType, b: JobType, state: ActiveState): JobType |
   const both = new Set<JobType>([a, b]);
   if (both.has("restart")) return "restart";
   if (!both.has("reload")) return "start";
-  // systemd's reload-or-start: what is not up yet is started, and finds the new configuration by that.
+  // systemd's reload-or-start: starting an inactive unit also loads the new configuration.
   const isUp = state === "active" || state === "reloading";
   return both.has("start") && !isUp ? "start" : "reload";
 }
 
-/** Neither up nor on its way up or down. So is what is not there. */
+/** True if the unit is inactive, failed or absent. */
 export function isDown(state: ActiveState | undefined): boolean {
   return state === undefined || state === "inactive" || state === "failed";
 }
 
-/** Down, or on the way there. */
+/** True if the unit is inactive, failed or deactivating. */
 export function isDownOrLeaving(state: ActiveState): boolean {
   return isDown(state) || state === "deactivating";
 }
 
-/** True when a unit in this state already is what the job would make of it. */
+/** True if the job would change nothing for a unit in this state. */
 export function isRedundant(type: JobType, state: ActiveState): boolean {
   switch (type) {
     case "start":
@@ -49,8 +49,8 @@ function stopsFirst(type: JobType): boolean {
 }
 
 /**
- * Which of two jobs goes first, when the unit of `earlier` is ordered before that of `later`: a stop
- * always does, and of two stops that of the later unit.
+ * Decides which job runs first if the unit of `earlier` is ordered before that of `later`. Stops
+ * run before starts, and two stops run in reverse order.
  */
 export function goesFirst(_earlier: JobType, later: JobType): "earlier" | "later" {
   return stopsFirst(later) ? "later" : "earlier";

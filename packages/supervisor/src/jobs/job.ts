@@ -1,29 +1,29 @@
 import type { JobResult } from "../types.js";
 import type { JobType } from "./job-type.js";
 
-/** What is to be done to a unit, from when it is asked for until it is over. */
+/** A queued or running operation on a unit. */
 export interface Job {
   readonly unit: string;
   type: JobType;
-  /** What the unit is asked for; undefined while the job waits. */
+  /** The request sent to the unit; undefined while the job waits. */
   request: Request | undefined;
-  /** Whether its owner lets the unit start; undefined until that was asked. */
+  /** The state of the `mayStart` check; undefined until it begins. */
   permission: "asked" | "given" | undefined;
-  /** Ends the question, or the pause before the next one. */
+  /** Cancels the pending `mayStart` check, or the delay before its retry. */
   endAsking: (() => void) | undefined;
-  /** Where the owner says no it is asked again: nobody else would start the unit. */
+  /** Retry if permission is denied, because nothing else would start the unit. */
   insists: boolean;
-  /** Nothing that contradicts it is taken. */
+  /** Conflicting jobs are refused instead of replacing this one. */
   irreversible: boolean;
-  /** It waits for no other job. */
+  /** The job waits for no other job. */
   ignoresOrder: boolean;
   readonly waiters: ((result: JobResult) => void)[];
-  /** End its time limits. */
+  /** Functions that cancel the job's timeouts. */
   readonly timers: (() => void)[];
 }
 
-/** What a job has asked of its unit. */
+/** A job's request to its unit. */
 export interface Request {
-  /** The unit has taken it: from now on its changes are the job's. */
+  /** The unit has accepted the request, so later state changes belong to the job. */
   accepted: boolean;
 }

@@ -1,18 +1,18 @@
 import type { DependencyGraph } from "./graph.js";
 import { goesFirst, type JobType } from "./job-type.js";
 
-/** A job as far as its place in the order goes. */
+/** The fields of a job that determine its order. */
 export interface OrderedJob {
   readonly unit: string;
   readonly type: JobType;
 }
 
-/** What another engine needs to go on with a job. */
+/** The state that a successor engine needs to resume a job. */
 export interface KeptJob extends OrderedJob {
   readonly insists?: boolean;
 }
 
-/** True when `job` has to wait until `other` is over (After= and Before= of systemd.unit(5)). */
+/** True if `job` must wait for `other` to finish (After= and Before= of systemd.unit(5)). */
 export function mustWait(job: OrderedJob, other: OrderedJob, graph: DependencyGraph): boolean {
   if (graph.get(job.unit, "after").has(other.unit)) {
     return goesFirst(other.type, job.type) === "earlier";
@@ -30,8 +30,8 @@ export function* orderedAgainst(unit: string, graph: DependencyGraph): Generator
 }
 
 /**
- * Jobs each of which waits for the next and the last for the first; undefined when all can run. `queued`:
- * what units without a job among these have to do already.
+ * Returns a cycle of jobs that wait for each other, or undefined if there is none. `queued` returns
+ * the existing job of a unit that has none in `jobs`.
  */
 export function findOrderingCycle<J extends OrderedJob>(
   jobs: readonly J[],
@@ -51,7 +51,7 @@ export function findOrderingCycle<J extends OrderedJob>(
   return undefined;
 }
 
-/** Depth first with a stack of its own: chains of thousands of units do not overflow the call stack. */
+/** Searches depth first with an explicit stack, so long chains cannot overflow the call stack. */
 function walk<J extends OrderedJob>(
   start: J,
   jobOf: (unit: string) => J | undefined,

@@ -1,12 +1,12 @@
 import type { Clock } from "../clock.js";
 import type { SupervisorOptions } from "../options.js";
 
-/** How long a start waits for an answer, milliseconds: for a store to elect another leader, and then some. */
+/** How long a start waits for permission. It allows for a leader election, with a margin. */
 const ANSWER_MS_MAX = 30_000;
 
 type MayStart = NonNullable<SupervisorOptions["mayStart"]>;
 
-/** Asks the owner of the supervisor about starts, for a bounded time, and tells the journal of a refusal. */
+/** Wraps `mayStart` with a timeout, and logs refusals to the unit's journal. */
 export function boundedPermission(
   mayStart: MayStart,
   clock: Clock,
@@ -31,7 +31,7 @@ export function boundedPermission(
   };
 }
 
-/** Why not, as far as anybody waits for that; the job may be over before there is an answer. */
+/** Resolves to the reason for refusal, or undefined if permitted or if the job ends first. */
 async function refusalOf(
   answer: Promise<boolean>,
   clock: Clock,

@@ -2,15 +2,15 @@ import type { ActiveState, JobResult } from "../types.js";
 import type { UnitChange } from "../unit.js";
 import { isDown, type JobType } from "./job-type.js";
 
-/** What a unit's change of state means for the job that has asked something of it. */
+/** The effect of a unit's state change on its running job. */
 export interface Progress {
-  /** The change is what the job is for. */
+  /** The job expected this change. */
   readonly isExpected: boolean;
-  /** The job is over; `half`: the first half of a restart is. */
+  /** Set if the job has finished. `half` means that the stop phase of a restart has. */
   readonly end?: JobResult | "half";
 }
 
-/** How far a change brings a job of this type. */
+/** Determines how a state change advances a job of this type. */
 export function progressOf(type: JobType, change: UnitChange): Progress {
   const { after } = change;
   const down = isDown(after);
@@ -32,7 +32,7 @@ export function progressOf(type: JobType, change: UnitChange): Progress {
   }
 }
 
-/** As in systemd, what ExecCondition= has skipped is done, as is what another condition has. */
+/** As in systemd, a start skipped by ExecCondition= is `done`, like any unmet condition. */
 function startResult(after: ActiveState): JobResult {
   return after === "failed" ? "failed" : "done";
 }

@@ -6,7 +6,10 @@ import { type JobType, mergeJobs } from "./job-type.js";
 import { mustWait, orderedAgainst } from "./ordering.js";
 import type { PlannedJob } from "./transaction.js";
 
-/** The jobs that wait or run, one a unit at most. A job is run once none that goes before it is left. */
+/**
+ * The waiting and running jobs, at most one per unit. A job runs when no job ordered before it
+ * remains.
+ */
 export class JobQueue {
   readonly #options: JobEngineOptions;
   readonly #run: (job: Job) => void;
@@ -35,14 +38,15 @@ export class JobQueue {
     this.schedule();
   }
 
-  /** Merges a planned job into the one that its unit has, or puts it in that one's place. */
+  /** Merges a planned job into its unit's existing job, or replaces that job if they conflict. */
   install({ unit, type }: PlannedJob): Job {
     const queued = this.#jobs.get(unit);
     if (queued) {
       const { active = "inactive", state } = this.#options.unit(unit) ?? {};
       const merged = mergeJobs(queued.type, type, active);
       if (merged !== undefined) {
-        // A reload that runs may have read its files already, and each start during RestartSec= counts.
+        // A running reload may already have read its files, and each start during RestartSec=
+        // counts.
         const isCovered =
           merged === queued.type && type !== "reload" && state?.sub !== "auto-restart";
         if (!isCovered) queued.request = undefined;
@@ -54,7 +58,7 @@ export class JobQueue {
     return this.add(unit, type);
   }
 
-  /** A job of a unit that has none. */
+  /** Adds a job for a unit that has none. */
   add(unit: string, type: JobType): Job {
     const job: Job = {
       ...{ unit, type, request: undefined },
@@ -66,7 +70,7 @@ export class JobQueue {
     return job;
   }
 
-  /** As in systemd, the unit goes on with what it is about: its own limits are there for that. */
+  /** Sets a job timeout. As in systemd, it ends only the job: the unit has its own timeouts. */
   limit(job: Job, ms: number): void {
     if (ms === 0 || !Number.isFinite(ms)) return;
     const timedOut = (): void => {
@@ -76,7 +80,7 @@ export class JobQueue {
     job.timers.push(this.#options.clock.setTimer(ms, timedOut));
   }
 
-  /** Runs what can run, later in this turn: one pass serves everything that happened in it. */
+  /** Runs runnable jobs in a microtask, so that one pass handles several changes. */
   schedule(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
@@ -97,20 +101,20 @@ export class JobQueue {
     });
   }
 
-  /** Another engine goes on with the jobs: they stay as they are, and nobody here waits for their time. */
+  /** Leaves the jobs for a successor engine, and cancels their timers. */
   abandon(): void {
     this.#isAbandoned = true;
     for (const job of this.#jobs.values()) endTimers(job);
   }
 
-  /** The first half of a restart is over; the second waits its turn among the starts. */
+  /** Turns a restart whose stop phase has finished into a waiting start job. */
   turnIntoStart(job: Job): void {
     job.type = "start";
     job.request = undefined;
     this.schedule();
   }
 
-  /** Ends a job; `recursive`: where it did not do what others wait for, theirs, too. */
+  /** Finishes a job. With `recursive`, also fails the dependent jobs that can no longer succeed. */
   finish(job: Job, result: JobResult, recursive: boolean): void {
     if (this.#jobs.get(job.unit) !== job) return;
     this.#jobs.delete(job.unit);

@@ -1,6 +1,6 @@
 import { STOPS_WITH } from "@flotilla/units";
 
-/** The relations between units, by systemd's names; the second of each pair is the first seen from the other end. */
+/** The relations between units, by systemd's names, each paired with its inverse. */
 const RELATIONS = [
   ["requires", "requiredBy"],
   ["requisite", "requisiteOf"],
@@ -15,7 +15,7 @@ const RELATIONS = [
   ["propagatesStopTo", "stopPropagatedFrom"],
   ["propagatesReloadTo", "reloadPropagatedFrom"],
   ["triggers", "triggeredBy"],
-  // The same from both ends.
+  // Symmetric.
   ["joinsNamespaceOf", "joinsNamespaceOf"],
 ] as const;
 
@@ -29,13 +29,12 @@ const INVERSE = Object.fromEntries(
   ]),
 ) as Readonly<Record<Relation, Relation>>;
 
-/** The relation seen from the other end. */
 export function inverseOf(relation: Relation): Relation {
   return INVERSE[relation];
 }
 
-/** To whom a restart of a unit goes on. */
+/** The relations along which a restart propagates. */
 export const RESTARTED_WITH: readonly Relation[] = STOPS_WITH.map(inverseOf);
 
-/** To whom a stop of a unit goes on. */
+/** The relations along which a stop propagates. */
 export const STOPPED_WITH: readonly Relation[] = ["propagatesStopTo", ...RESTARTED_WITH];

@@ -15,27 +15,26 @@ import type { JobType } from "./job-type.js";
 import type { KeptJob } from "./ordering.js";
 import { boundedPermission } from "./permission.js";
 
-/** How often a unit that is unloaded is told to stop, where others start it again and again. */
+/** Maximum stop attempts when unloading a unit that other units keep starting. */
 const STOPS_MAX = 1_000;
 
-/** systemd's DefaultDeviceTimeoutSec=: nothing else ends the waiting for a device. */
+/** systemd's DefaultDeviceTimeoutSec=. No other timeout ends the wait for a device. */
 const DEVICE_TIMEOUT_MS = 90_000;
 
-/** What requests need of the supervisor. */
 export interface JobRequestsOptions {
   readonly units: LoadedUnits;
   readonly remembrance: Remembrance;
   readonly clock: Clock;
   /** Appends to a unit's journal. */
   readonly log: (unit: string, message: string) => void;
-  /** No unit may ask for anything any more. */
+  /** True once units may no longer request jobs. */
   readonly isEnding: () => boolean;
   readonly mayStart: SupervisorOptions["mayStart"];
-  /** Told of a unit's job that is over. */
+  /** Called when a unit's job finishes. */
   readonly onEnd: (unit: string, result: JobResult) => void;
 }
 
-/** Asks the engine for jobs, in the name of callers and of units, and tells the journal of it. */
+/** Submits jobs to the engine for callers and units, and logs them to the journal. */
 export class JobRequests {
   readonly #options: JobRequestsOptions;
   readonly #engine: JobEngine;
@@ -53,7 +52,7 @@ export class JobRequests {
       limitsOf: (name) => limitsOf(units.get(name)?.definition.settings),
       log,
       admit: (name) => this.#admit(name),
-      // A device is waited for, and runs nothing.
+      // A device job only waits and runs nothing, so it needs no permission.
       mayStart: (name, signal) => name.endsWith(".device") || permission(name, signal),
       onJobs: (jobs) => remembrance.jobs(jobs),
       onEnd,
@@ -64,12 +63,12 @@ export class JobRequests {
     return this.#engine.jobOf(unit) !== undefined;
   }
 
-  /** A job stops the unit, or is about to. */
+  /** True if the unit has a queued or running stop job. */
   willStop(unit: string): boolean {
     return this.#engine.jobOf(unit) === "stop";
   }
 
-  /** A job is still to start the unit. */
+  /** True if a job will still start the unit. */
   willStart(unit: string): boolean {
     return this.#engine.willStart(unit);
   }
@@ -79,7 +78,7 @@ export class JobRequests {
     this.#engine.whenNone(run);
   }
 
-  /** Takes a unit's change of state. True when a job of it explains the change. */
+  /** Handles a unit's state change. Returns true if the unit's job caused it. */
   notify(change: UnitChange): boolean {
     return this.#engine.notify(change);
   }
@@ -96,12 +95,12 @@ export class JobRequests {
     this.#engine.cancelAll();
   }
 
-  /** Ends, and leaves the jobs to a successor. */
+  /** Stops the engine and leaves its jobs for a successor. */
   abandon(): void {
     this.#engine.abandon();
   }
 
-  /** A job that somebody waits for. */
+  /** Submits a caller's job and waits for its result. */
   async submit(type: JobType, name: string, { signal, mode }: JobOptions = {}): Promise<JobResult> {
     signal?.throwIfAborted();
     const problem = this.#misuseOf(type, name, mode);
@@ -115,12 +114,12 @@ export class JobRequests {
     }
     const ended = submitted[0] ?? Promise.resolve<JobResult>("done");
     const result = await orAborted(ended, signal);
-    // What was told as done is so for the next supervisor, too, however soon this one is killed.
+    // Save the state before returning, so that a successor sees it even if this process is killed.
     await this.#options.remembrance.sent();
     return result;
   }
 
-  /** A job that a unit's change of state asks for. False when there can be none. */
+  /** Submits a job triggered by a unit's state change. Returns false if it cannot be queued. */
   submitForUnit(
     type: JobType,
     name: string,
@@ -135,7 +134,7 @@ export class JobRequests {
       : `${name} is not loaded`;
     const submitted = refusal ? undefined : this.#submitOrSpare(type, name, mode);
     if (Array.isArray(submitted)) {
-      // That of Restart=: who has started the unit counts on it.
+      // This job comes from Restart=, and the caller that started the unit relies on it.
       if (type === "restart") this.#engine.insist(name);
       log(name, `Queued ${type} job: ${why}.`);
       if (ended) void Promise.all(submitted).then(ended);
@@ -148,7 +147,7 @@ export class JobRequests {
     return false;
   }
 
-  /** A job that starts it takes the place of the one that stops it, while it is on its way down still. */
+  /** Stops a unit, and retries if a start job replaces the stop job before it finishes. */
   async stopWholly(entry: UnitEntry): Promise<void> {
     for (let stops = 0; stops < STOPS_MAX && isStoppable(entry); stops += 1) {
       const result = await this.submit("stop", entry.name).catch((): JobResult => "failed");
@@ -157,8 +156,8 @@ export class JobRequests {
   }
 
   /**
-   * What is up, and what was about to start. All at once, so that their order counts; one by one where that is a
-   * cycle, which the last breaks.
+   * Stops all units that are up or about to start, in one transaction so that ordering applies. If
+   * that forms a cycle, stops them one by one, ignoring dependencies where needed to break it.
    */
   async stopAll(): Promise<void> {
     const isAbout = (one: UnitEntry): boolean => !isUp(one) && this.has(one.name);
@@ -182,7 +181,7 @@ export class JobRequests {
     return this.#engine.submit(type, [name], mode, clears ? this.#options.units.isolated() : []);
   }
 
-  /** What ran on without a unit that it requires, and that is no more, also restarts without it. */
+  /** Submits a job. A restart goes ahead without a required unit that has since been unloaded. */
   #submitOrSpare(
     type: JobType,
     name: string,
@@ -196,7 +195,7 @@ export class JobRequests {
     return this.#submit(type, name, "ignore-requirements");
   }
 
-  /** Why a mode cannot be used for a job. */
+  /** Returns the reason why a mode is invalid for a job, if any. */
   #misuseOf(type: JobType, name: string, mode: JobMode | undefined): string | undefined {
     if (mode === "triggering" && type !== "stop")
       return "Job mode triggering is only valid for stop jobs";
@@ -228,7 +227,7 @@ function limitsOf(settings: UnitSettings | undefined): JobLimits {
   };
 }
 
-/** A device goes when it is unplugged. */
+/** Devices cannot be stopped; they become inactive when unplugged. */
 function isStoppable(entry: UnitEntry): boolean {
   return isUp(entry) && !entry.name.endsWith(".device");
 }

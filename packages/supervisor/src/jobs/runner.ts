@@ -5,10 +5,10 @@ import type { Job, Request } from "./job.js";
 import { isDown, isRedundant } from "./job-type.js";
 import type { JobQueue } from "./queue.js";
 
-/** How long after a no the owner is asked again for a restart that nobody else would ask for. */
+/** The delay before a restart job that was denied permission asks again. */
 const ASK_AGAIN_MS = 10_000;
 
-/** Asks units for what their jobs are about, where there is anything to ask for. */
+/** Runs jobs by asking their units to start, stop or reload, if needed. */
 export class JobRunner {
   readonly #options: JobEngineOptions;
   readonly #queue: JobQueue;
@@ -18,7 +18,7 @@ export class JobRunner {
     this.#queue = queue;
   }
 
-  /** Runs a job whose turn has come. */
+  /** Runs a job that no longer waits for any other. */
   run(job: Job): void {
     const unit = this.#options.unit(job.unit);
     if (!unit) {
@@ -40,7 +40,7 @@ export class JobRunner {
         this.#queue.finish(job, "done", true);
         break;
       case "deactivating":
-        // Its stop is under way; the end of it schedules this job again.
+        // The unit is stopping. This job is scheduled again when it has stopped.
         break;
       default:
         if (job.type !== "start") {
@@ -50,7 +50,7 @@ export class JobRunner {
   }
 
   #startIfAdmitted(job: Job, unit: ManagedUnit): void {
-    // What is on its way was admitted when it began.
+    // An activating unit was already checked when its start began.
     const isNew = unit.active !== "activating";
     if (isNew && job.permission === "asked") return;
     const verdict = isNew ? this.#options.admit(job.unit) : "met";
@@ -61,13 +61,16 @@ export class JobRunner {
       this.#options.log(job.unit, unit.refusal);
       this.#queue.finish(job, "failed", true);
     } else if (!isNew || this.#isPermitted(job)) {
-      // It was for this start: should the job become a restart, there is another.
+      // Permission covers one start. If the job becomes a restart, it must ask again.
       job.permission = undefined;
       this.#begin(job, (accepted) => unit.start(accepted));
     }
   }
 
-  /** Where the answer takes its time, the job begins anew with it: conditions may have changed meanwhile. */
+  /**
+   * Checks permission. After an asynchronous answer the job runs again from the beginning, because
+   * conditions may have changed.
+   */
   #isPermitted(job: Job): boolean {
     if (job.permission === "given") return true;
     const end = new AbortController();
@@ -95,7 +98,7 @@ export class JobRunner {
     });
   }
 
-  /** What it is bound to, and comes after, has to be there: a oneshot may be over already. */
+  /** True if a unit in both BindsTo= and After= is down, such as a finished oneshot. */
   #isUnbound(unit: string): boolean {
     const graph = this.#options.graph();
     const after = graph.get(unit, "after");
@@ -122,7 +125,7 @@ export class JobRunner {
 
   #runReload(job: Job, unit: ManagedUnit): void {
     if (unit.active === "active") this.#begin(job, (accepted) => unit.reload(accepted));
-    // One that is under way may have read its files already: this one comes after it.
+    // A running reload may already have read its files, so this one waits for it.
     else if (unit.active !== "reloading") this.#queue.finish(job, "invalid", true);
   }
 
@@ -136,7 +139,10 @@ export class JobRunner {
     });
   }
 
-  /** While the request waited, its unit may have got there by itself: no change will tell of it. */
+  /**
+   * Rechecks the state on acceptance. The unit may have reached the target state while the request
+   * waited, and no later change would report that.
+   */
   #lookAgain(job: Job): void {
     if (this.#queue.get(job.unit) !== job) return;
     const active = this.#options.unit(job.unit)?.active ?? "inactive";
@@ -144,7 +150,7 @@ export class JobRunner {
     if (job.type === "restart" && down) this.#queue.turnIntoStart(job);
     else if (job.type === "reload") {
       if (down) this.#queue.finish(job, "invalid", true);
-      // One that began before may have read its files already: this one waits for its end.
+      // An earlier reload may already have read its files, so this one waits for it.
       else if (active === "reloading") job.request = undefined;
     } else if (isRedundant(job.type, active)) this.#queue.finish(job, "done", true);
   }

@@ -57,7 +57,7 @@ interface Node {
   readonly unit: string;
   readonly type: JobType;
   readonly anchor: boolean;
-  /** Jobs that this one pulled in, and whether it can do without. */
+  /** The jobs that this one pulled in, each mapped to whether it is required. */
   readonly pulls: Map<Node, boolean>;
 }
 
@@ -123,14 +123,14 @@ class TransactionBuilder {
     return jobs;
   }
 
-  // ── what the dependencies ask for ─────────────────────────────────────────────────────────────
+  // ── Adding dependencies ────────────────────────────────────────────────────────────────────────
 
   #add(unit: string, type: JobType, by: Node | undefined, matters: boolean): void {
     const state = this.#input.stateOf(unit);
     if (state === "builtin") return;
     if (state === "absent") {
       if (type === "stop") return;
-      // What ran on without it restarts with the others without it, too.
+      // A propagated restart goes ahead without a required unit that has been unloaded.
       if (by?.type === "restart" && !by.anchor) return;
       const whom = by ? `${by.unit} requires ${unit}, which` : unit;
       throw new Refusal("missing", `${whom} is not loaded on this machine`);
@@ -153,7 +153,7 @@ class TransactionBuilder {
     if (type === "restart") this.#addForRestart(node);
   }
 
-  /** What would start the units again. */
+  /** Also stops the units that could trigger the requested ones again. */
   #stopTriggering(): void {
     for (const anchor of [...this.#nodes]) {
       this.#each(anchor, ["triggeredBy"], (other) => {
@@ -172,7 +172,7 @@ class TransactionBuilder {
     const isLeaving = (unit: string): boolean =>
       stopping.has(unit) || this.#input.stateOf(unit) === "absent";
     for (const unit of stopping) {
-      // What a timer, path or socket starts stays with it.
+      // Keep a unit whose timer, path or socket stays.
       const triggers = [...this.#input.graph.get(unit, "triggeredBy")];
       if (triggers.every(isLeaving)) this.#add(unit, "stop", anchor, true);
     }
@@ -186,7 +186,7 @@ class TransactionBuilder {
     this.#each(node, ["conflictedBy"], (other) => this.#try(other, "stop", node));
   }
 
-  /** Those that are down, or on their way, stay so, and what goes down with them alone is left, too. */
+  /** Propagates a restart, but not to or through units that are down or stopping. */
   #addForRestart(node: Node): void {
     this.#each(node, RESTARTED_WITH, (other) => {
       const state = this.#input.stateOf(other);
@@ -195,14 +195,14 @@ class TransactionBuilder {
     });
   }
 
-  /** Those that are down have nothing to reload. */
+  /** Propagates a reload to active units only. */
   #addForReload(node: Node): void {
     this.#each(node, ["propagatesReloadTo"], (other) => {
       if (this.#input.stateOf(other) === "active") this.#try(other, "reload", node);
     });
   }
 
-  /** Adds what is only wanted: when it cannot be, nothing of it stays. */
+  /** Adds an optional job. If it is refused, removes everything that it added. */
   #try(unit: string, type: JobType, by: Node): void {
     const before = [...this.#nodes];
     try {
@@ -227,7 +227,7 @@ class TransactionBuilder {
     for (const node of this.#nodes) for (const other of gone) node.pulls.delete(other);
   }
 
-  /** Removes a job and those that cannot do without it. */
+  /** Removes a job and the jobs that require it. */
   #removeWithDependents(node: Node): void {
     const gone = new Set([node]);
     for (const lost of gone) {
@@ -244,14 +244,14 @@ class TransactionBuilder {
     return found;
   }
 
-  /** Those that the request still leads to: a job that was left out takes along what only it pulled in. */
+  /** Drops the jobs that are no longer reachable from the requested ones. */
   #collectGarbage(): void {
     const reached = new Set(this.#nodes.filter(({ anchor }) => anchor));
     for (const node of reached) for (const other of node.pulls.keys()) reached.add(other);
     this.#nodes = this.#nodes.filter((node) => reached.has(node));
   }
 
-  /** Leaves out what is only wanted where it would stop a unit that is up, or replace a job that is queued. */
+  /** Drops optional jobs that would stop a running unit or replace a queued job. */
   #spareOthers(): void {
     const mattering = this.#mattering();
     for (const node of this.#nodes.filter((one) => !mattering.has(one))) {
@@ -264,7 +264,7 @@ class TransactionBuilder {
     this.#collectGarbage();
   }
 
-  // ── one job a unit ────────────────────────────────────────────────────────────────────────────
+  // ── Merging to one job per unit ────────────────────────────────────────────────────────────────
 
   #merge(): PlannedJob[] {
     while (this.#dropContradiction()) this.#collectGarbage();
@@ -314,7 +314,7 @@ class TransactionBuilder {
   #loser(unit: string, stop: Node, other: Node, mattering: ReadonlySet<Node>): Node {
     if (mattering.has(stop)) return other;
     if (mattering.has(other)) return stop;
-    // Rather run more than less, except where another unit asked for its absence.
+    // Prefer starting to stopping, unless another unit conflicts with this one.
     return this.#input.graph.get(unit, "conflictedBy").size > 0 ? other : stop;
   }
 
@@ -345,16 +345,16 @@ class TransactionBuilder {
     return state;
   }
 
-  // ── ordering ──────────────────────────────────────────────────────────────────────────────────
+  // ── Ordering ───────────────────────────────────────────────────────────────────────────────────
 
-  /** The job of an earlier request: it is waited for, too, and stays. */
+  /** Returns an already queued job, which takes part in ordering and cannot be dropped. */
   #queued(unit: string): PlannedJob | undefined {
     const type = this.#input.jobOf(unit);
     const job = type && { unit, type, matters: true, anchor: false };
     return job && this.#hasOrder(job) ? job : undefined;
   }
 
-  /** False for a job that is to wait for no other: it is in no cycle. */
+  /** False for a job that ignores ordering, and so cannot be in a cycle. */
   #hasOrder({ unit, type }: PlannedJob): boolean {
     const queued = this.#input.jobOf(unit);
     if (!queued || !this.#input.ignoresOrder?.(unit)) return true;
@@ -363,7 +363,7 @@ class TransactionBuilder {
 
   #breakCycles(jobs: readonly PlannedJob[]): PlannedJob[] {
     let left = [...jobs];
-    // Its jobs wait for no other.
+    // These jobs ignore ordering.
     if (this.#input.mode === "ignore-dependencies") return left;
     for (;;) {
       const ordered = left.filter((job) => this.#hasOrder(job));

@@ -1,13 +1,13 @@
 import type { JournalEntry } from "../types.js";
 
-/** What a writer knows; the journal adds cursor and unit. */
+/** An entry before the journal adds its cursor and unit. */
 export type NewEntry = Omit<JournalEntry, "cursor" | "unit">;
 
-/** What the journal is given: it knows the time, and most lines are information. */
+/** An entry as callers pass it. The journal adds the timestamp and the default priority. */
 export type GivenEntry = Omit<NewEntry, "timestamp" | "priority"> &
   Partial<Pick<NewEntry, "priority">>;
 
-/** syslog's "informational", systemd's default for what a service writes. */
+/** syslog's "informational" priority, systemd's default for service output. */
 export const INFORMATION = 6;
 
 const SOURCES: readonly JournalEntry["source"][] = ["stdout", "stderr", "supervisor"];

@@ -6,11 +6,11 @@ import { type GivenEntry, INFORMATION } from "./entry.js";
 import { type Pace, readJournal } from "./reader.js";
 import { type JournalLimits, JournalWriter } from "./writer.js";
 
-/** Units come and go many at once; at a start it takes a while until all are there. */
+/** The delay before pruning. Units are loaded and unloaded in bursts, notably at startup. */
 const REMOVE_AFTER_MS = 60_000;
 
 export interface MachineJournalLimits extends JournalLimits {
-  /** Journals kept of units that are not open, the newest. */
+  /** The number of journals kept for units that are not open, newest first. */
   readonly unloadedMax: number;
 }
 
@@ -21,7 +21,7 @@ export class Journal {
   readonly #clock: Clock;
   readonly #onLoss: (unit: string, error: unknown) => void;
   readonly #writers = new Map<string, JournalWriter>();
-  /** Gives up the removal that is due. */
+  /** Cancels the scheduled pruning. */
   #cancelRemoval: (() => void) | undefined;
   #removal: Promise<void> = Promise.resolve();
 
@@ -35,7 +35,7 @@ export class Journal {
     this.#directory = directory;
     this.#limits = limits;
     this.#clock = clock;
-    // Those that an earlier supervisor left.
+    // Prune the journals that an earlier supervisor left.
     this.#removeSoon();
   }
 
@@ -46,7 +46,7 @@ export class Journal {
       this.#onLoss(unit, error),
     );
     this.#writers.set(unit, writer);
-    // From now on its folder stays, but it may be on its way out.
+    // Pruning now skips this folder, but may already be deleting it.
     await this.#removal;
     // Unreadable folders must not keep a unit from running: its entries are counted as lost.
     await writer.open().catch(() => {});
@@ -63,7 +63,7 @@ export class Journal {
     return this.#writers.get(unit)?.room();
   }
 
-  /** Also for units that are no longer open; nothing for a unit that never was. */
+  /** Reads a unit's journal, even if it is closed. Yields nothing for an unknown unit. */
   read(unit: string, options: JournalOptions = {}, pace?: Pace): AsyncIterable<JournalEntry> {
     return readJournal(unit, this.#folder(unit), this.#writers.get(unit), options, pace);
   }
@@ -94,7 +94,7 @@ export class Journal {
     this.#removal = this.#removal.then(() => this.#removeOldest());
   }
 
-  /** Of units that are not open. What cannot be removed is tried again the next time. */
+  /** Removes the oldest journals of closed units. Failures are retried on the next run. */
   async #removeOldest(): Promise<void> {
     const names = await readdir(this.#directory).catch(() => []);
     const ages: { name: string; age: number }[] = [];
@@ -110,7 +110,7 @@ export class Journal {
     }
   }
 
-  /** Unit names hold no slash, and a dot only with a type behind it: they are safe as file names. */
+  /** Unit names have no slash and end in a type suffix, so they are safe as file names. */
   #folder(unit: string): string {
     return join(this.#directory, unit);
   }

@@ -1,14 +1,14 @@
 /** systemd's LineMax=: a longer line is cut into several entries. */
 export const LINE_BYTES_MAX: number = 48 * 1024;
 
-/** Streams whose unfinished line is kept at once; beyond that the oldest is written out as it is. */
+/** Maximum number of streams with a buffered partial line. Beyond it, the oldest is flushed. */
 const STREAMS_MAX = 1024;
 
 const NEWLINE = 0x0a;
 
 /**
- * Makes lines of the chunks of many streams, each named by a key. An unfinished line waits for its
- * rest, {@link LINE_BYTES_MAX} bytes at most. Invalid UTF-8 becomes U+FFFD.
+ * Splits the chunks of many keyed streams into lines. A partial line is buffered, up to {@link
+ * LINE_BYTES_MAX} bytes. Invalid UTF-8 becomes U+FFFD.
  */
 export class LineSplitter {
   readonly #emit: (key: string, line: string) => void;

@@ -3,7 +3,7 @@ import { decodeEntry } from "./entry.js";
 import { listSegments, readBackward, readForward, type Segment } from "./segments.js";
 import type { JournalWriter } from "./writer.js";
 
-/** Where a reader stands: the byte offset in a segment, that of the first line not read yet. */
+/** A reader's position: a segment, and the byte offset of the first unread line. */
 interface Place {
   readonly firstCursor: number;
   readonly offset: number;
@@ -25,9 +25,9 @@ function counter(pace: Pace | undefined): () => Promise<void> | undefined {
 }
 
 /**
- * Reads a unit's journal from its files. A follower holds no queue: it sleeps until something was
- * written and goes on reading where it stopped, so a slow one costs no memory. One that is slower
- * than rotation misses the entries in between, which shows in the cursors.
+ * Reads a unit's journal from its files. A follower has no queue: it waits for a write and resumes
+ * at its last position, so a slow one costs no memory. If it falls behind rotation it misses
+ * entries, which shows as a gap in the cursors.
  */
 export async function* readJournal(
   unit: string,
@@ -45,7 +45,7 @@ export async function* readJournal(
   const end = (options.follow ? undefined : writer?.lastCursor) ?? Number.POSITIVE_INFINITY;
   let left = (options.follow ? undefined : options.lines) ?? Number.POSITIVE_INFINITY;
   for (;;) {
-    // Noted before reading: a write or the end during it must not be missed.
+    // Captured before reading, so that a write or close during the read is not missed.
     const seen = writer?.writes ?? 0;
     const over = !options.follow || !writer || writer.finished;
     for await (const read of readFrom(unit, directory, place)) {
@@ -65,7 +65,7 @@ export async function* readJournal(
   }
 }
 
-/** The place of the oldest entry wanted, found from the end, so that a tail costs what it returns. */
+/** Finds the oldest wanted entry by scanning backward, so that a tail reads only what it needs. */
 async function findStart(
   unit: string,
   directory: string,

@@ -32,8 +32,8 @@ export async function listSegments(directory: string): Promise<Segment[]> {
 }
 
 /**
- * The complete lines of a file from byte `from` on, each with the offset behind it. A last line
- * without its line feed is not given: it is being written, or torn.
+ * Yields the complete lines from byte `from`, each with its end offset. Skips a last line that has
+ * no line feed, because it is torn or still being written.
  */
 export async function* readForward(
   path: string,
@@ -95,13 +95,13 @@ export async function* readBackward(
   }
 }
 
-/** The size of a file up to and including its last line feed: what a crash has left whole. */
+/** Returns the size of a file through its last line feed, which excludes a torn write. */
 export async function wholeSize(path: string): Promise<number> {
   for await (const { end } of readBackward(path)) return end;
   return 0;
 }
 
-/** Rotation removes files under readers. */
+/** Returns undefined if the file is gone: rotation can remove it during a read. */
 async function openOrGone(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path, "r");

@@ -7,7 +7,7 @@ import { listSegments, readBackward, readForward, segmentPath, wholeSize } from 
 /** Encoded entries that wait for the disk; beyond this, new ones are dropped and counted. */
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 
-/** What an entry counts for besides its message, so that empty lines are bounded too. */
+/** Overhead counted per entry, so that empty lines are bounded too. */
 const ENTRY_BYTES = 32;
 
 /** From this many characters on, `room` makes the unit wait, well before anything is dropped. */
@@ -16,10 +16,10 @@ const BACKLOG_BYTES = 512 * 1024;
 /** A write that takes longer stops holding the unit back: a disk that hangs must not stop it. */
 export const STALL_MS = 10_000;
 
-/** How long entries wait for others, to be written together. Who reads does not wait. */
+/** How long entries are batched before a write. A reader triggers the write at once. */
 const GATHER_MS = 10;
 
-/** How the journals of a machine are kept. */
+/** Journal rotation limits. */
 export interface JournalLimits {
   /** A segment is closed when it has reached this size, in bytes. */
   readonly segmentBytesMax: number;
@@ -30,9 +30,9 @@ export interface JournalLimits {
 }
 
 /**
- * Appends a unit's entries to its newest segment, in batches: whatever came while one write ran goes
- * into the next. A write that fails (a full disk) loses its batch and nothing else: the file is cut
- * back to its last whole entry, the loss is counted, and the count is written once there is room.
+ * Appends a unit's entries to its newest segment. Entries that arrive during a write form the next
+ * batch. A failed write (a full disk) loses only its batch: the file is truncated to its last whole
+ * entry, and the number of lost entries is logged once a write succeeds.
  */
 export class JournalWriter {
   readonly #unit: string;
@@ -42,7 +42,7 @@ export class JournalWriter {
   readonly #onLoss: (error: unknown) => void;
   #file: FileHandle | undefined;
   #size = 0;
-  /** When the open segment begins. */
+  /** The start time of the open segment. */
   #since = Number.POSITIVE_INFINITY;
   #nextCursor = 1;
   #lastCursor: number | undefined;
@@ -53,14 +53,14 @@ export class JournalWriter {
   #isFailing = false;
   #room: { readonly promise: Promise<void>; readonly make: () => void } | undefined;
   #work: Promise<void> | undefined;
-  /** Ends the waiting for more entries. */
+  /** Ends the batching delay early. */
   #hurry: () => void = () => {};
   #closed = false;
   #finished = false;
   #writes = 0;
   readonly #waiting = new Set<() => void>();
 
-  /** `onLoss`: told of the first write that fails after one that did not. */
+  /** `onLoss` is called for the first failure in a run of failed writes. */
   constructor(
     unit: string,
     directory: string,
@@ -75,7 +75,7 @@ export class JournalWriter {
     this.#clock = clock;
   }
 
-  /** How often entries have been written: grows when there may be something new to read. */
+  /** The number of finished writes. It increases when there may be new entries to read. */
   get writes(): number {
     return this.#writes;
   }
@@ -85,7 +85,7 @@ export class JournalWriter {
     return this.#lastCursor;
   }
 
-  /** Finds where the journal ends and mends what a crash has torn. Call once, before `append`. */
+  /** Finds the end of the journal and truncates a torn write. Call once, before `append`. */
   async open(): Promise<void> {
     const newest = (await listSegments(this.#directory)).at(-1);
     if (!newest) return;
@@ -106,7 +106,7 @@ export class JournalWriter {
     }
   }
 
-  /** Takes an entry; it is on its way to the disk, not there yet. Never throws. */
+  /** Queues an entry for writing. Never throws. */
   append(entry: NewEntry): void {
     if (this.#closed) return;
     if (this.#pendingBytes >= PENDING_BYTES_MAX) {
@@ -141,7 +141,7 @@ export class JournalWriter {
 
   /** Resolves when all that was appended before the call is in the file, or lost. */
   async flush(): Promise<void> {
-    // The write under way and the next. Under a flood there is always another.
+    // Wait only for the current write and the next. Under a flood, writes never stop.
     const enough = this.#writes + 2;
     while (this.#work && this.#writes < enough) {
       this.#hurry();

@@ -5,7 +5,7 @@ import { passedOptions } from "./mount-options.js";
 const MOUNT = "/bin/mount";
 export const UMOUNT = "/bin/umount";
 
-/** What a mount unit has done by util-linux. */
+/** The util-linux operations that a mount unit runs. */
 export type MountCommand = "mount" | "remount" | "umount";
 
 /** mount(8) and umount(8) with the arguments that systemd gives them. */

@@ -7,19 +7,18 @@ const OF_NETWORK: ReadonlySet<string> = new Set(
   ),
 );
 
-/** Options of fstab(5) that are systemd's business, and none of mount(8)'s. */
+/** fstab(5) options that systemd handles itself and does not pass to mount(8). */
 const OWN: ReadonlySet<string> = new Set(["nofail", "noauto", "auto"]);
 
 function optionsOf({ options = "" }: MountSection): readonly string[] {
   return options.split(",").filter((option) => option !== "");
 }
 
-/** What mount(8) is given with `-o`. */
+/** Returns the options for `mount -o`. */
 export function passedOptions(mount: MountSection): readonly string[] {
   return optionsOf(mount).filter((option) => !OWN.has(option));
 }
 
-/** A part of the file tree that is to be seen at another place, too. */
 export function isBind(mount: MountSection): boolean {
   return hasOption(mount, "bind", "rbind") || /^r?bind$/.test(mount.type ?? "");
 }
@@ -28,18 +27,18 @@ export function isOfNetwork(mount: MountSection): boolean {
   return hasOption(mount, "_netdev") || OF_NETWORK.has((mount.type ?? "").replace(/^fuse\./, ""));
 }
 
-/** The file or directory that has to be there for the mount; undefined for a device or a name. */
+/** Returns the local path that the mount's source needs, or undefined for a remote or named one. */
 export function sourcePath(mount: MountSection): string | undefined {
   const isLocal = isBind(mount) || hasOption(mount, "loop") || !isOfNetwork(mount);
   return isLocal && mount.what.startsWith("/") ? mount.what : undefined;
 }
 
-/** It stops when its device goes, whatever it is about. */
+/** True if the mount stops when its device disappears, whatever state it is in. */
 export function isBoundToDevice(mount: MountSection): boolean {
   return hasOption(mount, "x-systemd.device-bound");
 }
 
-/** With `nofail` the machine's start does not wait for it. */
+/** True with `nofail`: boot does not wait for the mount. */
 export function mayFail(mount: MountSection): boolean {
   return hasOption(mount, "nofail");
 }

@@ -9,7 +9,7 @@ import { commandLine, type MountCommand } from "./commands.js";
 import { isBind } from "./mount-options.js";
 import { assertRealPath } from "./real-path.js";
 
-/** Several file systems may be mounted at a place, one over the other. */
+/** Limit on repeated unmounts, since several file systems can be stacked on one mount point. */
 const UMOUNTS_MAX = 32;
 
 const STATES: TableStates<MountSubState> = {
@@ -47,7 +47,7 @@ const STATES: TableStates<MountSubState> = {
   },
 };
 
-/** A mount (systemd.mount(5)), by mount(8) and umount(8). */
+/** A mount unit (systemd.mount(5)), which runs mount(8) and umount(8). */
 export class MountUnit extends TableUnit<MountSubState, MountCommand> {
   protected readonly section = "Mount";
   protected readonly beginning = "mount";
@@ -75,7 +75,7 @@ export class MountUnit extends TableUnit<MountSubState, MountCommand> {
     super.stop(accepted);
   }
 
-  /** With the options of the newest definition. */
+  /** Remounts with the options of the newest definition. */
   override reload(accepted: () => void): void {
     accepted();
     if (this.sub !== "mounted") return;
@@ -89,13 +89,13 @@ export class MountUnit extends TableUnit<MountSubState, MountCommand> {
     return mount;
   }
 
-  /** A place that cannot be made mount(8) complains of. */
+  /** Creates the mount point. If that fails, mount(8) reports the error. */
   protected async prepare(): Promise<void> {
     const { what, where, directoryMode } = this.#mount;
     for (const place of isBind(this.#mount) ? [where, what] : [where]) {
       await makeDirectory(place, directoryMode).catch((error: Error) => this.log(error.message));
     }
-    // An automount that waits for this file system would have this process wait, too.
+    // An automount waiting for this file system would block this process too.
     if (!this.surroundings.tables.automounts.has(where)) await assertRealPath(where);
   }
 

@@ -13,8 +13,9 @@ const WATCHED = [
 ];
 
 /**
- * The paths that a unit cannot be without: RequiresMountsFor=, and what follows from its other settings
- * (systemd.exec(5), systemd.mount(5), systemd.socket(5) and systemd.path(5), "Implicit Dependencies").
+ * Returns the paths that a unit requires: RequiresMountsFor=, and those implied by other settings
+ * (systemd.exec(5), systemd.mount(5), systemd.socket(5) and systemd.path(5), "Implicit
+ * Dependencies").
  */
 export function neededPaths(
   { service, mount, automount, swap, socket }: UnitModel,
@@ -28,7 +29,7 @@ export function neededPaths(
     ...directoryPaths(settings),
     ...(settings.flag("Service", "PrivateTmp") ? ["/tmp", "/var/tmp"] : []),
     ...(socket?.listeners ?? [])
-      // The name of a message queue is no path.
+      // A message queue's name is not a path.
       .filter(({ kind }) => kind !== "message-queue")
       .map(({ address }) => address),
     ...settings.all("Path", WATCHED).map(({ value }) => value),
@@ -39,7 +40,7 @@ export function neededPaths(
   return paths.filter((path) => path.startsWith("/"));
 }
 
-/** A path and all that are above it. */
+/** Yields a path's ancestors and the path itself. */
 export function* prefixesOf(path: string): Generator<string> {
   yield "/";
   let prefix = "";

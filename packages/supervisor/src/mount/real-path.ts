@@ -1,6 +1,6 @@
 import { realpath } from "node:fs/promises";
 
-/** Throws for a path with a link in it: what is mounted there would be known by another name. */
+/** Throws if a path contains a symlink: the mount table would list it under another name. */
 export async function assertRealPath(path: string): Promise<void> {
   const real = await realpath(path).catch(() => path);
   if (real !== path) throw new Error(`${path} is a symbolic link to ${real}`);

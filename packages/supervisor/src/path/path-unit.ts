@@ -10,7 +10,7 @@ import type { UnitChange, UnitDefinition, UnitSurroundings } from "../unit.js";
 const TRIGGER_INTERVAL_MS = 2_000;
 const TRIGGER_BURST = 200;
 
-/** What is waited for, and what the runtime is to listen to for it. */
+/** The listener type that each setting needs from the runtime. */
 const WATCHED: Readonly<Record<string, "changes" | "writes">> = {
   PathExists: "changes",
   PathExistsGlob: "changes",
@@ -19,13 +19,13 @@ const WATCHED: Readonly<Record<string, "changes" | "writes">> = {
   DirectoryNotEmpty: "changes",
 };
 
-/** A path unit (systemd.path(5)): starts another unit when something is there or has changed. */
+/** A path unit (systemd.path(5)). It starts another unit when a path exists or changes. */
 export class PathUnit extends ListeningUnit {
   protected override readonly limitResult = "unit-start-limit-hit";
   protected readonly waiting = "waiting";
-  /** The path that something has come to, or has happened to. */
+  /** The path that caused the latest trigger. */
   #cause: string | undefined;
-  /** It listens anew already, for the other unit is about to rest. */
+  /** The listeners were already reopened, because the triggered unit is about to stop. */
   #isReady = false;
 
   constructor(definition: UnitDefinition, surroundings: UnitSurroundings) {
@@ -41,7 +41,7 @@ export class PathUnit extends ListeningUnit {
     return { TRIGGER_UNIT: this.name, TRIGGER_PATH: this.#cause };
   }
 
-  /** As in systemd, a path that waits goes by its new file at once. */
+  /** As in systemd, a waiting path unit applies its new definition immediately. */
   override replace(definition: UnitDefinition): void {
     this.take(definition);
     if (this.sub === this.waiting) super.enterActive();
@@ -52,7 +52,7 @@ export class PathUnit extends ListeningUnit {
     super.enterActive();
   }
 
-  /** As in systemd, what happened while the other unit ran does not count, but what is there does. */
+  /** As in systemd, ignores changes made while the triggered unit ran, but rechecks existence. */
   protected rested(): void {
     if (this.#isReady) this.wait();
     else super.enterActive();
@@ -66,7 +66,7 @@ export class PathUnit extends ListeningUnit {
     return after === "active";
   }
 
-  /** Waits, unless something is there already. */
+  /** Triggers at once if a condition is already met, and otherwise waits. */
   protected override wait(): void {
     this.#isReady = false;
     const there = this.#findThere();
@@ -93,7 +93,7 @@ export class PathUnit extends ListeningUnit {
 
   protected specs(): readonly ListenerSpec[] {
     return this.#watched().map(({ key, value }, index) => {
-      // Of a pattern the directory in which it begins.
+      // For a glob, watch the directory before the first wildcard.
       const path = key === "PathExistsGlob" ? value.replace(/\/[^/]*[*?[].*$/, "") || "/" : value;
       const type = WATCHED[key] ?? "changes";
       return { id: `${this.name}#${index}`, type, address: { family: "unix", path } };
@@ -104,7 +104,7 @@ export class PathUnit extends ListeningUnit {
     return this.settings.all("Path", Object.keys(WATCHED));
   }
 
-  /** As in systemd, not what PathExists= and PathExistsGlob= wait for. */
+  /** As in systemd, skips the paths of PathExists= and PathExistsGlob=. */
   #makeDirectories(): void {
     const mode = this.settings.number("Path", "DirectoryMode", 0o755, 8);
     for (const { value } of this.#watched().filter(({ key }) => !key.startsWith("PathExists"))) {
@@ -117,7 +117,7 @@ export class PathUnit extends ListeningUnit {
   }
 }
 
-/** PathChanged= and PathModified= are about moments: nothing of them is there. */
+/** True for the edge-triggered settings, which have no state to check. */
 function isMoment(key: string): boolean {
   return key === "PathChanged" || key === "PathModified";
 }

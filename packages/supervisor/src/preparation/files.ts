@@ -53,7 +53,7 @@ export class WrittenFiles {
     return join(CREDENTIALS, this.#settings.name.name);
   }
 
-  /** Tells whether any file has to appear at a path of its own. */
+  /** True if any file must be mounted at its own path. */
   get hasMounts(): boolean {
     return this.#mounts.length > 0;
   }

@@ -128,8 +128,8 @@ export interface Prepared {
 export interface PreparationHook {
   readonly name: string;
   /**
-   * Tells whether a unit needs this hook; all units do by default. A unit that needs no hook skips
-   * the preparation phase.
+   * Returns whether a unit needs this hook; all units do by default. A unit that needs no hook
+   * skips the preparation phase.
    */
   applies?(model: UnitModel): boolean;
   /**

@@ -15,7 +15,7 @@ export class Preparer {
     this.#clock = clock;
   }
 
-  /** Tells whether a service has a preparation phase. */
+  /** True if a service has a preparation phase. */
   isNeeded(model: UnitModel): boolean {
     return (model.container ?? model.pod) !== undefined || this.#hooksOf(model).length > 0;
   }

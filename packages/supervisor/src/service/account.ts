@@ -7,17 +7,17 @@ import { findGroup, findUser } from "./passwd.js";
 
 /** User= and Group= as the runtime takes them. */
 export interface UserNames extends Pick<ServiceSection, "user" | "group"> {
-  /** Of a dynamic user, which no file knows. */
+  /** The name of a dynamic user, which is not in the user database. */
   readonly userName?: string;
 }
 
-/** Who a service's processes are. */
+/** The user and group of a service's processes. */
 export interface Account extends UserNames {
-  /** Whom its files are given to; undefined where nothing is said. */
+  /** The owner of its files; undefined if neither User= nor Group= is set. */
   readonly owner: Owner | "unknown" | undefined;
 }
 
-/** Finds out once for all commands of an activation. */
+/** Resolves the account, once for all commands of an activation. */
 export async function accountOf(
   service: ServiceSection,
   settings: UnitSettings,
@@ -34,7 +34,7 @@ export async function accountOf(
   };
 }
 
-/** By the files of a container's root, if there is one. */
+/** Resolves the IDs, using the account files under `root` if there is one. */
 async function ownerOf(
   { user, group }: UserNames,
   root: string | undefined,
@@ -44,7 +44,7 @@ async function ownerOf(
   const isPlain = number !== undefined && group !== undefined;
   const entry = isPlain || user === undefined ? undefined : await findUser(user, root);
   const uid = number ?? entry?.uid;
-  // A number without an entry has a group of the same number.
+  // A numeric user without a passwd entry gets the GID of the same number.
   const gid = group === undefined ? (entry?.gid ?? number) : await findGroup(group, root);
   return uid === undefined || gid === undefined ? "unknown" : { uid, gid };
 }

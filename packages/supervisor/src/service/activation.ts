@@ -38,21 +38,20 @@ import type { ExecSection, ServiceEvent, ServiceSnapshot, SpawnAction } from "./
 import { runBeside } from "./run-beside.js";
 import { mayUseRealTime } from "./scheduling.js";
 
-/** How often a PID file is looked for, and a process looked after that is no child of ours. */
+/** The polling interval for PID files and for processes that are not our children. */
 const POLL_MS = 100;
 
-/** Of a process that runs already. */
+/** The `executed` promise of a process that is already running. */
 const EXECUTED: Promise<undefined> = Promise.resolve(undefined);
 
 /** How long a signal waits for execve, so that the set-up before it does not swallow the signal. */
 const EXECUTE_WAIT_MS = 1_000;
 
-/** Of a command that is none of the service's own: the service's sockets are not there for it. */
+/** Stream settings for ad hoc commands, which do not get the service's sockets. */
 const NO_STREAMS = { StandardInput: "null", StandardOutput: "null", StandardError: "null" };
 
 type NotifyEvent = ServiceEvent & { readonly type: "notify" };
 
-/** What one activation needs. */
 export interface ActivationOptions {
   readonly name: string;
   readonly service: ServiceSection;
@@ -67,35 +66,35 @@ export interface ActivationOptions {
   readonly post: (event: ServiceEvent) => void;
   /** See `machineEnvironment` of `SupervisorOptions`. */
   readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
-  /** What PassEnvironment= takes from. */
+  /** The variables available to PassEnvironment=. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Variables that tell why it is started. */
+  /** Returns the variables that say what triggered the start. */
   readonly cause: () => Readonly<Record<string, string>>;
   /** Sockets that the service is started with. */
   readonly listeners: () => readonly HandedListener[];
   /** The slices that it runs in, outermost first. */
   readonly slices: readonly SliceControl[];
-  /** Of a container unit. Only its main process and `exec` run in the container. */
+  /** Set for a container unit. Only its main process and `exec` run in the container. */
   readonly container?: ContainerSection | undefined;
-  /** Of a pod. Its main process holds the namespaces. */
+  /** Set for a pod. Its main process holds the namespaces. */
   readonly pod?: PodSection | undefined;
   /** The results of the preparation hooks. */
   readonly prepared?: () => Prepared | undefined;
 }
 
-/** What another activation has to know to go on with this one's processes. */
+/** The saved state that a successor needs to adopt an activation's processes. */
 export interface ActivationImage {
   readonly invocationId: string;
-  /** What processes are called in the journal, by pid. */
+  /** The journal identifier of each process, by PID. */
   readonly identifiers: readonly (readonly [number, string])[];
-  /** With whom it shares what it has for itself. */
+  /** The namespace group whose private network, IPC and /tmp the service shares. */
   readonly group?: string;
 }
 
 /** One run of a service from its first command to its last: the sandbox and the processes in it. */
 export class Activation {
   #options: ActivationOptions;
-  /** What it made by them goes with it, also where its file was loaded anew. */
+  /** The initial settings. Their directories must be cleaned up even if the definition changes. */
   readonly #firstSettings: UnitSettings;
   readonly #output: OutputLog;
   readonly #own = new Set<number>();
@@ -103,12 +102,12 @@ export class Activation {
   readonly #starting = new Set<Promise<unknown>>();
   readonly #polls = new Set<() => void>();
   #sandbox: Sandbox | undefined;
-  /** That of its network, IPC and /tmp. */
+  /** The namespace group for its network, IPC and /tmp. */
   #group: string;
   #account: Promise<Account> | undefined;
-  /** Counts how often the sandbox ran empty, to tell an answer of `pids` from before. */
+  /** Incremented when the sandbox becomes empty, to detect stale results of `pids`. */
   #emptied = 0;
-  /** The notification that is looked at, while one is. */
+  /** The notification being validated, if any. */
   #notified: Promise<void> | undefined;
   #released = false;
   #isAdopted = false;
@@ -149,7 +148,7 @@ export class Activation {
       ...(settings.last("X-Flotilla", "WhenCutOff") === "stop" && { leased: true }),
     });
     const sandbox = await creating.catch((error: unknown) => {
-      // What others in the group have is not this one's to remove.
+      // Do not clean up files that other units in the group still use.
       if (!groups.leave(name)) this.#group = this.#options.invocationId;
       throw error;
     });
@@ -162,7 +161,7 @@ export class Activation {
     this.#listen(sandbox);
   }
 
-  /** Commands that are still to come are run by these settings; the sandbox stays as it is. */
+  /** Applies new settings to later commands. The sandbox is unchanged. */
   redefine(service: ServiceSection, settings: UnitSettings): void {
     const { rootDirectory: _new, ...rest } = service;
     const { rootDirectory } = this.#options.service;
@@ -176,7 +175,7 @@ export class Activation {
     this.#account = undefined;
   }
 
-  /** Goes on with the sandbox that another activation left. */
+  /** Adopts the sandbox of an earlier activation. */
   adopt(sandbox: Sandbox, image: ActivationImage | undefined): void {
     this.#isAdopted = true;
     for (const [pid, identifier] of image?.identifiers ?? []) {
@@ -187,7 +186,7 @@ export class Activation {
       this.#options.groups.put(this.#options.name, image.group);
     }
     this.#listen(sandbox);
-    // Of a number that was used twice only the newest process counts.
+    // If a PID was reused, only the newest process counts.
     const byPid = new Map((sandbox.adopted ?? []).map((process) => [process.pid, process]));
     for (const process of byPid.values()) {
       this.#adopted.set(process.tag, process);
@@ -222,8 +221,8 @@ export class Activation {
   }
 
   /**
-   * Runs a command; resolves to its pid, rejects when nothing could be run at all. A process of the
-   * same `number` that was adopted is not run again.
+   * Runs a command and resolves to its PID. Rejects if no process could be created. If an adopted
+   * process has the same `number`, returns its PID instead.
    */
   async spawn(
     { section, command, number }: Pick<SpawnAction, "section" | "command" | "number">,
@@ -250,13 +249,13 @@ export class Activation {
     return running.pid;
   }
 
-  /** A process that waits for others before it executes need not do so any more. */
+  /** Lets a Type=idle process stop waiting and execute. */
   async proceed(pid: number): Promise<void> {
-    // It may have ended.
+    // It may have exited.
     await this.#sandbox?.signal(pid, "SIGCONT").catch(() => {});
   }
 
-  /** Runs a command that is none of the service's own. */
+  /** Runs an ad hoc command in the service's sandbox. */
   async exec(
     command: ExecCommand,
     snapshot: ServiceSnapshot,
@@ -318,7 +317,7 @@ export class Activation {
     };
   }
 
-  /** `isIdle`: it may be long before it executes. */
+  /** Tracks a process. `isIdle` means that it may wait a long time before it executes. */
   #follow(sandbox: Sandbox, running: RunningProcess, path: string, isIdle = false): void {
     this.#own.add(running.pid);
     const over = (): unknown => this.#starting.delete(starting);
@@ -327,12 +326,12 @@ export class Activation {
     void this.#watch(sandbox, running, path);
   }
 
-  /** Signals the processes, or everyone; those that are gone already do not matter. */
+  /** Signals `pids`, or all processes if undefined. Ignores those that have exited. */
   async kill(pids: readonly number[] | undefined, signals: readonly string[]): Promise<void> {
     const sandbox = this.#sandbox;
     if (!sandbox) return;
     await this.#executed();
-    // All at once: the runtime keeps their order.
+    // Send them concurrently; the runtime preserves the order.
     const sent = signals.flatMap((signal) =>
       pids ? pids.map((pid) => sandbox.signal(pid, signal)) : [sandbox.signalAll(signal)],
     );
@@ -358,7 +357,7 @@ export class Activation {
     });
   }
 
-  /** Reports the end of a main process that was not started as such. */
+  /** Watches for the exit of a main process that the supervisor did not spawn. */
   watchForeign(pid: number): void {
     const sandbox = this.#sandbox;
     if (!sandbox || this.#own.has(pid)) return;
@@ -372,7 +371,7 @@ export class Activation {
     );
   }
 
-  /** How it ended cannot be known where it is the child of another process. */
+  /** Polls for the exit of another process's child, whose exit status is not available. */
   #pollForeign(sandbox: Sandbox, pid: number): void {
     this.#poll(async () => {
       const pids = await pidsOf(sandbox);
@@ -391,30 +390,30 @@ export class Activation {
     return this.#sandbox?.stats().catch(() => undefined);
   }
 
-  /** Ends without touching what runs. */
+  /** Detaches and leaves the processes running. */
   async abandon(): Promise<void> {
     this.#endPolls();
     this.#output.flush();
   }
 
-  /** Kills what is left, writes out unfinished lines, removes the sandbox. */
+  /** Kills the remaining processes, flushes partial lines and removes the sandbox. */
   async release(restarts: boolean): Promise<void> {
     this.#endPolls();
     const sandbox = this.#sandbox;
     this.#sandbox = undefined;
-    // At once: nobody is to join what is about to go.
+    // Leave first, so that no unit joins a group that is being removed.
     const wasLast = this.#options.groups.leave(this.#options.name);
     await sandbox?.delete().catch((error: Error) => {
       this.#log(`Failed to remove the sandbox: ${error.message}`);
     });
     this.#output.flush();
     const { pidFile, rootDirectory } = this.#options.service;
-    // Out of date now, and some programs are confused by one.
+    // The PID file is now stale, which confuses some programs.
     if (pidFile && rootDirectory === undefined) await rm(pidFile, { force: true }).catch(() => {});
     await this.#options.leavings.remove(this.#leavings(restarts, wasLast), !restarts);
   }
 
-  /** The directories that go with it. `isLast`: nobody else has its /tmp. */
+  /** Returns the paths to clean up. `isLast` means that no other unit shares its /tmp. */
   #leavings(restarts: boolean, isLast: boolean): readonly Leaving[] {
     return [this.#firstSettings, this.#options.settings].flatMap((settings) => [
       ...runtimeLeavings(settings, restarts),
@@ -443,7 +442,7 @@ export class Activation {
   async #watch(sandbox: Sandbox, running: RunningProcess, path: string): Promise<void> {
     const exit = await this.#end(running, path);
     if (this.#released) return;
-    // Its own end may be clean where the kernel killed a child of it.
+    // The process may exit cleanly even though the OOM killer killed one of its children.
     const oomKilled = await sandbox.oomKilled().catch(() => false);
     if (oomKilled) this.#options.post({ type: "oom-killed" });
     const emptiedBefore = this.#emptied;
@@ -481,7 +480,7 @@ export class Activation {
     this.#options.post({ type: "exited", pid, exit, ...around });
   }
 
-  /** One after the other: a message may have to wait until it is known whose MAINPID= it names. */
+  /** Posts notifications in order. One with MAINPID= waits until that PID has been validated. */
   #notify(sandbox: Sandbox, event: NotifyEvent): Promise<void> | undefined {
     const before = this.#notified;
     const named = event.message["MAINPID"];
@@ -511,7 +510,7 @@ export class Activation {
     return readPidFile(pidFile, this.#options.service.rootDirectory ?? "/", pids);
   }
 
-  /** Asks now and every POLL_MS until the answer is true or the activation ends. */
+  /** Calls `ask` now and every POLL_MS, until it returns true or the activation ends. */
   #poll(ask: () => Promise<boolean>): void {
     let cancelTimer = (): void => {};
     const cancel = (): void => cancelTimer();
@@ -533,7 +532,7 @@ export class Activation {
   }
 }
 
-/** None when they cannot be told: whoever asks treats that as gone. */
+/** Returns no PIDs on error, so callers treat the processes as gone. */
 async function pidsOf(sandbox: Sandbox): Promise<readonly number[]> {
   return sandbox.pids().catch(() => []);
 }

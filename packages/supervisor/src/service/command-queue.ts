@@ -2,14 +2,14 @@ import { isDeepStrictEqual } from "node:util";
 import type { ExecCommand } from "@flotilla/units";
 import type { ExecSection } from "./protocol.js";
 
-/** The commands of a section that are still to run, one after the other; `index` is the present one. */
+/** The commands of one section, which run in order. `index` is the current one. */
 export interface CommandQueue {
   readonly section: ExecSection;
   readonly commands: readonly ExecCommand[];
   index: number;
 }
 
-/** Where a queue stands, without its commands. */
+/** A queue's position, without its commands. */
 export interface QueueImage {
   readonly section: ExecSection;
   readonly index: number;
@@ -21,8 +21,8 @@ export function imageOf({ section, index, commands }: CommandQueue): QueueImage 
 }
 
 /**
- * Goes on with the commands of a newer file, after the one that runs. Where that is not among them, nothing
- * follows it, as in systemd.
+ * Continues after the current command in a reloaded definition's list. As in systemd, nothing
+ * follows if the list no longer has that command.
  */
 export function continueWith(queue: CommandQueue, commands: readonly ExecCommand[]): CommandQueue {
   const present = queue.commands[queue.index];

@@ -4,24 +4,24 @@ import { join } from "node:path";
 import { unescapeText } from "@flotilla/units";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
-/** Where credentials without a path lie (systemd.exec(5), "LoadCredential="). */
+/** Search directories for credentials without a path (systemd.exec(5), "LoadCredential="). */
 const STORES = ["/etc", "/run", "/usr/local/lib", "/usr/lib"].map(
   (folder) => `${folder}/credstore`,
 );
-/** What all credentials of a service may have together, in bytes, as in systemd. */
+/** The maximum total size of a service's credentials, as in systemd. */
 const BYTES_MAX = 1 << 20;
-/** A TPM may take its time. */
+/** A TPM can be slow. */
 const DECRYPTION_MS_MAX = 30_000;
 
-/** The settings that bring credentials. */
+/** The settings that define credentials. */
 export const CREDENTIAL_KEYS: readonly string[] = [
   ...["LoadCredential", "LoadCredentialEncrypted"],
   ...["SetCredential", "SetCredentialEncrypted"],
 ];
 
 /**
- * The credentials of a service by their names. What is loaded goes before what is set. Rejects for a path that is not
- * there, and for what cannot be decrypted; one that no store has is left out.
+ * Reads a service's credentials by name. Loaded ones take precedence over set ones. Rejects if an
+ * absolute path is missing or decryption fails. A credential that no store has is omitted.
  */
 export async function readCredentials(
   settings: UnitSettings,
@@ -48,7 +48,7 @@ export async function readCredentials(
   return found;
 }
 
-/** A file, all files of a directory, or what the first of the stores has. */
+/** Loads a file, all files in a directory, or the first match in the stores. */
 async function load(
   name: string,
   source: string,
@@ -70,7 +70,7 @@ async function load(
   throw new Error(`Credential ${name} was not found: ${source}`);
 }
 
-/** Each is called by the directory's credential and its path in there: `name_folder_file`. */
+/** Names each file after the credential and its relative path: `name_folder_file`. */
 async function loadAll(name: string, directory: string): Promise<[string, Buffer][]> {
   const entries = await readdir(directory, { withFileTypes: true });
   const found = entries
@@ -87,7 +87,7 @@ function unlessAbsent(error: NodeJS.ErrnoException): undefined {
   if (error.code !== "ENOENT") throw error;
 }
 
-/** By the machine's own systemd-creds(1), which has the keys, and knows how to ask a TPM. */
+/** Decrypts with the host's systemd-creds(1), which has the keys and TPM support. */
 function decrypt(name: string, sealed: string | Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const options = { encoding: "buffer", timeout: DECRYPTION_MS_MAX } as const;
@@ -98,7 +98,7 @@ function decrypt(name: string, sealed: string | Buffer): Promise<Buffer> {
       const why = isMissing ? "systemd-creds is not installed" : String(complaint).trim();
       reject(new Error(`Credential ${name} cannot be decrypted: ${why || error.message}`));
     });
-    // It may end before it has read all.
+    // It may exit before reading all its input.
     program.stdin?.on("error", () => {});
     program.stdin?.end(sealed);
   });
@@ -108,7 +108,7 @@ function textOf(text: string): Buffer {
   return Buffer.from(unescapeText(text, { nul: true }) ?? text);
 }
 
-/** `name:rest`. */
+/** Splits each value of the form `name:rest`. */
 function pairs(settings: UnitSettings, key: string): readonly (readonly [string, string])[] {
   return settings
     .typed<readonly string[]>("Service", [key])

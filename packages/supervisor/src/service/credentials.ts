@@ -7,16 +7,16 @@ import type { UnitSettings } from "../settings/unit-settings.js";
 import { CREDENTIAL_KEYS, readCredentials } from "./credential-sources.js";
 import type { Leaving } from "./leavings.js";
 
-/** Each service has a folder there, `%d` in its file. */
+/** The parent of each service's credentials directory (`%d`). */
 export const CREDENTIALS = "/run/credentials";
 
-/** Where a service finds its credentials; undefined where it has none. */
+/** Returns a service's credentials directory, or undefined if it has no credentials. */
 export function credentialsDirectory(settings: UnitSettings): string | undefined {
   const has = settings.all("Service", CREDENTIAL_KEYS).length > 0;
   return has ? join(CREDENTIALS, settings.name.name) : undefined;
 }
 
-/** Puts them into a container, at the same place. */
+/** Returns the rules that mount the credentials into a container, at the same path. */
 export function boundCredentials(settings: UnitSettings): readonly MountRule[] {
   const path = credentialsDirectory(settings);
   return path === undefined ? [] : [{ kind: "bind", source: path, path, readOnly: true }];
@@ -28,13 +28,13 @@ export class Credentials {
   readonly #adopted: boolean;
   #written: Promise<void> | undefined;
 
-  /** `adopted`: the activation goes on from another one's, which may have written them. */
+  /** `adopted` means that an earlier activation may already have written them. */
   constructor(settings: UnitSettings, adopted: boolean) {
     this.#settings = settings;
     this.#adopted = adopted;
   }
 
-  /** With the first command alone: the service may read them at any time, while others run beside it. */
+  /** Writes them only once, because the service may be reading them while later commands start. */
   write(uid: number): Promise<void> {
     this.#written ??= this.#write(uid);
     return this.#written;
@@ -47,17 +47,17 @@ export class Credentials {
   }
 }
 
-/** Writes the credentials of a service, for its user's eyes alone. */
+/** Writes a service's credentials, readable only by its user. */
 async function writeCredentials(
   settings: UnitSettings,
   directory: string,
   uid: number,
 ): Promise<void> {
   const contents = await readCredentials(settings);
-  // Put in its place when it is whole, so that whoever adopts the service can go by its being there.
+  // Renamed into place when complete, so that an adopting supervisor can trust the directory.
   const draft = draftOf(directory);
   await rm(draft, { recursive: true, force: true });
-  // Everybody may pass through the one above.
+  // The parent must be searchable by all users.
   await makeDirectory(CREDENTIALS, 0o755);
   await mkdir(draft, { mode: 0o700 });
   for (const [name, content] of contents) {
@@ -70,14 +70,14 @@ async function writeCredentials(
   await rename(draft, directory);
 }
 
-/** What goes when the service is down. */
+/** Returns the paths to remove when the service stops. */
 export function credentialLeavings(settings: UnitSettings): readonly Leaving[] {
   const directory = credentialsDirectory(settings);
   if (directory === undefined) return [];
   return [directory, draftOf(directory)].map((path) => ({ root: CREDENTIALS, path }));
 }
 
-/** No unit is called so. */
+/** The suffix cannot collide with a unit name. */
 function draftOf(directory: string): string {
   return `${directory}.new`;
 }

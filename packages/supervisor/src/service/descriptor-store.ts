@@ -2,8 +2,8 @@ import type { KeptDescriptor, Runtime, SentDescriptor } from "../runtime.js";
 import type { HandedListener } from "../socket/socket-unit.js";
 
 /**
- * What a service has stored for its next process (sd_notify(3), "FDSTORE=1"): the runtime holds it, over the
- * end of this supervisor, too.
+ * A service's file descriptor store (sd_notify(3), "FDSTORE=1"). The runtime holds the descriptors,
+ * so they survive a restart of the supervisor.
  */
 export class DescriptorStore {
   readonly #runtime: Runtime;
@@ -16,12 +16,12 @@ export class DescriptorStore {
     this.#log = log;
   }
 
-  /** For the next process, behind its sockets; newest first, as systemd has it. */
+  /** The descriptors passed to the next process, after its sockets. Newest first, as in systemd. */
   get handed(): readonly HandedListener[] {
     return this.#kept.map(({ id, name }) => ({ id, name, isStored: true }));
   }
 
-  /** `most`: FileDescriptorStoreMax=. */
+  /** Stores descriptors, up to `most` (FileDescriptorStoreMax=). */
   async keep(
     descriptors: readonly SentDescriptor[],
     { name, untilHungUp }: { readonly name: string; readonly untilHungUp: boolean },
@@ -40,7 +40,7 @@ export class DescriptorStore {
     }
   }
 
-  /** Closes those of a name, or all. */
+  /** Closes the descriptors with this name, or all of them. */
   remove(name?: string): void {
     for (const one of this.#kept) if (name === undefined || one.name === name) one.close();
   }

@@ -33,7 +33,7 @@ export function directoryVariables(settings: UnitSettings): Record<string, strin
   return Object.fromEntries(entries.filter(([, paths]) => paths !== ""));
 }
 
-/** All directories of the service, where they really are: they stay writable whatever is protected. */
+/** Returns the real paths of the service's directories, which stay writable in any sandbox. */
 export function directoryPaths(settings: UnitSettings): readonly string[] {
   return KINDS.flatMap((kind) => {
     const own = isPrivate(kind, settings) ? (path: string) => hidden(kind, path) : String;
@@ -41,7 +41,7 @@ export function directoryPaths(settings: UnitSettings): readonly string[] {
   });
 }
 
-/** Puts all of them into a container, where each is at its usual place. */
+/** Returns the rules that mount the directories into a container, at their usual paths. */
 export function boundDirectories(settings: UnitSettings): readonly MountRule[] {
   return KINDS.flatMap((kind) => {
     const own = isPrivate(kind, settings) ? (path: string) => hidden(kind, path) : String;
@@ -52,14 +52,17 @@ export function boundDirectories(settings: UnitSettings): readonly MountRule[] {
   });
 }
 
-/** Where the directories of dynamic users lie, closed to everybody else: a service sees its own alone. */
+/** Returns the root-only parents of dynamic users' directories. A service sees only its own. */
 export function privateRoots(settings: UnitSettings): readonly string[] {
   return KINDS.filter(
     (kind) => isPrivate(kind, settings) && pathsOf(kind, settings).length > 0,
   ).map(({ root }) => join(root, PRIVATE));
 }
 
-/** Makes them with their modes, and gives them to an owner, if there is one (those of the configuration stay root's). */
+/**
+ * Creates the directories with their modes, and sets their owner if given. Configuration
+ * directories stay owned by root.
+ */
 export async function makeDirectories(
   settings: UnitSettings,
   owner: Owner | undefined,
@@ -69,10 +72,10 @@ export async function makeDirectories(
     for (const path of pathsOf(kind, settings)) {
       try {
         const place = isPrivate(kind, settings) ? await hide(kind, path) : path;
-        // Whoever may enter the last one has to get through those above.
+        // The parents must be searchable by the directory's users.
         await makeDirectory(dirname(place), 0o755);
         const isNew = (await mkdir(place, { recursive: true, mode })) !== undefined;
-        // A configuration that is there is its administrator's, as in systemd.
+        // As in systemd, an existing configuration directory is left to the administrator.
         if (kind.owned || isNew) await settle(place, mode, kind.owned ? owner : undefined);
       } catch (error) {
         throw failure(kind, path, error);
@@ -90,7 +93,7 @@ function failure({ key }: Kind, path: string, cause: unknown): Error {
   return new Error(`Failed to set up ${key}= ${path}: ${(cause as Error).message}`, { cause });
 }
 
-/** One that is there already and leads elsewhere is somebody else's. */
+/** Creates a symlink. Never replaces an existing one that points elsewhere. */
 async function makeLink(path: string, link: string): Promise<void> {
   const target = relative(dirname(link), path);
   await makeDirectory(dirname(link), 0o755);
@@ -99,7 +102,7 @@ async function makeLink(path: string, link: string): Promise<void> {
   });
 }
 
-/** The runtime directories that go when the service is down (RuntimeDirectoryPreserve=). */
+/** Returns the runtime directories to remove on stop (RuntimeDirectoryPreserve=). */
 export function runtimeLeavings(settings: UnitSettings, restarts: boolean): readonly Leaving[] {
   const preserve = settings.last("Service", "RuntimeDirectoryPreserve") ?? "no";
   const kept = preserve === "restart" ? restarts : !NO.test(preserve);
@@ -116,8 +119,8 @@ export function runtimeLeavings(settings: UnitSettings, restarts: boolean): read
 }
 
 /**
- * Files of a dynamic user may come to belong to another one later. So they lie where only root gets, and
- * a link leads there. The runtime directory goes with its user, unless it is kept.
+ * A dynamic UID may be reused, so its files go under a root-only directory, behind a symlink. The
+ * runtime directory needs this only if it is preserved.
  */
 function isPrivate({ key }: Kind, settings: UnitSettings): boolean {
   if (!settings.flag("Service", "DynamicUser") || key === "ConfigurationDirectory") return false;
@@ -135,15 +138,15 @@ async function hide(kind: Kind, path: string): Promise<string> {
   await makeDirectory(dirname(place), 0o755);
   await makeDirectory(dirname(path), 0o755);
   const found = await lstat(path).catch(() => undefined);
-  // What it had with a user of its own comes along.
+  // Migrate the data from a time when the service had a static user.
   if (found?.isDirectory()) await rename(path, place);
   if (!found?.isSymbolicLink()) await symlink(relative(dirname(path), place), path);
   return place;
 }
 
 /**
- * Gives a directory its mode, and its owner where that was somebody else, with all that is in it. A link
- * in its place was put there by the administrator, who also sees to where it leads.
+ * Sets a directory's mode and, if its owner differs, changes the owner recursively. A symlink is
+ * left alone: the administrator created it and manages its target.
  */
 async function settle(path: string, mode: number, owner: Owner | undefined): Promise<void> {
   const folder = await openFolder(path);
@@ -162,7 +165,7 @@ function pathsOf(kind: Kind, settings: UnitSettings): readonly string[] {
   return [...new Set(namesOf(kind, settings).map(([name = ""]) => join(kind.root, name)))];
 }
 
-/** Of `name:link`: where it lies, and what leads there. */
+/** Returns the target and symlink paths of the `name:link` entries. */
 function linksOf(
   kind: Kind,
   settings: UnitSettings,
@@ -172,7 +175,7 @@ function linksOf(
   );
 }
 
-/** As the key's type gives them: what it warned of is not there. */
+/** Returns the parsed entries, which exclude those that the parser warned about. */
 function namesOf({ key }: Kind, settings: UnitSettings): readonly (readonly string[])[] {
   return settings
     .typed<readonly string[]>("Service", [key])

@@ -8,8 +8,8 @@ import { directoryPaths } from "./directories.js";
 import { findUser } from "./passwd.js";
 
 /**
- * What DynamicUser= brings, as if the unit said it at its end: what the user could leave behind would
- * belong to somebody else later.
+ * The settings that DynamicUser= implies, applied last. Any file that the user left behind would
+ * belong to the next user of that UID.
  */
 const IMPLIED = {
   NoNewPrivileges: "yes",
@@ -26,7 +26,7 @@ export function withImplied(settings: UnitSettings): UnitSettings {
   return settings.with("Service", { ...IMPLIED, ...(openHome && { ProtectHome: "read-only" }) });
 }
 
-/** The user of a DynamicUser= service: one that there is, or one for as long as it runs. */
+/** Returns the user of a DynamicUser= service: an existing one, or one allocated for this run. */
 export async function dynamicUser(
   service: ServiceSection,
   settings: UnitSettings,
@@ -43,7 +43,7 @@ export async function dynamicUser(
   return { user: uid, group: service.group ?? uid, userName };
 }
 
-/** The unit's name, where users may be called so. */
+/** Returns the unit's name if it is a valid user name, or else a hash of it. */
 function nameFor(unit: string): string {
   const stem = unit.replace(/\.service$/, "");
   if (/^[a-z_][a-z0-9_-]{0,30}$/i.test(stem)) return stem;

@@ -13,7 +13,7 @@ const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/b
 /** CoreOS wrote the machine's addresses here, so units from there name this file. */
 export const MACHINE_ENVIRONMENT_FILE = "/etc/environment";
 
-/** What a command's environment depends on beside the unit. */
+/** The inputs to a command's environment, besides its [Service] model. */
 export interface EnvironmentContext {
   readonly section: ExecSection;
   readonly snapshot: ServiceSnapshot;
@@ -22,21 +22,21 @@ export interface EnvironmentContext {
   readonly cause: Readonly<Record<string, string>>;
   readonly notifySocket: string | undefined;
   readonly settings: UnitSettings;
-  /** Of a dynamic user, which no file knows. */
+  /** The name of a dynamic user, which is not in the user database. */
   readonly userName: string | undefined;
   /** See `machineEnvironment` of `SupervisorOptions`. */
   readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
-  /** What PassEnvironment= takes from. */
+  /** The variables available to PassEnvironment=. */
   readonly passed: Readonly<Record<string, string | undefined>>;
-  /** RUNTIME_DIRECTORY and its kin. */
+  /** RUNTIME_DIRECTORY, STATE_DIRECTORY and so on. */
   readonly directories: Readonly<Record<string, string>>;
 }
 
 /**
- * The environment of one command (systemd.exec(5), "Environment variables in spawned processes"):
- * what the supervisor sets, then PassEnvironment=, Environment= and the files of EnvironmentFile=, later
- * ones winning, less what UnsetEnvironment= names. A pattern of EnvironmentFile= stands for all files that fit.
- * Rejects when a file that is not optional cannot be read.
+ * Builds a command's environment (systemd.exec(5), "Environment variables in spawned processes").
+ * Later sources win: the supervisor's variables, PassEnvironment=, Environment=, then
+ * EnvironmentFile=, with globs expanded. UnsetEnvironment= applies last. Rejects if a required file
+ * cannot be read.
  */
 export async function buildEnvironment(
   service: ServiceSection,
@@ -58,7 +58,7 @@ export async function buildEnvironment(
   };
   for (const word of context.settings.words("Service", "UnsetEnvironment")) {
     const [name = "", ...value] = word.split("=");
-    // With a value, only that value goes.
+    // With a value, unset the variable only if it matches.
     if (value.length === 0 || environment[name] === value.join("=")) delete environment[name];
   }
   return environment;
@@ -112,7 +112,7 @@ export async function fileVariables(
   const variables: Record<string, string> = {};
   const files = service.environmentFiles.flatMap(({ path: pattern, optional }) => {
     const found = globPaths(pattern);
-    // Reading it will tell what is missing.
+    // Without a match, read the pattern itself to report the missing file.
     return (found.length > 0 ? found : [pattern]).map((path) => ({ path, optional }));
   });
   for (const { path, optional } of files) {

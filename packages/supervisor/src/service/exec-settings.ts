@@ -11,7 +11,7 @@ const DUMPED_GROUPS: Readonly<Record<string, number>> = { default: 0x33, all: 0x
 const PER_LINUX = 0;
 const PER_LINUX32 = 8;
 
-/** What a process starts with that the typed model does not carry (systemd.exec(5)). */
+/** Returns the process settings that are not in the typed model (systemd.exec(5)). */
 export function execSettings(
   settings: UnitSettings,
 ): Pick<
@@ -28,7 +28,7 @@ export function execSettings(
     ...(!Number.isNaN(score) && { oomScoreAdjust: score }),
     ...(dumped.length > 0 && { coredumpFilter: dumped.reduce((all, one) => all | bitOf(one), 0) }),
     ...(personality !== undefined && {
-      // The 32-bit sister of a 64-bit machine is all that there can be beside its own.
+      // The only personality besides the native one is the machine's 32-bit variant.
       personality: /64|s390x/.test(personality) ? PER_LINUX : PER_LINUX32,
     }),
   };

@@ -6,7 +6,7 @@ import type { ServiceResult } from "../types.js";
 /** Signals by which a daemon, unlike a command, may end cleanly (systemd.service(5), SuccessExitStatus=). */
 const CLEAN_DAEMON_SIGNALS: readonly string[] = ["SIGHUP", "SIGINT", "SIGTERM", "SIGPIPE"];
 
-/** Whether a process was run to go on (the main process) or to end (oneshot and Exec*Pre/Post …). */
+/** Whether a process is meant to keep running (the main process) or to exit (oneshot, hooks). */
 export type CleanMode = "daemon" | "command";
 
 /** True when `exit` is among the codes and signals of `set`. */
@@ -16,7 +16,7 @@ export function matchesExitStatus(set: ExitStatusSet, exit: ProcessExit): boolea
     : set.signals.some((name) => sameSignal(name, exit.signal));
 }
 
-/** The Result= that an exit stands for. */
+/** Maps an exit status to a Result=. */
 export function exitResult(
   exit: ProcessExit,
   mode: CleanMode,

@@ -2,26 +2,25 @@ import { constants } from "node:fs";
 import { type FileHandle, lchown, open, readdir, rmdir, unlink } from "node:fs/promises";
 import { join, relative } from "node:path";
 
-// Folders here belong to the users of services. All in them is reached by descriptors, not by paths: their
-// owners may still run, and put a link to anywhere in the place of a folder that was just looked at.
+// These folders belong to service users, so their contents are accessed by descriptor, not by path.
+// The owner may still be running, and could swap a folder that was just checked for a symlink.
 
-/** Whom files are given to. */
 export interface Owner {
   readonly uid: number;
   readonly gid: number;
 }
 
-/** Below the roots of systemd.exec(5), for dynamic users. */
+/** The subdirectory for dynamic users under the roots of systemd.exec(5). */
 export const PRIVATE = "private";
 
 const FOLDER = constants.O_RDONLY | constants.O_DIRECTORY;
-/** To open a folder, and nothing that a link in its place leads to. */
+/** Flags that open a folder without following a symlink. */
 export const FOLDER_ITSELF: number = FOLDER | constants.O_NOFOLLOW;
 
-/** Each open folder takes a descriptor; what is deeper was made to take them all. */
+/** Each level holds a descriptor open, so a malicious deep tree could exhaust them. */
 const DEPTH_MAX = 256;
 
-/** Undefined for what is no folder itself, links to one included. */
+/** Returns undefined if the path is not a folder, or is a symlink to one. */
 export async function openFolder(path: string): Promise<FileHandle | undefined> {
   try {
     return await open(path, FOLDER_ITSELF);
@@ -31,14 +30,14 @@ export async function openFolder(path: string): Promise<FileHandle | undefined> 
   }
 }
 
-/** Gives a folder to another user, with all that is in it. */
+/** Changes the owner of a folder recursively. */
 export async function giveFolder(folder: FileHandle, { uid, gid }: Owner): Promise<void> {
   await visit(folder, (path, inner) => (inner ? inner.chown(uid, gid) : lchown(path, uid, gid)));
-  // Last, so that a walk that was cut short is taken up again by the next start.
+  // Do this last, so that the next start repeats an interrupted walk.
   await folder.chown(uid, gid);
 }
 
-/** Whatever a setting may have been read as, the machine's own directories stay. */
+/** Removes a path under `root`. Refuses the host's own directories, whatever a setting says. */
 export async function removeBelow(root: string, path: string): Promise<void> {
   const inner = relative(root, path);
   const names = inner.split("/");
@@ -80,7 +79,7 @@ function remove(path: string, folder: FileHandle | undefined): Promise<void> {
 
 type Visitor = (path: string, folder: FileHandle | undefined) => Promise<void>;
 
-/** All that is in a folder, before what holds it. What is mounted there is somebody else's. */
+/** Visits a folder's contents, children before parents. Skips other file systems. */
 async function visit(folder: FileHandle, visitor: Visitor, depth = 1): Promise<void> {
   if (depth > DEPTH_MAX)
     throw new Error(`directories are nested more than ${DEPTH_MAX} levels deep`);
@@ -94,7 +93,7 @@ async function visit(folder: FileHandle, visitor: Visitor, depth = 1): Promise<v
       if (inner) await visit(inner, visitor, depth + 1);
       await visitor(path, inner);
     } catch (error) {
-      // Somebody else has removed it meanwhile.
+      // Another process removed it meanwhile.
       if (codeOf(error) !== "ENOENT") throw error;
     } finally {
       await inner?.close();

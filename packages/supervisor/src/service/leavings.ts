@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { bootId } from "../boot-id.js";
 import { removeBelow } from "./folders.js";
 
-/** A directory that goes with an activation of a service, and the machine's own one that it is in. */
+/** A path to clean up when an activation ends, and the host directory that contains it. */
 export interface Leaving {
   readonly root: string;
   readonly path: string;
-  /** It is a link: anything else in its place is somebody else's. */
+  /** Remove the path only if it is still a symlink. */
   readonly isLink?: boolean;
 }
 
@@ -19,9 +19,9 @@ interface Notes {
 const FOLDER = "leavings";
 
 /**
- * What activations make outside of the supervisor's own directory. It is noted there for as long as it is
- * there, so that a supervisor that was killed with its units leaves nothing: neither secrets, nor a lock that keeps
- * a service from its next start.
+ * Records the paths that activations create outside the supervisor's directory, until they are
+ * removed. If the supervisor and its units are killed, the next one can then remove secrets and
+ * stale locks that would block a start.
  */
 export class Leavings {
   readonly #notes: string;
@@ -32,7 +32,7 @@ export class Leavings {
     this.#log = log;
   }
 
-  /** Before they are made. A disk that is full keeps no service from its start. */
+  /** Records paths before they are created. Errors, such as a full disk, do not block the start. */
   async note(leavings: readonly Leaving[]): Promise<void> {
     if (leavings.length === 0) return;
     const notes: Notes = { boot: bootId(), leavings };
@@ -44,7 +44,7 @@ export class Leavings {
     }
   }
 
-  /** `all`: nothing that was noted is left then. */
+  /** Removes paths. `all` means that no recorded path remains, so the record is deleted too. */
   async remove(leavings: readonly Leaving[], all: boolean): Promise<void> {
     if (leavings.length === 0) return;
     for (const leaving of leavings) {
@@ -56,23 +56,23 @@ export class Leavings {
   }
 }
 
-/** Clears up after an earlier supervisor; `kept` units go on. */
+/** Cleans up after an earlier supervisor, except for the `kept` units, which still run. */
 export async function removeLeavings(directory: string, kept: readonly string[]): Promise<void> {
   const units = await readdir(join(directory, FOLDER)).catch(() => []);
   const read = async (unit: string): Promise<Notes> =>
     parseNotes(await readFile(join(directory, FOLDER, unit), "utf8").catch(() => ""));
   const goOn = await Promise.all(units.filter((name) => kept.includes(name)).map(read));
-  // Units may have had a /tmp in common.
+  // Units may share a /tmp.
   const used = new Set(goOn.flatMap(({ leavings }) => leavings.map(({ path }) => path)));
   for (const unit of units.filter((name) => !kept.includes(name))) {
     const notes = join(directory, FOLDER, unit);
     const { boot, leavings } = await read(unit);
-    // /run began anew with the machine: what has such a name now is somebody else's.
+    // A reboot clears /run, so a path that exists there now belongs to something else.
     const own = leavings.filter(
       ({ root, path }) => !used.has(path) && (boot === bootId() || !root.startsWith("/run")),
     );
     const removed = await Promise.allSettled(own.map(removeLeaving));
-    // The next one tries again.
+    // On failure, keep the record for the next supervisor to retry.
     if (removed.every(({ status }) => status === "fulfilled")) await rm(notes, { force: true });
   }
 }
@@ -82,7 +82,7 @@ async function removeLeaving({ root, path, isLink }: Leaving): Promise<void> {
   if (!isLink || found?.isSymbolicLink()) await removeBelow(root, path);
 }
 
-/** Torn by a crash of the machine, they tell nothing. */
+/** Treats a record torn by a machine crash as empty. */
 function parseNotes(text: string): Notes {
   try {
     return JSON.parse(text) as Notes;

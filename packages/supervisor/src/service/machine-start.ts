@@ -6,7 +6,7 @@ import { restartDelay } from "./restart.js";
 import type { ServiceSettings } from "./service-settings.js";
 import type { StartLimit } from "./start-limit.js";
 
-/** The way up: conditions, ExecStartPre=, the main process by Type=, ExecStartPost=; and reloading. */
+/** Start transitions (conditions, ExecStartPre=, main process, ExecStartPost=) and reloading. */
 export abstract class StartingMachine extends StoppingMachine {
   protected start(): void {
     if (!this.idle) return;
@@ -17,7 +17,7 @@ export abstract class StartingMachine extends StoppingMachine {
       this.enterDead("start-limit-hit", false);
       return;
     }
-    // As in systemd, RestartSec= is kept: the restart job that comes after it takes this one's place.
+    // As in systemd, wait out RestartSec=. The restart job that follows replaces this start.
     if (this.sub === "auto-restart") return;
     this.result = "success";
     this.reloadResult = "success";
@@ -79,7 +79,7 @@ export abstract class StartingMachine extends StoppingMachine {
 
   protected enterStart(): void {
     if (this.service.execStart.length === 0) {
-      // Of a oneshot that only stops something, others must see that it was starting.
+      // A oneshot with only stop commands must still be seen to pass through `start`.
       this.setState("start");
       this.enterStartPost();
       return;
@@ -114,7 +114,7 @@ export abstract class StartingMachine extends StoppingMachine {
     if (this.sub === "start") this.enterStartPost();
   }
 
-  /** A dbus service has started when it has its name, and goes when it gives that up. */
+  /** A dbus service is started once it owns its name, and stops when it releases it. */
   protected busNameChanged(owned: boolean): void {
     this.busNameOwned = owned;
     if (this.sub === "start" && owned) this.enterStartPost();
@@ -126,15 +126,15 @@ export abstract class StartingMachine extends StoppingMachine {
     this.runSection("ExecStartPost", "start-post", () => this.enterRunning("success"));
   }
 
-  /** A forking service's commands are over: asks which process is the daemon. */
+  /** Looks for the daemon after a forking service's commands have finished. */
   protected findMain(): void {
     const { pidFile } = this.service;
-    // What is known is not guessed again.
+    // Do not guess a PID that is already known.
     if (pidFile === undefined && this.mainKnown) this.mainFound(this.mainPid);
     else this.push({ type: "find-main", pidFile, waits: this.needsPidFile() });
   }
 
-  /** From now on there is no other who could write it but the daemon. */
+  /** True once no command remains to run, so only the daemon can still write the PID file. */
   protected needsPidFile(): boolean {
     const { pidFile, execStartPost } = this.service;
     return pidFile !== undefined && (this.sub === "start-post" || execStartPost.length === 0);
@@ -155,13 +155,13 @@ export abstract class StartingMachine extends StoppingMachine {
     else this.enterRunning("success");
   }
 
-  /** The question which process is the daemon has no answer yet. */
+  /** True while the daemon's PID is still being looked for. */
   protected awaitsMain(): boolean {
     const isStarting = this.sub === "start" || this.sub === "start-post";
     return isStarting && this.service.type === "forking" && !this.control;
   }
 
-  /** What went wrong since the start counts, too: the main process may have ended beside a command. */
+  /** Earlier failures count too: the main process may have exited while a command ran. */
   protected enterRunning(result: ServiceResult): void {
     this.fail(result);
     if (this.result !== "success") {
@@ -176,7 +176,7 @@ export abstract class StartingMachine extends StoppingMachine {
     }
   }
 
-  /** Up, and what the service last said of itself holds. */
+  /** Enters the running state, or the state that the service last reported with sd_notify. */
   protected enterUp(): void {
     switch (this.notifyState) {
       case "reloading":
@@ -195,7 +195,7 @@ export abstract class StartingMachine extends StoppingMachine {
     }
   }
 
-  /** RuntimeMaxSec= counts from when the service came up: no reload prolongs it. */
+  /** RuntimeMaxSec= counts from when the service became active; reloads do not extend it. */
   protected armRuntime(): void {
     const { runtimeMaxMs, runtimeRandomizedExtraMs = 0 } = this.service;
     const extra = runtimeRandomizedExtraMs === 0 ? 0 : this.random() * runtimeRandomizedExtraMs;
@@ -203,7 +203,7 @@ export abstract class StartingMachine extends StoppingMachine {
     this.arm(runtimeMaxMs > 0 ? Math.max(1, left) : 0);
   }
 
-  /** Something is left for which the service counts as running. */
+  /** True if the service still counts as running. */
   protected good(): boolean {
     if (this.service.type === "dbus" && !this.busNameOwned) return false;
     if (this.mainPid > 0) return true;
@@ -259,11 +259,11 @@ export abstract class StartingMachine extends StoppingMachine {
     }
   }
 
-  /** As after `systemctl daemon-reload`: all counts at once but for what the processes were started with. */
+  /** Applies new settings at once, as `systemctl daemon-reload` does. Processes are unchanged. */
   protected redefined(service: ServiceSettings, limit: StartLimit): void {
     const before = this.timeLimit();
     this.service = service;
-    // What was counted stays.
+    // Keep the start count if the limit is unchanged.
     if (!limit.isLike(this.limit)) this.limit = limit;
     if (!isKillState(this.sub)) {
       this.main = this.main && continueWith(this.main, this.commands(this.main.section));
@@ -277,7 +277,7 @@ export abstract class StartingMachine extends StoppingMachine {
     else this.arm(Math.max(1, this.stateSince + after - this.now.steady));
   }
 
-  /** How long the present state may last, in milliseconds; 0 where nothing limits it. */
+  /** Returns the current state's timeout in milliseconds, or 0 for none. */
   protected timeLimit(): number {
     const { sub, service } = this;
     if (sub === "auto-restart") return restartDelay(service, this.restarts + 1);
@@ -286,7 +286,7 @@ export abstract class StartingMachine extends StoppingMachine {
     return isKillState(sub) ? this.killTimeout(sub) : this.commandTimeout(sub);
   }
 
-  /** Takes up again what another machine, whose image this one has, was about to do. */
+  /** Resumes the pending actions of the state machine that this one was restored from. */
   protected resume(): void {
     const left = (at: number | undefined): number | undefined =>
       at === undefined ? undefined : Math.max(0, at - this.now.steady);
@@ -294,12 +294,12 @@ export abstract class StartingMachine extends StoppingMachine {
     this.timer("watchdog", left(this.watchdogAt));
     if (this.pending) this.askForPending();
     else if (this.sub === "preparing") this.push({ type: "prepare" });
-    // It may have been killed between deciding to signal and signalling.
+    // The supervisor may have been killed before it sent the signal.
     else if (isKillState(this.sub)) this.kill(this.sub);
     if (this.awaitsMain()) this.findMain();
     if (this.mainPid > 0) this.push({ type: "watch-main", pid: this.mainPid });
     if (this.sub === "auto-restart" && this.restartDue) this.push({ type: "restart" });
-    // With its first command still to come, a service is idle, but about to need its sandbox.
+    // A service whose first spawn is pending is idle, but is about to need its sandbox.
     if (this.idle && !this.pending) {
       this.push({ type: "release", restarts: this.sub === "auto-restart" });
     }

@@ -17,14 +17,14 @@ import {
 import type { ServiceSettings } from "./service-settings.js";
 import type { StartLimit, StartLimitImage } from "./start-limit.js";
 
-/** A process that was asked for. */
+/** A requested process that has not been spawned yet. */
 interface PendingSpawn {
   readonly role: ProcessRole;
-  /** The state to take once it runs; absent for a command that only follows another. */
+  /** The state to enter once it runs; absent for later commands of a section. */
   readonly enter?: ServiceSubState;
 }
 
-/** All that a machine remembers, as plain data: another machine goes on from it. */
+/** The saved state of a state machine, as plain data, from which another can resume. */
 export interface MachineImage {
   readonly fields: Readonly<Record<string, unknown>>;
   readonly main?: QueueImage;
@@ -33,7 +33,7 @@ export interface MachineImage {
   readonly limit: StartLimitImage;
 }
 
-/** What is kept as it is; limits are times of the clock that nobody sets, absent while there are none. */
+/** The fields that are saved verbatim. Deadlines are monotonic times, and absent if unset. */
 const KEPT = [
   "sub",
   "stateChangedAt",
@@ -65,18 +65,18 @@ const KEPT = [
   "spawns",
 ] as const;
 
-/** What a service machine remembers, and its means: states, timers, the queue of commands. */
+/** The fields and helpers of the service state machine: states, timers and command queues. */
 export abstract class MachineState {
   protected service: ServiceSettings;
   protected limit: StartLimit;
-  /** From 0 up to 1. */
+  /** Returns a number in [0, 1). */
   protected readonly random: () => number;
   protected actions: ServiceAction[] = [];
   protected now: Moment = { wall: 0, steady: 0 };
 
   protected sub: ServiceSubState = "dead";
   protected stateChangedAt = 0;
-  /** The same by the clock that nobody sets. */
+  /** `stateChangedAt` on the monotonic clock. */
   protected stateSince = 0;
   /** When it last became active. */
   protected upSince = 0;
@@ -85,16 +85,16 @@ export abstract class MachineState {
   protected exit: ProcessExit | undefined;
   protected statusText = "";
   protected statusErrno = 0;
-  /** What the service last said of itself, which may have to wait until a command is over. */
+  /** The state last reported with sd_notify. It may not apply until a command finishes. */
   protected notifyState: NotifyState | undefined;
   protected restarts = 0;
   protected forgetRestarts = false;
-  /** RestartSec= is over, so that the stop that comes next is the first half of the restart. */
+  /** RestartSec= has elapsed, so the next stop is the first phase of the restart. */
   protected restartDue = false;
   protected stopAsked = false;
-  /** A stop job waits for its turn: what ends before that stays down. */
+  /** A stop job is queued, so the service is not restarted if it exits first. */
   protected stopPending = false;
-  /** The stop is the first half of a restart that was asked for. */
+  /** The stop is the first phase of a requested restart. */
   protected restartAsked = false;
   protected willRestart = false;
   protected startLimitHit = false;
@@ -111,11 +111,11 @@ export abstract class MachineState {
   protected pending: PendingSpawn | undefined;
   protected executed = false;
   protected busNameOwned = false;
-  /** When the present state's time is up. */
+  /** The monotonic time at which the current state times out. */
   protected deadline: number | undefined;
   protected watchdogMs = 0;
   protected watchdogAt: number | undefined;
-  /** Processes asked for in this activation: each has its number. */
+  /** The number of spawns in this activation, which also identifies each one. */
   protected spawns = 0;
 
   constructor(service: ServiceSettings, limit: StartLimit, random: () => number) {
@@ -158,7 +158,7 @@ export abstract class MachineState {
     };
   }
 
-  /** Becomes what another machine of the same definition was; `handle` it a `resume` then. */
+  /** Restores the saved state of the same definition. Pass `resume` to `handle` afterwards. */
   restore(
     { fields, main, control, pending, limit }: MachineImage,
     service: ServiceSettings = this.service,
@@ -175,7 +175,7 @@ export abstract class MachineState {
     return { section, index, commands: this.commands(section).slice(0, length) };
   }
 
-  /** Runs the commands of a section one by one, in `state`; `none` when it has none. */
+  /** Runs a section's commands in order, in `state`. Calls `none` if it has no commands. */
   protected runSection(
     section: Exclude<ExecSection, "ExecStart">,
     state: ServiceSubState,
@@ -210,7 +210,7 @@ export abstract class MachineState {
     }
   }
 
-  /** Asks for the present command of a queue; `enter` for the first of a section. */
+  /** Spawns a queue's current command. `enter` is given for the first command of a section. */
   protected spawn(role: ProcessRole, enter?: PendingSpawn["enter"]): void {
     assert(!this.pending, "one spawn at a time");
     this.pending = { role, ...(enter && { enter }) };
@@ -239,7 +239,7 @@ export abstract class MachineState {
     }
   }
 
-  /** The main process runs: the first, or one that follows another. */
+  /** Called when a main process runs. `first` is false for later ExecStart= commands. */
   protected abstract mainSpawned(pid: number, first: boolean): void;
 
   protected spawnFailed(message: string): void {
@@ -261,7 +261,7 @@ export abstract class MachineState {
     return exitResult(exit, mode, this.service.successExitStatus);
   }
 
-  /** The first thing that went wrong is the result. */
+  /** Records a result. The first failure wins. */
   protected fail(result: ServiceResult): void {
     if (this.result === "success") this.result = result;
   }
@@ -286,7 +286,7 @@ export abstract class MachineState {
     this.push({ type: "log", message });
   }
 
-  /** Tells of something that should not be; 4 is syslog's number for a warning. */
+  /** Logs a warning (syslog priority 4). */
   protected warn(message: string): void {
     this.push({ type: "log", message, priority: 4 });
   }
@@ -298,12 +298,12 @@ export abstract class MachineState {
     else this.watchdogAt = due;
   }
 
-  /** Limits the present state; Infinity (and 0, as systemd reads it) is no limit. */
+  /** Sets the current state's timeout. Infinity and, as in systemd, 0 mean no timeout. */
   protected arm(ms: number): void {
     this.timer("state", ms > 0 && Number.isFinite(ms) ? ms : undefined);
   }
 
-  /** Each command of a section has the whole time for itself. */
+  /** Each command of a section gets the full timeout. */
   protected armCommand(state: ServiceSubState): void {
     this.arm(this.commandTimeout(state));
   }
@@ -313,7 +313,7 @@ export abstract class MachineState {
     return state === "stop" || state === "stop-post" ? timeoutStopMs : timeoutStartMs;
   }
 
-  /** EXTEND_TIMEOUT_USEC=: prolongs the limits that there are, never shortens one. */
+  /** EXTEND_TIMEOUT_USEC=: extends the existing deadlines, and never shortens one. */
   protected extend(ms: number): void {
     const due = this.now.steady + ms;
     if (this.deadline !== undefined && due > this.deadline) this.timer("state", ms);

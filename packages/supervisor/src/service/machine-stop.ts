@@ -19,7 +19,7 @@ export function isKillState(sub: ServiceSubState): sub is KillState {
   return KILL_STATES.some((state) => state === sub);
 }
 
-/** The way down: ExecStop=, the signals, ExecStopPost=, the end and whether it restarts. */
+/** Stop transitions: ExecStop=, signals, ExecStopPost=, and the restart decision. */
 export abstract class StoppingMachine extends MachineState {
   protected stop(restarts: boolean): void {
     this.stopAsked = true;
@@ -57,7 +57,7 @@ export abstract class StoppingMachine extends MachineState {
     this.runSection("ExecStop", "stop", () => this.enterKill("stop-sigterm", "success"));
   }
 
-  /** Sends the signal of `state` and waits in it, or goes on at once when there is nobody to signal. */
+  /** Sends the signal of `state` and waits in it, or moves on if there is no process to signal. */
   protected enterKill(state: KillState, result: ServiceResult): void {
     this.fail(result);
     this.timer("watchdog", undefined);
@@ -82,7 +82,7 @@ export abstract class StoppingMachine extends MachineState {
     return state.endsWith("-watchdog") ? timeoutAbortMs : timeoutStopMs;
   }
 
-  /** The time of a command is up: how its processes are ended. `last`: after them there is nothing. */
+  /** Kills the processes after a timeout, according to `mode`. `last` selects the final states. */
   protected giveUp(mode: TimeoutMode = "terminate", last = false): void {
     if (mode === "terminate") this.enterKill(last ? "final-sigterm" : "stop-sigterm", "timeout");
     else if (mode === "abort") this.enterKill(last ? "final-watchdog" : "stop-watchdog", "timeout");
@@ -92,7 +92,7 @@ export abstract class StoppingMachine extends MachineState {
     else this.enterStopPost("timeout");
   }
 
-  /** OOMPolicy=: what becomes of the rest of a service of which the kernel killed a part. */
+  /** Applies OOMPolicy= after the kernel has killed one of the service's processes. */
   protected outOfMemory(isNew: boolean): void {
     const policy = this.service.oomPolicy ?? "stop";
     const continues = policy === "continue" || policy === "main";
@@ -153,7 +153,7 @@ export abstract class StoppingMachine extends MachineState {
     const first = state.endsWith("-watchdog") ? watchdogSignal : ends;
     const signals = [first];
     if (this.service.sendSighup && first !== "SIGHUP") signals.push("SIGHUP");
-    // A stopped process would sit on its SIGTERM until the SIGKILL.
+    // A stopped process would not handle SIGTERM before the SIGKILL.
     if (first !== "SIGKILL" && first !== "SIGCONT") signals.push("SIGCONT");
     return signals;
   }
@@ -193,7 +193,7 @@ export abstract class StoppingMachine extends MachineState {
     this.setState("auto-restart");
   }
 
-  /** What runs now is still judged by its own prefixes, but nothing follows it. */
+  /** Drops the queued commands. The running one stays, because its prefixes still apply. */
   protected dropNextCommands(): void {
     const { control } = this;
     if (control)

@@ -9,14 +9,14 @@ import type { ServiceAction, ServiceEvent } from "./protocol.js";
 type NotifyEvent = ServiceEvent & { readonly type: "notify" };
 
 /**
- * One service's life as systemd has it: states, results and the order of commands
- * (systemd.service(5); the names are those of `systemctl show`). Synchronous and free of I/O: events
- * go in, actions come out, and the same events at the same times always give the same actions.
+ * The service state machine, with systemd's states, results and command order (systemd.service(5);
+ * names as in `systemctl show`). It is synchronous, deterministic and free of I/O: it takes events
+ * and times, and returns actions.
  */
 export class ServiceMachine extends StartingMachine {
   /**
-   * Takes one event at `now` and tells what to do, in order. `stopPending`: there is a job that is to stop the
-   * service.
+   * Handles one event at `now` and returns the actions to run, in order. `stopPending` is true if
+   * the service has a stop job.
    */
   handle(event: ServiceEvent, now: Moment, stopPending = false): readonly ServiceAction[] {
     this.actions = [];
@@ -92,7 +92,7 @@ export class ServiceMachine extends StartingMachine {
     return this.actions;
   }
 
-  /** As in systemd, what went wrong so far is forgotten in every state: Restart= goes by what comes. */
+  /** As in systemd, clears the result in any state, so Restart= sees only later failures. */
   protected resetFailed(): void {
     this.limit.reset();
     this.startLimitHit = false;
@@ -109,7 +109,7 @@ export class ServiceMachine extends StartingMachine {
     else if (pid === this.controlPid) this.controlExited(exit);
   }
 
-  /** A daemon that replaces itself, as for an upgrade, has written its PID file before its end. */
+  /** Follows a daemon that replaced itself, as in an upgrade, and rewrote its PID file first. */
   protected mainMoved(pid: number): void {
     this.log(`Main PID changes from ${this.mainPid} to ${pid}, by PIDFile=.`);
     this.mainPid = pid;
@@ -125,7 +125,7 @@ export class ServiceMachine extends StartingMachine {
 
   protected mainExited(exit: ProcessExit): void {
     const mode = this.service.type === "oneshot" ? "command" : "daemon";
-    // The prefix of what has started a daemon counts for that, too.
+    // The prefix of the command that forked a daemon also applies to the daemon.
     const command = this.main ? this.main.commands[this.main.index] : this.service.execStart[0];
     let result = this.judge(exit, mode);
     this.log(`Main process exited, ${describeExit(exit)}`);
@@ -178,7 +178,7 @@ export class ServiceMachine extends StartingMachine {
         break;
       case "notify":
       case "notify-reload":
-        // Gone before READY=1: it never was active and, without a successor to say so, never will be.
+        // It exited before READY=1, so it can become active only if another process may notify.
         if (result !== "success") this.enterKill("stop-sigterm", result);
         else if (!this.service.remainAfterExit || this.service.notifyAccess === "main") {
           this.enterKill("stop-sigterm", "protocol");
@@ -299,7 +299,7 @@ export class ServiceMachine extends StartingMachine {
         }
         this.control = undefined;
         this.controlPid = 0;
-        // That it still reloads is not believed any longer.
+        // Stop trusting the service's RELOADING=1.
         if (this.notifyState === "reloading") this.notifyState = undefined;
         this.reloaded("timeout");
         break;
@@ -378,7 +378,7 @@ export class ServiceMachine extends StartingMachine {
     } else if (message.state) this.notifiedState(message.state);
   }
 
-  /** While a command runs it is kept: see `enterUp`. */
+  /** While a command runs, the state is only recorded; see `enterUp`. */
   protected notifiedState(state: NotifyState): void {
     this.notifyState = state;
     const reloads = this.sub === "reload" && this.control === undefined;
@@ -388,7 +388,9 @@ export class ServiceMachine extends StartingMachine {
     } else if (this.sub === "running" || (reloads && state === "stopping")) this.enterUp();
   }
 
-  /** NotifyAccess=; a sender that cannot be told has at least reached this unit's own socket. */
+  /**
+   * Applies NotifyAccess=. An unknown sender (PID 0) passes, since it reached the unit's socket.
+   */
   protected mayNotify(pid: number): boolean {
     const access = this.service.notifyAccess;
     if (access === "none") return false;

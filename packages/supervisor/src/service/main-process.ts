@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
-/** What PIDFile= names, where that is one of the `pids`; or else 0. `root` is where the service runs. */
+/** Returns the PID in PIDFile= if it is one of `pids`, or else 0. `root` is the service's root. */
 export async function readPidFile(
   pidFile: string,
   root: string,
@@ -12,7 +12,7 @@ export async function readPidFile(
   return pids.includes(pid) ? pid : 0;
 }
 
-/** GuessMainPID=: the only one of the `pids` that is no child of another one; or else 0. */
+/** GuessMainPID=: returns the only one of `pids` whose parent is not among them, or else 0. */
 export async function guessMain(pids: readonly number[]): Promise<number> {
   const parents = await Promise.all(pids.map(parentOf));
   const heads = pids.filter((_, index) => {
@@ -22,7 +22,7 @@ export async function guessMain(pids: readonly number[]): Promise<number> {
   return heads.length === 1 ? (heads[0] ?? 0) : 0;
 }
 
-/** Undefined when the process has ended meanwhile. */
+/** Returns undefined if the process has exited. */
 async function parentOf(pid: number): Promise<number | undefined> {
   const status = await readFile(`/proc/${pid}/status`, "utf8").catch(() => "");
   const [, parent] = /^PPid:\s*(\d+)$/m.exec(status) ?? [];

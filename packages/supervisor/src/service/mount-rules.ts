@@ -11,12 +11,15 @@ const empty = (path: string): MountRule => ({ kind: "temporary", path, options: 
 
 const HOMES = ["/home", "/root", "/run/user"];
 
-/** What each value of a setting hides or protects (systemd.exec(5), "Sandboxing"); a `keep` gives way to all. */
+/**
+ * The mount rules for each setting's values (systemd.exec(5), "Sandboxing"). Any other rule
+ * overrides a `keep`.
+ */
 const BY_SETTING: Readonly<Record<string, Readonly<Record<string, readonly MountRule[]>>>> = {
   ProtectSystem: {
     yes: ["/usr", "/boot", "/efi"].map(readOnly),
     full: ["/usr", "/boot", "/efi", "/etc"].map(readOnly),
-    // What has a setting of its own stays as it is.
+    // Paths that have their own setting are unchanged.
     strict: [readOnly("/"), ...["/proc", "/sys", "/dev", ...HOMES].map(keep)],
   },
   ProtectHome: {
@@ -39,7 +42,7 @@ const BY_SETTING: Readonly<Record<string, Readonly<Record<string, readonly Mount
   },
 };
 
-/** Settings with lists of paths, older spellings first, and what they do with each. */
+/** Settings that list paths, legacy names first, and the rule for each. */
 const BY_PATH: Readonly<Record<string, "read-only" | "keep" | "inaccessible">> = {
   ReadOnlyDirectories: "read-only",
   ReadWriteDirectories: "keep",
@@ -49,13 +52,13 @@ const BY_PATH: Readonly<Record<string, "read-only" | "keep" | "inaccessible">> =
   InaccessiblePaths: "inaccessible",
 };
 
-/** The strictest first: of several rules for one path that one counts, as systemd has it. */
+/** Rule kinds, strictest first. As in systemd, the strictest rule for a path wins. */
 const BY_STRICTNESS: readonly MountRule["kind"][] = [
   ...(["inaccessible", "bind", "devices", "processes", "queues", "read-only", "keep"] as const),
   "temporary",
 ];
 
-/** A service's own view of the file system, outer paths before inner ones. */
+/** Returns the rules for a service's mount namespace, parents before children. */
 export function mountRules(
   settings: UnitSettings,
   { bound, writable, root }: ProtectedPlaces,
@@ -76,17 +79,17 @@ export function mountRules(
   if (processes !== "") add({ kind: "processes", options: processes });
   for (const word of settings.words("Service", "TemporaryFileSystem")) {
     const [path = "", options] = word.split(":");
-    // Of a mode that is given twice the last counts.
+    // If the mode is given twice, the last one wins.
     add({ kind: "temporary", path, options: ["mode=0755", options].filter(Boolean).join(",") });
   }
   bindRules(settings).forEach(add);
   bound.forEach(add);
-  // Over all that is mounted around them: they are there whatever else is.
+  // Bind these over any surrounding mounts, so that they are always accessible.
   for (const path of rules.size > 0 ? writable : []) {
     add({ kind: "bind", source: path, path, optional: true });
   }
   for (const path of root === undefined ? privateRoots(settings) : []) {
-    // Whatever else is said of it: what is there belongs to others.
+    // Override any other rule: this directory holds other services' data.
     rules.set(path, { kind: "temporary", path, options: "mode=0755" });
     const own = writable.filter((one) => one.startsWith(`${path}/`));
     for (const one of own) add({ kind: "bind", source: one, path: one });
@@ -100,7 +103,10 @@ export function mountRules(
   );
 }
 
-/** ExecPaths= and NoExecPaths=, which counts for a path that both have. They come after all that mounts something. */
+/**
+ * Returns the rules of ExecPaths= and NoExecPaths=; the latter wins for the same path. They apply
+ * after all mounts.
+ */
 function executionRules(
   settings: UnitSettings,
   root: string | undefined,
@@ -118,8 +124,8 @@ function executionRules(
 }
 
 /**
- * With `-` it may be missing. In a container a path is one of the machine, which matters only below the container's
- * root, or with `+` one of the container.
+ * Parses a path list. `-` makes a path optional. With a container root, paths are host paths and
+ * apply only under that root, unless `+` makes them relative to it.
  */
 function placesOf(
   settings: UnitSettings,
@@ -144,7 +150,7 @@ function stricter(one: MountRule | undefined, other: MountRule): MountRule {
   return both ? { ...first, readOnly: true } : first;
 }
 
-/** Below what is inaccessible there is nothing to mount upon. */
+/** True under an inaccessible path, where no mount point exists. */
 function isHidden(path: string, rules: ReadonlyMap<string, MountRule>): boolean {
   for (let at = path; at !== "/"; ) {
     at = dirname(at);
@@ -174,7 +180,7 @@ function settingOf(settings: UnitSettings, key: string): string {
   return settings.flag("Service", key) ? "yes" : (settings.last("Service", key) ?? "no");
 }
 
-/** `source:path:options`, where the path is the source's unless it is said. */
+/** Parses `source:path:options`. The path defaults to the source. */
 function bindRules(settings: UnitSettings): readonly MountRule[] {
   const read = (key: string, readOnly: boolean): readonly MountRule[] =>
     settings.words("Service", key).map((word) => {

@@ -1,27 +1,27 @@
 import type { UnitSettings } from "../settings/unit-settings.js";
 
-/** Settings that give a unit's processes something that another unit can share with them. */
+/** Settings that create a private resource that other units can join. */
 const SHAREABLE = ["PrivateNetwork", "PrivateIPC", "PrivateTmp"] as const;
 
-/** Whether a unit is in a group while it runs, be it alone. */
+/** True if a unit belongs to a namespace group while it runs, even as its only member. */
 export function sharesNamespaces(settings: UnitSettings): boolean {
   return SHAREABLE.some((key) => settings.flag("Service", key));
 }
 
 /**
- * Which running units share their network, IPC and /tmp, as far as each has its own (systemd.unit(5),
- * "JoinsNamespaceOf="). A group goes with the last unit in it.
+ * Tracks which running units share their private network, IPC and /tmp (systemd.unit(5),
+ * "JoinsNamespaceOf="). A group is removed with its last unit.
  */
 export class NamespaceGroups {
   readonly #byUnit = new Map<string, string>();
   readonly #joinedWith: (unit: string) => Iterable<string>;
 
-  /** `joinedWith`: the units that one is to share with, whichever of both says so. */
+  /** `joinedWith` returns the units related by JoinsNamespaceOf=, in either direction. */
   constructor(joinedWith: (unit: string) => Iterable<string>) {
     this.#joinedWith = joinedWith;
   }
 
-  /** Gives the group of a unit that starts: that of one that runs, or the new one. */
+  /** Adds a starting unit to the group of a related running unit, or else to `created`. */
   enter(unit: string, created: string): string {
     const [joined = created] = [...this.#joinedWith(unit)].flatMap(
       (other) => this.#byUnit.get(other) ?? [],
@@ -30,7 +30,7 @@ export class NamespaceGroups {
     return joined;
   }
 
-  /** Of a unit that was in the group when it was left. */
+  /** Sets a unit's group directly, as on adoption. */
   put(unit: string, group: string): void {
     this.#byUnit.set(unit, group);
   }
@@ -39,7 +39,7 @@ export class NamespaceGroups {
     return this.#byUnit.has(unit);
   }
 
-  /** True when nobody else is in the unit's group. */
+  /** Removes a unit from its group. Returns true if no other unit is in it. */
   leave(unit: string): boolean {
     const group = this.#byUnit.get(unit);
     this.#byUnit.delete(unit);

@@ -1,36 +1,36 @@
 import { ERROR_NUMBERS } from "@flotilla/units";
 
-/** What a service says of itself by STOPPING=1, READY=1 or RELOADING=1. */
+/** The state that a service reports with STOPPING=1, READY=1 or RELOADING=1. */
 export type NotifyState = "stopping" | "ready" | "reloading";
 
 const STATES: readonly NotifyState[] = ["stopping", "ready", "reloading"];
 
-/** A datagram of sd_notify(3), understood. */
+/** A parsed sd_notify(3) datagram. */
 export interface NotifyMessage {
-  /** Of several the first in the order above. */
+  /** If several are set, the first in the order of `STATES`. */
   readonly state?: NotifyState;
   readonly status?: string;
-  /** ERRNO=: what went wrong, by its number in errno(3). */
+  /** ERRNO=: an errno(3) number. */
   readonly errno?: number;
   readonly mainPid?: number;
   readonly extendTimeoutMs?: number;
   readonly watchdog?: "ping" | "trigger";
   readonly watchdogMs?: number;
-  /** FDSTORE=1: how the descriptors that came along are to be kept. */
+  /** FDSTORE=1: how to store the attached descriptors. */
   readonly store?: { readonly name: string; readonly untilHungUp: boolean };
-  /** FDSTOREREMOVE=1: whose name is to be forgotten. */
+  /** FDSTOREREMOVE=1: the name of the descriptors to remove. */
   readonly unstore?: string;
-  /** BARRIER=1: the sender waits until all before it has been taken in. */
+  /** BARRIER=1: the sender waits until all earlier messages have been processed. */
   readonly barrier: boolean;
 }
 
 /** Longest STATUS= kept, in UTF-16 units. */
 const STATUS_LENGTH_MAX = 4096;
 
-/** The kernel has no greater ones. */
+/** The kernel's highest errno. */
 const ERRNO_MAX = 4095;
 
-/** Names of descriptors: LISTEN_FDNAMES has colons between them (sd_listen_fds_with_names(3)). */
+/** Valid descriptor names. LISTEN_FDNAMES is colon-separated (sd_listen_fds_with_names(3)). */
 const DESCRIPTOR_NAME = /^[ -9;-~]{0,255}$/;
 
 /** Reads what the supervisor acts on; unknown and malformed assignments are ignored. */

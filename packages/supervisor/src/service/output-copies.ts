@@ -1,7 +1,7 @@
 import { closeSync, constants, openSync, writeSync } from "node:fs";
 import type { StandardSettings } from "./standard-settings.js";
 
-/** A line of the journal, as other places get it. */
+/** A journal line to copy to the kernel log or console. */
 export interface CopiedLine {
   readonly stream: "stdout" | "stderr";
   readonly identifier: string;
@@ -12,12 +12,12 @@ export interface CopiedLine {
 
 interface Place {
   readonly path: string;
-  /** What journald lets through by default (journald.conf(5), "MaxLevelKMsg="); 5 is `notice`, 6 `info`. */
+  /** journald's default limit (journald.conf(5), "MaxLevelKMsg="); 5 is `notice`, 6 `info`. */
   readonly priorityMax: number;
   readonly format: (line: CopiedLine) => string;
 }
 
-/** syslog's number for services. */
+/** syslog's `daemon` facility. */
 const DAEMON = 3 << 3;
 
 const KERNEL: Place = {
@@ -34,16 +34,16 @@ const CONSOLE: Place = {
 /** The kernel's log refuses longer entries. */
 const BYTES_MAX = 1000;
 
-/** Nobody waits for a terminal that is stopped: it misses the line. */
+/** Non-blocking, so that a stopped terminal drops the line instead of blocking. */
 const FLAGS = constants.O_WRONLY | constants.O_NOCTTY | constants.O_NONBLOCK;
 
-/** Brings what a service prints to the kernel's log and the console, too (`kmsg`, `journal+console`). */
+/** Copies a service's output to the kernel log and the console (`kmsg`, `journal+console`). */
 export class OutputCopies {
   readonly #places: Readonly<Record<CopiedLine["stream"], readonly Place[]>>;
   readonly #log: (message: string) => void;
   readonly #missing = new Set<Place>();
 
-  /** `log`: hears once of a place that is not to be written to. */
+  /** `log` is called once for each destination that cannot be written. */
   constructor({ output, error }: StandardSettings, log: (message: string) => void) {
     this.#places = { stdout: placesOf(output), stderr: placesOf(error) };
     this.#log = log;
@@ -66,7 +66,7 @@ export class OutputCopies {
 function writeTo(path: string, text: string): void {
   const file = openSync(path, FLAGS);
   try {
-    // The kernel shows none before its end.
+    // The kernel shows a line only once it is terminated.
     writeSync(file, Buffer.concat([Buffer.from(text).subarray(0, BYTES_MAX), Buffer.from("\n")]));
   } finally {
     closeSync(file);

@@ -12,7 +12,7 @@ import { standardSettings } from "./standard-settings.js";
 /** syslog's levels by their numbers. */
 const LEVELS = "emerg alert crit err warning notice info debug".split(" ");
 const LEVEL_PREFIX = /^<[0-7]>/;
-/** Processes whose name is remembered for their lines. */
+/** The number of processes whose journal identifier is remembered. */
 const IDENTIFIERS_MAX = 64;
 
 interface Stream {
@@ -31,7 +31,7 @@ interface OutputLogOptions {
   readonly clock: Clock;
 }
 
-/** Brings what the processes of a service print to its journal: whole lines, with who said them. */
+/** Writes a service's output to its journal as whole lines, attributed to their processes. */
 export class OutputLog {
   readonly #options: OutputLogOptions;
   readonly #lines: LineSplitter;
@@ -43,7 +43,7 @@ export class OutputLog {
   /** The stream of the latest line: most lines have the same as the one before. */
   #stream: Stream = { key: "", pid: 0, source: "stdout" };
   readonly #identifiers = new Map<number, string>();
-  /** What is being started: its first output may be here before its process ID is. */
+  /** The identifier of the command being started, whose output may arrive before its PID. */
   #starting: string | undefined;
 
   constructor(options: OutputLogOptions) {
@@ -59,7 +59,7 @@ export class OutputLog {
     this.#readsPrefix = options.settings.flag("Service", "SyslogLevelPrefix", !options.container);
   }
 
-  /** What processes are called, by pid. */
+  /** The journal identifier of each process, by PID. */
   get identifiers(): ReadonlyMap<number, string> {
     return this.#identifiers;
   }
@@ -68,12 +68,12 @@ export class OutputLog {
     this.#lines.push(`${pid} ${stream}`, data);
   }
 
-  /** Writes lines out that have no end yet. */
+  /** Flushes partial lines. */
   flush(): void {
     this.#lines.flush();
   }
 
-  /** Knows the process that `start` gives as the command's, from its first line on. */
+  /** Runs `start` and attributes its process's output to the command, from the first line on. */
   async during<T extends { readonly pid: number }>(
     { path }: ExecCommand,
     start: () => Promise<T>,
@@ -91,7 +91,7 @@ export class OutputLog {
 
   identify(pid: number, identifier: string): void {
     this.#identifiers.set(pid, identifier);
-    // Output may come after its process has gone, but not after so many others.
+    // Output can arrive after its process exits, so evict only the oldest identifiers.
     const oldest = this.#identifiers.keys().next().value;
     if (this.#identifiers.size > IDENTIFIERS_MAX && oldest !== undefined) {
       this.#identifiers.delete(oldest);
@@ -119,7 +119,7 @@ export class OutputLog {
     return this.#stream;
   }
 
-  /** A file may give the number or the word; the key's type makes words of both. */
+  /** Returns a level's number. The key's parser turns both numbers and names into names. */
   #levelOf(key: string, otherwise: string): number {
     const word = this.#options.settings.typed<string>("Service", [key]).at(-1) ?? otherwise;
     return LEVELS.indexOf(word);

@@ -2,10 +2,10 @@ import { execFile } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
-/** How long a server may take to tell of an account. */
+/** The timeout for an account lookup, which may query a server. */
 const ASKING_MS_MAX = 30_000;
 
-/** getent(1)'s exit code for what nobody knows. */
+/** getent(1)'s exit code for an unknown key. */
 const NOT_FOUND = 2;
 
 /** A line of passwd(5). */
@@ -38,7 +38,7 @@ export async function findGroup(group: string, root?: string): Promise<number | 
   return line === undefined ? undefined : Number(line.split(":")[2]);
 }
 
-/** The files first: they answer at once, and have most of those that services run as. */
+/** Tries the local files first: they are fast, and have most service accounts. */
 async function findLine(
   database: "passwd" | "group",
   key: string,
@@ -53,8 +53,8 @@ async function findLine(
 }
 
 /**
- * Asks whatever nsswitch.conf(5) names, such as LDAP, as the runtime does when it starts a process. That may take
- * its time, which a process of its own has. Rejects where there is no telling.
+ * Looks up an account through nsswitch.conf(5), such as in LDAP, as the runtime does when it starts
+ * a process. This can be slow, so it runs in a subprocess. Rejects if the lookup fails.
  */
 function askMachine(database: string, key: string): Promise<string | undefined> {
   return new Promise((resolve, reject) => {

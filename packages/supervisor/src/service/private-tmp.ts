@@ -19,12 +19,12 @@ export class PrivateTmp {
     this.#name = `flotilla-private-${group}`;
   }
 
-  /** Makes them, where they are not there yet. */
+  /** Creates the directories if needed, and returns their mount rules. */
   async make(): Promise<readonly MountRule[]> {
     if (!this.#wanted) return [];
     for (const place of PLACES) {
       const inner = join(place, this.#name, "tmp");
-      // The outer one is root's alone, so that nobody else gets at the inner one, which is open.
+      // The outer directory is root-only, to protect the world-writable inner one.
       await mkdir(join(place, this.#name), { recursive: true, mode: 0o700 });
       await mkdir(inner, { recursive: true });
       await chmod(inner, 0o1777);
@@ -32,7 +32,7 @@ export class PrivateTmp {
     return PLACES.map((path) => ({ kind: "bind", source: join(path, this.#name, "tmp"), path }));
   }
 
-  /** What goes with the group: its last unit need not be one that has them. */
+  /** The paths to remove with the group, whose last unit may not have PrivateTmp= itself. */
   get leavings(): readonly Leaving[] {
     if (!this.#isInGroup) return [];
     return PLACES.map((root) => ({ root, path: join(root, this.#name) }));

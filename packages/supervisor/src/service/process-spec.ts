@@ -26,7 +26,7 @@ import { terminalSettings } from "./terminal-settings.js";
 /** Type=idle waits for jobs of others no longer than this, as in systemd. */
 const IDLE_WAIT_MS = 5_000;
 
-/** What the commands of one activation have in common. */
+/** The context shared by the commands of one activation. */
 export interface CommandContext {
   readonly service: ServiceSection;
   readonly settings: UnitSettings;
@@ -36,9 +36,9 @@ export interface CommandContext {
   readonly account: Account;
   /** See `machineEnvironment` of `SupervisorOptions`. */
   readonly machineEnvironment?: Readonly<Record<string, string>> | undefined;
-  /** What PassEnvironment= takes from. */
+  /** The variables available to PassEnvironment=. */
   readonly environment: Readonly<Record<string, string | undefined>>;
-  /** Variables that tell why it is started. */
+  /** Returns the variables that say what triggered the start. */
   readonly cause: () => Readonly<Record<string, string>>;
   /** Sockets that the service is started with. */
   readonly listeners: () => readonly HandedListener[];
@@ -48,7 +48,7 @@ export interface CommandContext {
   readonly preparedFiles: (owner: Owner | undefined) => Promise<WrittenFiles | undefined>;
 }
 
-/** How a command of a service is to run (systemd.exec(5)); makes the directories that it needs. */
+/** Builds the process spec of a service command (systemd.exec(5)), and creates its directories. */
 export async function processSpec(
   context: CommandContext,
   sandbox: Sandbox,
@@ -66,7 +66,7 @@ export async function processSpec(
     ? files?.credentials && files.credentialsPath
     : files?.credentials;
   const credentials = hookCredentials ?? ownCredentials;
-  // Nothing is made for somebody whom nobody knows: the process will fail for want of its user.
+  // Create nothing for an unknown user: the process will fail to start anyway.
   if (owner !== "unknown") {
     await makeDirectories(settings, owner);
     if (ownCredentials !== undefined) await context.credentials.write(owner?.uid ?? 0);
@@ -99,7 +99,7 @@ export async function processSpec(
     argv: expandEnvironment(command, environment),
     environment,
     limits: service.limits,
-    // By it a program knows that it was started as a service itself, and not by one.
+    // These let a program detect that it was started directly as a service, not by one.
     ...(service.rootDirectory === undefined && {
       pidVariables: [
         "SYSTEMD_EXEC_PID",
@@ -140,7 +140,7 @@ function inRootDirectory(
   return { ...(elevated && { elevated }), ...(sharesPids && { sharesPids }) };
 }
 
-/** Only root can give files away and mount them. */
+/** Writes the hooks' files. Changing their owner and mounting them require root. */
 async function filesOf(
   context: CommandContext,
   owner: Owner = { uid: 0, gid: 0 },
@@ -152,7 +152,7 @@ async function filesOf(
   return files;
 }
 
-/** Only root can do what settings ask for. */
+/** True if the supervisor runs as root, which the sandboxing settings require. */
 export function canProtect(): boolean {
   return process.geteuid?.() === 0;
 }
@@ -183,7 +183,7 @@ async function protectionOf(
   return { protection: readProtection(settings, places) };
 }
 
-/** Not with `+`; PermissionsStartOnly= leaves out all but ExecStart=. */
+/** False for `+` commands and, with PermissionsStartOnly=, for all but ExecStart=. */
 function isSandboxed(
   settings: UnitSettings,
   section: ExecSection,

@@ -4,17 +4,17 @@ import type { UnitSettings } from "../settings/unit-settings.js";
 import { readSystemCalls } from "../system-calls/filters.js";
 import { mountRules } from "./mount-rules.js";
 
-/** What a service has of its own beside its settings. */
+/** The paths of a service that affect its mount rules. */
 export interface ProtectedPlaces {
-  /** What is put there for it: its own /tmp, and in a container the directories that are made for it. */
+  /** Extra mounts: its private /tmp and, in a container, its managed directories. */
   readonly bound: readonly MountRule[];
-  /** What stays writable whatever is protected: StateDirectory= and its kin. */
+  /** Paths that always stay writable, such as StateDirectory=. */
   readonly writable: readonly string[];
-  /** Of a container. */
+  /** The container's root directory, if any. */
   readonly root: string | undefined;
 }
 
-/** Settings that take capabilities away, and which. */
+/** The capabilities that each setting drops. */
 const DROPPED: Readonly<Record<string, readonly string[]>> = {
   PrivateDevices: ["CAP_MKNOD", "CAP_SYS_RAWIO"],
   ProtectClock: ["CAP_SYS_TIME", "CAP_WAKE_ALARM"],
@@ -29,18 +29,20 @@ const NAMESPACES = [
   ["PrivateMounts", "mounts"],
 ] as const;
 
-/** Which files and networks there are is no matter of privileges: it holds outside of the sandbox, too. */
+/**
+ * Settings that define the file system and network view. They apply to unsandboxed commands too.
+ */
 const SURROUNDINGS: ReadonlySet<string> = new Set([
   ...["BindPaths", "BindReadOnlyPaths", "TemporaryFileSystem", "MountFlags", "KeyringMode"],
   ...["PrivateNetwork", "NetworkNamespacePath", "PrivateIPC", "IPCNamespacePath"],
 ]);
 
-/** What commands without a sandbox share with the others. */
+/** Returns the part of the protection that also applies to unsandboxed commands. */
 export function readSurroundings(settings: UnitSettings, places: ProtectedPlaces): Protection {
   return readProtection(settings.only(SURROUNDINGS), places);
 }
 
-/** What a service's commands are kept from. */
+/** Returns the sandbox restrictions for a service's commands. */
 export function readProtection(settings: UnitSettings, places: ProtectedPlaces): Protection {
   const bounding = capabilitySet(settings.written("Service", "CapabilityBoundingSet"), "all");
   const dropped = Object.entries(DROPPED).flatMap(([key, names]) =>
@@ -86,12 +88,12 @@ function secureBits(settings: UnitSettings): Pick<Protection, "secureBits"> {
 }
 
 interface CapabilitySet {
-  /** These alone; all when undefined. */
+  /** The allowed capabilities; undefined means all. */
   only: Set<string> | undefined;
   without: Set<string>;
 }
 
-/** Lines add up; `~` takes away; an empty one leaves none, `~` alone all. */
+/** Merges the lines. `~` removes capabilities. An empty line means none, and a bare `~` all. */
 function capabilitySet(lines: readonly string[], initial: "all" | "none"): CapabilitySet {
   const set: CapabilitySet = { only: undefined, without: new Set() };
   if (initial === "none") set.only = new Set();

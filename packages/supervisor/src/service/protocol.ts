@@ -5,11 +5,14 @@ import type { ServiceSettings } from "./service-settings.js";
 import type { StartLimit } from "./start-limit.js";
 
 /**
- * What a service's machine is told and what it asks for. The machine is synchronous and without
- * I/O: whoever drives it runs the actions in order and reports back with events.
+ * The events and actions of the service state machine. The machine is synchronous and has no I/O:
+ * its driver runs the actions in order and reports back with events.
  */
 
-/** The process that is the service, or the one command run beside it (Exec*Pre, Post, Reload, Stop; forking's start). */
+/**
+ * The service's main process, or its control process (Exec*Pre, Post, Reload, Stop, and the
+ * ExecStart= of a forking service).
+ */
 export type ProcessRole = "main" | "control";
 
 export type ExecSection =
@@ -21,18 +24,18 @@ export type ExecSection =
   | "ExecStop"
   | "ExecStopPost";
 
-/** `state`: the limit of the present state, RuntimeMaxSec= and RestartSec= included. */
+/** `state` is the current state's timeout, including RuntimeMaxSec= and RestartSec=. */
 export type TimerName = "state" | "watchdog";
 
 export type ServiceEvent =
   | { readonly type: "start" }
-  /** `restarts`: it is the first half of a restart. */
+  /** `restarts`: the stop is the first phase of a restart. */
   | { readonly type: "stop"; readonly restarts?: boolean }
   | { readonly type: "reload" }
   | { readonly type: "reset-failed" }
-  /** Its file was loaded anew. */
+  /** The definition was reloaded. */
   | { readonly type: "redefined"; readonly service: ServiceSettings; readonly limit: StartLimit }
-  /** The machine was restored from an image: it goes on. */
+  /** The machine was restored from saved state. */
   | { readonly type: "resume" }
   /** A hook's progress, while `preparing`. */
   | { readonly type: "progress"; readonly text: string }
@@ -53,28 +56,28 @@ export type ServiceEvent =
       readonly exit: ProcessExit;
       /** Other processes of the unit are left. */
       readonly populated: boolean;
-      /** The other process that PIDFile= names by now. */
+      /** The different PID that PIDFile= now contains. */
       readonly successor?: number | undefined;
     }
   /** No process of the unit is left. */
   | { readonly type: "empty" }
-  /** The kernel killed some process of the unit for want of memory; told before that process's end. */
+  /** The OOM killer killed a process of the unit. Reported before that process's exit. */
   /** `isNew`: it is a kill that has not been reported before. */
   | { readonly type: "oom-killed"; readonly isNew?: boolean }
-  /** The answer to `find-main`: 0 when there is no telling. */
+  /** The answer to `find-main`; 0 if the PID is unknown. */
   | { readonly type: "main-found"; readonly pid: number }
   | {
       readonly type: "notify";
       readonly message: Readonly<Record<string, string>>;
       readonly pid: number;
-      /** What came along; whoever posts it closes what is not stored. */
+      /** The attached descriptors. The poster closes those that are not stored. */
       readonly descriptors?: readonly SentDescriptor[] | undefined;
     }
-  /** BusName= of a dbus service has got an owner, or lost it. */
+  /** The BusName= of a dbus service gained or lost its owner. */
   | { readonly type: "bus-name"; readonly owned: boolean }
   | { readonly type: "timer"; readonly timer: TimerName };
 
-/** What is known of a service at one moment. */
+/** A service's state at one moment. */
 export interface ServiceSnapshot {
   readonly active: ActiveState;
   readonly sub: ServiceSubState;
@@ -82,7 +85,7 @@ export interface ServiceSnapshot {
   readonly mainPid: number;
   readonly controlPid: number;
   readonly statusText: string;
-  /** 0 where the service told of no error. */
+  /** 0 if the service reported no error. */
   readonly statusErrno: number;
   readonly exit: ProcessExit | undefined;
   readonly restarts: number;
@@ -90,7 +93,7 @@ export interface ServiceSnapshot {
   /** In `dead` or `failed`: `auto-restart` follows at once. */
   readonly willRestart: boolean;
   readonly reloadResult: ServiceResult;
-  /** Since then it has not been started. */
+  /** The latest start attempt hit the start limit. */
   readonly startLimitHit: boolean;
 }
 
@@ -100,7 +103,7 @@ export interface SpawnAction {
   readonly role: ProcessRole;
   readonly section: ExecSection;
   readonly command: ExecCommand;
-  /** Which spawn of the activation it is: asked for twice, the same process is meant. */
+  /** The spawn's sequence number in the activation. A repeated number means the same process. */
   readonly number: number;
 }
 
@@ -116,11 +119,11 @@ export type ServiceAction =
     }
   /** Arm, re-arm or (undefined) clear. */
   | { readonly type: "timer"; readonly timer: TimerName; readonly ms: number | undefined }
-  /** A forking service's parent has exited: find the daemon by PIDFile= or by being alone. */
+  /** A forking service's parent has exited: find the daemon from PIDFile=, or guess it. */
   | {
       readonly type: "find-main";
       readonly pidFile: string | undefined;
-      /** The file may be written yet: look until it names the daemon, or no process is left. */
+      /** The file may not be written yet: poll until it names the daemon, or no process is left. */
       readonly waits: boolean;
     }
   /** MAINPID= named a process that was not spawned as such: report its end as `exited`. */
@@ -132,11 +135,11 @@ export type ServiceAction =
       readonly name: string;
       readonly untilHungUp: boolean;
     }
-  /** Close the stored ones of this name. */
+  /** Close the stored descriptors with this name. */
   | { readonly type: "unstore"; readonly name: string }
   /** Remove the sandbox and what is left in it; `restarts`: Restart= starts the service again. */
   | { readonly type: "release"; readonly restarts: boolean }
-  /** RestartSec= is over. */
+  /** RestartSec= has elapsed. */
   | { readonly type: "restart" }
   | { readonly type: "log"; readonly message: string; readonly priority?: number }
   | {

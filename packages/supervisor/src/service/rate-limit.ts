@@ -1,10 +1,10 @@
 import type { UnitSettings } from "../settings/unit-settings.js";
 
-/** journald.conf(5)'s own, for a unit that sets one of the two alone. */
+/** journald.conf(5)'s defaults, for a unit that sets only one of the two values. */
 const INTERVAL_MS = 30_000;
 const BURST = 10_000;
 
-/** Priorities that share a count, as journald has them: what is grave is not lost for what is not. */
+/** The counter for each priority. As in journald, minor messages cannot crowd out severe ones. */
 const CLASSES = [0, 0, 0, 1, 2, 3, 3, 4] as const;
 
 interface Count {
@@ -13,7 +13,7 @@ interface Count {
   dropped: number;
 }
 
-/** LogRateLimitIntervalSec= and LogRateLimitBurst=: how many lines of a service its journal takes in a time. */
+/** The journal rate limit of a service: LogRateLimitIntervalSec= and LogRateLimitBurst=. */
 export class RateLimit {
   readonly #intervalMs: number;
   readonly #burst: number;
@@ -26,7 +26,9 @@ export class RateLimit {
     this.#tell = tell;
   }
 
-  /** Undefined where the unit asks for none. `tell` hears how many lines were dropped, once some come again. */
+  /**
+   * Returns undefined if the unit sets no limit. `tell` reports dropped lines when output resumes.
+   */
   static of(settings: UnitSettings, tell: (message: string) => void): RateLimit | undefined {
     const interval = settings.typed<number>("Service", ["LogRateLimitIntervalSec"]).at(-1);
     const burst = settings.typed<number>("Service", ["LogRateLimitBurst"]).at(-1);
@@ -34,7 +36,7 @@ export class RateLimit {
     return new RateLimit(interval ?? INTERVAL_MS, burst ?? BURST, tell);
   }
 
-  /** False for a line that is too much; `now` is in milliseconds of the clock that nobody sets. */
+  /** Returns false if the line exceeds the limit. `now` is monotonic, in milliseconds. */
   admit(priority: number, now: number): boolean {
     const key = CLASSES[priority] ?? 0;
     let count = this.#counts.get(key);

@@ -28,8 +28,8 @@ export function shallRestart(
 }
 
 /**
- * How long the `next` restart in a row waits, in milliseconds: with RestartSteps= from RestartSec= to
- * RestartMaxDelaySec=, by the same factor each time.
+ * Returns the delay before consecutive restart number `next`, in milliseconds. With RestartSteps=
+ * it grows exponentially from RestartSec= to RestartMaxDelaySec=.
  */
 export function restartDelay(
   {

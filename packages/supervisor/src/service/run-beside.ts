@@ -5,8 +5,8 @@ import type { ExecOptions } from "../types.js";
 const KILLED: ProcessExit = { type: "signaled", signal: "SIGKILL", coreDumped: false };
 
 /**
- * Runs a command in a service's sandbox that is none of the service's own, until it ends. The service's terminal and
- * login are left alone: to prepare them anew would end the session that is there.
+ * Runs an ad hoc command in a service's sandbox and waits for it to exit. The service's terminal
+ * and login settings are skipped, because applying them again would end the existing session.
  */
 export async function runBeside(
   sandbox: Sandbox,
@@ -21,7 +21,7 @@ export async function runBeside(
     ...(spec.container === "enter" && overridesOf(options)),
     environment: { ...streams.environment, ...options.environment },
   });
-  // It may have ended.
+  // It may have exited.
   const send = (name: string): void => void sandbox.signal(running.pid, name).catch(() => {});
   const kill = (): void => {
     if (options.killsChildren && sandbox.killTree)

@@ -3,15 +3,15 @@ import { parseTimeSpan } from "@flotilla/units";
 import type { Scheduling } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
-/** Both systemd and the kernel count them; names and numbers are taken. */
+/** Names indexed by their number in systemd and the kernel. Settings accept either form. */
 const POLICIES = ["other", "fifo", "rr", "batch", undefined, "idle"] as const;
 const IO_CLASSES = ["none", "realtime", "best-effort", "idle"] as const;
 const MEMORY_MODES = ["default", "preferred", "bind", "interleave", "local"] as const;
 
-/** Where the kernel tells of its NUMA nodes. */
+/** The kernel's NUMA node directory. */
 const NODES = "/sys/devices/system/node";
 
-/** How the kernel is to share out processors, memory and disks to a service's processes. */
+/** Reads a service's CPU, memory and I/O scheduling settings. */
 export function readScheduling(settings: UnitSettings): Scheduling {
   const value = (key: string): string | undefined => settings.last("Service", key);
   const policy = choice(POLICIES, value("CPUSchedulingPolicy"));
@@ -41,7 +41,7 @@ function choice<T extends string | undefined>(
   return names.find((name, number) => name === value || `${number}` === value);
 }
 
-/** The numbers of a list of ranges; `named` tells those that a word stands for. */
+/** Expands a list of ranges. `named` returns the numbers for a keyword. */
 function numbersIn(
   settings: UnitSettings,
   key: string,
@@ -63,12 +63,12 @@ function memoryNodes(settings: UnitSettings): readonly number[] {
   return numbersIn(settings, "NUMAMask", () => numbersFrom(`${NODES}/online`));
 }
 
-/** What `numa` stands for in CPUAffinity=. */
+/** Returns the CPUs that `numa` means in CPUAffinity=. */
 function ofNodes(settings: UnitSettings): readonly number[] {
   return memoryNodes(settings).flatMap((node) => numbersFrom(`${NODES}/node${node}/cpulist`));
 }
 
-/** None where the kernel has no such file: not every one knows of nodes, nor has every node processors. */
+/** Returns none if the file is missing or empty: a kernel may lack NUMA, and a node CPUs. */
 function numbersFrom(file: string): readonly number[] {
   if (!existsSync(file)) return [];
   return readFileSync(file, "utf8").trim().split(",").flatMap(numbersOf);

@@ -2,27 +2,29 @@ import type { ServiceSection } from "@flotilla/units";
 import { parseTimeSpan } from "@flotilla/units";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
-/** What is done to processes whose time is up (systemd.service(5), "TimeoutStartFailureMode="). */
+/** How processes are killed on timeout (systemd.service(5), "TimeoutStartFailureMode="). */
 export type TimeoutMode = "terminate" | "abort" | "kill";
 
-/** [Service] with what its typed model does not carry and its machine goes by. Times are milliseconds. */
+/**
+ * The [Service] model, plus other settings that the state machine needs. Times are milliseconds.
+ */
 export interface ServiceSettings extends ServiceSection {
   /** A start begins with the preparation phase. */
   readonly prepares?: boolean;
   /** `cgroup`: it runs as long as any of its processes does. */
   readonly exitType?: "main" | "cgroup";
   /**
-   * What becomes of the rest where the kernel killed a process for want of memory; `stop` when absent.
-   * `main`, the default for containers, is `continue` with the result `oom-kill` if the main process dies.
+   * The reaction to an OOM kill of one process; `stop` if absent. `main`, the default for
+   * containers, is `continue` with the result `oom-kill` if the main process dies.
    */
   readonly oomPolicy?: "continue" | "stop" | "kill" | "main";
   readonly timeoutStartFailureMode?: TimeoutMode;
   readonly timeoutStopFailureMode?: TimeoutMode;
   /** How long a process may take to end after WatchdogSignal=; `timeoutStopMs` when absent. */
   readonly timeoutAbortMs?: number;
-  /** The most that is added to `runtimeMaxMs`, by chance. */
+  /** The maximum random time added to `runtimeMaxMs`. */
   readonly runtimeRandomizedExtraMs?: number;
-  /** In place of `killSignal` where it starts again. */
+  /** Replaces `killSignal` during a restart. */
   readonly restartKillSignal?: string;
   /** In how many steps the pause before a restart grows from `restartMs` to `restartMaxDelayMs`. */
   readonly restartSteps?: number;
@@ -36,7 +38,7 @@ export function readServiceSettings(
   const last = <T>(key: string): T | undefined => settings.typed<T>("Service", [key]).at(-1);
   const entries = Object.entries({
     exitType: last("ExitType"),
-    // What happens in the cgroups that a service makes for itself is its own business.
+    // With Delegate=, OOM kills in the service's own child cgroups are left to it.
     oomPolicy: last("OOMPolicy") ?? (service.delegate && "continue"),
     timeoutStartFailureMode: last("TimeoutStartFailureMode"),
     timeoutStopFailureMode: last("TimeoutStopFailureMode"),
@@ -51,7 +53,7 @@ export function readServiceSettings(
   };
 }
 
-/** They came with systemd 254, which the tables of this package's units do not know. */
+/** Parses these directly: they are from systemd 254, and not in the units package's key tables. */
 function restartSteps(
   settings: UnitSettings,
 ): Pick<ServiceSettings, "restartSteps" | "restartMaxDelayMs"> {

@@ -30,11 +30,11 @@ import { StartLimit } from "./start-limit.js";
 /** Datagrams of sd_notify that may wait while a command is being started; more are dropped. */
 const NOTIFY_QUEUE_MAX = 256;
 
-/** What another supervisor needs to go on with a service. */
+/** The saved state that a successor needs to adopt a service. */
 export interface ServiceImage {
   /** Absent in format 1. */
   readonly version?: number;
-  /** The file that it goes by. */
+  /** The unit file that the service runs with. */
   readonly content: string;
   readonly machine: MachineImage;
   readonly activation?: ActivationImage;
@@ -43,14 +43,14 @@ export interface ServiceImage {
 
 interface Mail {
   readonly event: ServiceEvent | PreparationNews;
-  /** False once the activation or the preparation that it comes from is over. */
+  /** Returns false once the activation or preparation that sent the event has ended. */
   readonly isCurrent: (() => boolean) | undefined;
   readonly accepted: (() => void) | undefined;
 }
 
 /**
- * A service: its machine, and the effects that the machine asks for. Events wait in line while an
- * action runs, so that the machine sees one thing after the other.
+ * A service unit, which drives the state machine and performs its actions. Events are queued while
+ * an action runs, so the machine handles one at a time.
  */
 export class ServiceUnit implements ManagedUnit {
   readonly name: string;
@@ -63,18 +63,18 @@ export class ServiceUnit implements ManagedUnit {
   #invocationId: string | undefined;
   readonly #store: DescriptorStore;
   readonly #mail: Mail[] = [];
-  /** A start, or a stop, is being handled, of which nothing is to be seen yet. */
+  /** A start or stop is being handled, but is not yet visible in the snapshot. */
   #isStarting = false;
   #isStopping = false;
   #notifyWaiting = 0;
   #working = false;
   #idle: Promise<void> = Promise.resolve();
-  /** Of a dbus service while it is up. */
+  /** The name watch of a running dbus service. */
   #busName: BusName | undefined;
   readonly #timers = new Map<TimerName, () => void>();
   #disposed = false;
   readonly #preparation: ServicePreparation;
-  /** Of a container unit, from its latest preparation. */
+  /** The settings from a container unit's latest preparation. */
   #container: ImageSettings | undefined;
   /** It runs on state that this version cannot read, which is kept for one that can. */
   #isForeign = false;
@@ -121,8 +121,8 @@ export class ServiceUnit implements ManagedUnit {
   }
 
   /**
-   * Goes on from the image of another unit of the same definition, with the sandbox that it left.
-   * Call it at once after making the unit.
+   * Adopts the saved state and sandbox of an earlier unit with the same definition. Call it
+   * immediately after construction.
    */
   adopt(given: unknown, sandbox: Sandbox | undefined): void {
     const image = this.#readImage(given);
@@ -150,8 +150,8 @@ export class ServiceUnit implements ManagedUnit {
   }
 
   /**
-   * From when it is asked to start or stop, not from when that shows: a stop that comes after a start has to stop
-   * it, and a start that comes after a stop has to wait for its end.
+   * The state, including queued requests. A stop after a queued start must stop the unit, and a
+   * start after a queued stop must wait for it to finish.
    */
   get active(): ActiveState {
     const { active } = this.#snapshot;
@@ -205,7 +205,7 @@ export class ServiceUnit implements ManagedUnit {
 
   async exec(command: ExecCommand, options: ExecOptions): Promise<ProcessExit | undefined> {
     if (!this.#activation) return undefined;
-    // Without its file, nothing tells as whom and in which container the command would run.
+    // Without its definition, the command's user and container are unknown.
     if (this.#isForeign) throw new Error("restart the unit first: another version started it");
     if (!this.#container) await this.#preparation.before("ExecReload", options.signal);
     return this.#activation?.exec(command, this.#snapshot, options);
@@ -247,7 +247,7 @@ export class ServiceUnit implements ManagedUnit {
     );
   }
 
-  /** The image of a container decides some settings of the machine. */
+  /** Converts mail to an event, applying the settings that come from a container's image. */
   #toEvent(event: Mail["event"]): ServiceEvent {
     if (event.type === "executed" && event.address && this.#container) {
       this.#container = { ...this.#container, address: event.address };
@@ -273,7 +273,7 @@ export class ServiceUnit implements ManagedUnit {
     }).then((isHealthy) => isHealthy && this.#post({ type: "healthy" }, activation));
   }
 
-  /** Nothing tells how they ended: they count as killed. */
+  /** Reports the processes as killed, since their exit status is unknown. */
   #loseProcesses(): void {
     for (const pid of [this.#snapshot.mainPid, this.#snapshot.controlPid]) {
       if (pid === 0) continue;
@@ -282,7 +282,7 @@ export class ServiceUnit implements ManagedUnit {
     }
   }
 
-  /** From before its process runs: the name may be taken at once. */
+  /** Call before the process runs, because it may acquire the name immediately. */
   async #watchBusName(): Promise<void> {
     if (this.#service.type !== "dbus" || this.#busName) return;
     const { environment } = this.#options;
@@ -294,7 +294,7 @@ export class ServiceUnit implements ManagedUnit {
       (owned) => this.#post({ type: "bus-name", owned }, activation),
       () => this.#log(`Lost the D-Bus connection; no longer watching ${name}.`),
     );
-    // Asking takes its time: what it was for may be over.
+    // The activation may have ended while the watch was being set up.
     if (this.#disposed || this.#activation !== activation || this.#busName) watched.close();
     else this.#busName = watched;
   }
@@ -336,7 +336,7 @@ export class ServiceUnit implements ManagedUnit {
     this.#working = true;
     for (let mail = this.#mail.shift(); mail; mail = this.#mail.shift()) {
       if (mail.event.type === "notify") this.#notifyWaiting -= 1;
-      // What belongs to an earlier activation is no news of this one.
+      // Drop events from an earlier activation.
       if (mail.isCurrent?.() === false) {
         closeSent(mail.event);
         continue;
@@ -347,7 +347,7 @@ export class ServiceUnit implements ManagedUnit {
       try {
         await this.#handle(this.#toEvent(mail.event));
       } catch (error) {
-        // A fault of this package must neither end the process nor leave the unit deaf.
+        // A bug in this package must not crash the process or stop the unit's event loop.
         this.#log(`Internal error: ${error instanceof Error ? error.stack : String(error)}`);
       }
       this.#isStarting = false;
@@ -429,7 +429,7 @@ export class ServiceUnit implements ManagedUnit {
     }
   }
 
-  /** Whether a change of state follows a command is known before it runs. */
+  /** Announces the state change that a command leads to, before the command runs. */
   #begin(section: string): void {
     const { type, execStartPost } = this.#service;
     const isUpAtOnce = (type === "simple" || type === "idle") && execStartPost.length === 0;
@@ -462,7 +462,7 @@ export class ServiceUnit implements ManagedUnit {
     return activation;
   }
 
-  /** `adopted`: the ID of the one that it goes on from. */
+  /** `adopted` is the invocation ID of the activation to continue, if any. */
   #newActivation(adopted?: string): Activation {
     const settings = withImplied(this.#definition.settings);
     const invocationId = adopted ?? newInvocationId();
@@ -528,7 +528,7 @@ export class ServiceUnit implements ManagedUnit {
     });
   }
 
-  /** As systemd: what was stored is there for a restart, and goes with the service otherwise. */
+  /** As in systemd, stored descriptors survive a restart but not a stop. */
   #emptyStoreIfDown(): void {
     const { active, willRestart } = this.#snapshot;
     if (isDown(active) && !willRestart && !this.#options.willStart()) this.#store.remove();
@@ -545,7 +545,7 @@ export class ServiceUnit implements ManagedUnit {
   }
 }
 
-/** What came along with a notification and was not stored. For BARRIER=1 that is the answer. */
+/** Closes a notification's descriptors that were not stored. This also answers BARRIER=1. */
 function closeSent(event: Mail["event"]): void {
   if (event.type === "notify") for (const one of event.descriptors ?? []) one.close();
 }

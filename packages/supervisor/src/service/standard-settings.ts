@@ -2,11 +2,11 @@ import type { UnitSettings } from "../settings/unit-settings.js";
 
 const CONSOLE = "/dev/console";
 
-/** What StandardInput=, StandardOutput= and StandardError= are, their defaults included. */
+/** The effective StandardInput=, StandardOutput= and StandardError=, with defaults applied. */
 export interface StandardSettings {
   readonly input: string;
   readonly output: string;
-  /** Where it is that of the output, it says the same. */
+  /** Equal to `output` if inherited. */
   readonly error: string;
 }
 
@@ -18,13 +18,13 @@ export function standardSettings(settings: UnitSettings): StandardSettings {
   const input = last("StandardInput", "stdin") ?? (inputData(settings) ? "data" : "null");
   const isTwoWay = /^(?:tty|socket$|fd:)/.test(input);
   const wanted = last("StandardOutput", "stdout") ?? "inherit";
-  // What can only be read is not written to, whatever is said.
+  // Output cannot inherit a read-only input, so it goes to the journal.
   const output = wanted === "inherit" && !isTwoWay ? "journal" : wanted;
   const error = last("StandardError", "stderr") ?? "inherit";
   return { input, output, error: error === "inherit" ? output : error };
 }
 
-/** What StandardInputText= and StandardInputData= hold; undefined without them. */
+/** Returns the content of StandardInputText= and StandardInputData=, if any. */
 export function inputData(settings: UnitSettings): Buffer | undefined {
   const lines = settings.typed<readonly string[]>("Service", ["StandardInputText"]).flat();
   const data = settings.typed<readonly string[]>("Service", ["StandardInputData"]).flat();
@@ -35,7 +35,7 @@ export function inputData(settings: UnitSettings): Buffer | undefined {
   ]);
 }
 
-/** Which terminal `tty` means. */
+/** Returns the terminal that `tty` refers to. */
 export function terminalOf(settings: UnitSettings): string {
   return settings.last("Service", "TTYPath") ?? CONSOLE;
 }

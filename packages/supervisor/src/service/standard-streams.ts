@@ -7,7 +7,7 @@ import { inputData, standardSettings, terminalOf } from "./standard-settings.js"
 type Input = NonNullable<ProcessSpec["stdin"]>;
 type Output = NonNullable<ProcessSpec["stdout"]>;
 
-/** What the settings of a command may name. */
+/** The sockets and terminal that a command's stream settings can refer to. */
 interface Places {
   readonly section: ExecSection;
   readonly listeners: readonly HandedListener[];
@@ -36,15 +36,15 @@ const TAKES_TERMINAL: ReadonlySet<ExecSection> = new Set([
   "ExecStopPost",
 ]);
 
-/** Whether the service's only socket is its standard input or output; it is not handed over otherwise then. */
+/** True if a standard stream is the service's only socket, which is then not passed separately. */
 export function usesSocket(settings: UnitSettings): boolean {
   return Object.values(standardSettings(settings)).includes("socket");
 }
 
 /**
- * Where descriptors 0 to 2 of a command lead (systemd.exec(5), "Logging and Standard Input/Output"). Absent are
- * an input that is empty, and outputs for the journal. `listeners` are what the command is started with; throws
- * for a socket or name that is not among them.
+ * Resolves descriptors 0 to 2 of a command (systemd.exec(5), "Logging and Standard Input/Output").
+ * Empty input and journal output are omitted. Throws if a setting refers to a socket or name that
+ * is not in `listeners`.
  */
 export function standardStreams(
   settings: UnitSettings,
@@ -73,7 +73,7 @@ function inputOf(setting: string, places: Places): Input | undefined {
   return kind === "file" ? { path: name } : undefined;
 }
 
-/** The same as the input, or what is left of it. */
+/** Resolves `inherit`: the input stream, or a fallback if the command has none. */
 function inheritedFrom(setting: string, stdin: Input | undefined, { terminal }: Places): Output {
   if (stdin) return "stdin";
   return setting in TAKEN ? { path: terminal, open: "terminal" } : NOWHERE;
@@ -90,7 +90,7 @@ function outputOf(setting: string, inherited: Output, places: Places): Output | 
   return open && { path: name, open };
 }
 
-/** Undefined for a command that comes when the connection is over. */
+/** Returns undefined for a command that runs after the connection has closed. */
 function socketOf({ section, listeners }: Places): HeldDescriptor | undefined {
   const [first, ...others] = listeners.filter(({ isStored }) => !isStored);
   if (others.length > 0) throw new Error("it has more than one socket");

@@ -1,4 +1,4 @@
-/** The present window, as plain data. Times are those of the clock that nobody sets. */
+/** The current window, as plain data. Times are monotonic. */
 export interface StartLimitImage {
   readonly windowStart: number;
   readonly count: number;
@@ -19,12 +19,12 @@ export class StartLimit {
     this.#burst = burst;
   }
 
-  /** Whether it admits as many as another. */
+  /** True if both have the same interval and burst. */
   isLike(other: StartLimit): boolean {
     return this.#intervalMs === other.#intervalMs && this.#burst === other.#burst;
   }
 
-  /** Counts a start at `now`, in milliseconds of the clock that nobody sets; false when it exceeds the limit. */
+  /** Counts a start at `now` (monotonic milliseconds). Returns false if it exceeds the limit. */
   admit(now: number): boolean {
     if (this.#intervalMs === 0 || this.#burst === 0) return true;
     if (now - this.#windowStart > this.#intervalMs || this.#count === 0) {

@@ -5,7 +5,7 @@ import { standardSettings, terminalOf } from "./standard-settings.js";
 /** The kernel's numbers of rows and columns have 16 bits. */
 const SIZE_MAX = 0xffff;
 
-/** TTYReset=, UtmpIdentifier= and what is beside them (systemd.exec(5)). */
+/** Reads TTYReset=, UtmpIdentifier= and related settings (systemd.exec(5)). */
 export function terminalSettings(settings: UnitSettings): Pick<ProcessSpec, "terminal" | "login"> {
   const hangsUp = settings.flag("Service", "TTYVHangup");
   const resets = settings.flag("Service", "TTYReset");
@@ -22,7 +22,7 @@ export function terminalSettings(settings: UnitSettings): Pick<ProcessSpec, "ter
   };
 }
 
-/** Of a terminal that the service reads from or writes to. */
+/** Returns the configured terminal size, if the service uses a terminal. */
 function sizeOf(settings: UnitSettings): { rows?: number; columns?: number } | undefined {
   if (!Object.values(standardSettings(settings)).some((one) => one.startsWith("tty"))) return;
   const [rows, columns] = ["TTYRows", "TTYColumns"].map((key) =>

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import { standardSettings, terminalOf } from "./standard-settings.js";
 
-/** $TERM, for services that have to do with a terminal, as systemd guesses it. */
+/** Guesses $TERM as systemd does, for services that use a terminal. */
 export function terminalVariables(settings: UnitSettings): Record<string, string> {
   const streams = Object.values(standardSettings(settings));
   const hasTerminal = streams.some((one) => /^tty|\+console$/.test(one));
@@ -10,7 +10,7 @@ export function terminalVariables(settings: UnitSettings): Record<string, string
   return { TERM: isScreen(terminalOf(settings)) ? "linux" : "vt220" };
 }
 
-/** Whether it is one of those that the kernel itself draws on the machine's screen. */
+/** True for a virtual console. */
 function isScreen(path: string): boolean {
   return /^(?:\/dev\/)?tty\d+$/.test(path === "/dev/console" ? activeConsole() : path);
 }

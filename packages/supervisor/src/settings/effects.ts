@@ -1,18 +1,18 @@
 import { findSection, parseBoolean } from "@flotilla/units";
 import type { UnitSettings } from "./unit-settings.js";
 
-/** What becomes of a setting that a unit has. */
+/** How the supervisor treats a setting. */
 export type Effect =
   /** Done as systemd does it. */
   | "honoured"
-  /** Nothing is lost without it. */
+  /** Ignored, with no loss of function. */
   | "harmless"
-  /** The unit does not load: without it, something else would run than is meant. */
+  /** The unit fails to load, because ignoring the setting would run the wrong thing. */
   | "refused"
-  /** Its journal says at each start that it goes without. */
+  /** Not enforced, which the journal reports at each start. */
   | "told";
 
-/** The names in a text. */
+/** Splits a whitespace-separated list of names. */
 export function keys(list: string): ReadonlySet<string> {
   return new Set(list.trim().split(/\s+/));
 }
@@ -65,7 +65,7 @@ const PROTECTING: ReadonlySet<string> = keys(`
   LoadCredential LoadCredentialEncrypted SetCredential SetCredentialEncrypted
 `);
 
-/** Honoured by bare processes alone: the container runtimes take them back, or know nothing of them. */
+/** Honoured only outside containers: container runtimes reset or do not support them. */
 const OUTSIDE_CONTAINERS: ReadonlySet<string> = keys(`
   IgnoreSIGPIPE CPUSchedulingResetOnFork Delegate SecureBits PrivateUsers
 `);
@@ -82,13 +82,13 @@ const HARMLESS: ReadonlySet<string> = keys(`
   Capabilities SysVStartPriority BusPolicy NetClass
 `);
 
-/** They bring the files that the service is. */
+/** These supply the service's files. */
 const REFUSED: ReadonlySet<string> = keys(`
   RootImage RootVerity RootHash RootHashSignature RootImageOptions
   MountImages ExtensionImages ExtensionDirectories
 `);
 
-/** What becomes of a key of [Service]. Keys that this package does not know are told. */
+/** Returns how a [Service] key is treated. Unknown keys are reported as not enforced. */
 export function effectOf(key: string): Effect {
   if (HONOURED.has(key) || PROTECTING.has(key)) return "honoured";
   if (HARMLESS.has(key)) return "harmless";
@@ -96,8 +96,8 @@ export function effectOf(key: string): Effect {
 }
 
 /**
- * The settings of a service that it goes without: whoever relies on them should know. `protects` tells
- * whether the runtime can keep it from anything, `contained` whether it runs in a container.
+ * Returns the service's settings that are not enforced, for a warning. `protects` says whether the
+ * runtime can sandbox, and `contained` whether the service runs in a container.
  */
 export function missedSettings(
   settings: UnitSettings,
@@ -105,7 +105,7 @@ export function missedSettings(
 ): readonly string[] {
   const known = findSection("Service")?.keys ?? {};
   return [...settings.keys("Service")].filter((key) => {
-    // A `no` asks for nothing, and what systemd does not know either was told when the unit was loaded.
+    // A `no` needs no enforcement, and keys unknown to systemd were reported at load time.
     const value = settings.last("Service", key);
     if (!(key in known) || value === undefined || parseBoolean(value) === false) return false;
     if (contained && OUTSIDE_CONTAINERS.has(key)) return true;

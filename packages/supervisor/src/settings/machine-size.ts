@@ -5,12 +5,12 @@ import type { MachineSize } from "@flotilla/units";
 /** Returns the machine's totals, which memory and task percentages refer to. */
 export function machineSize(): Required<MachineSize> {
   const threads = kernelNumber("threads-max");
-  // No process has the last number, nor 0.
+  // Neither `pid_max` itself nor 0 is a valid PID.
   const processes = kernelNumber("pid_max") - 1;
   return { memoryBytes: totalmem(), tasks: Math.min(threads, processes) };
 }
 
-/** Infinity where the kernel does not say. */
+/** Returns Infinity if the value cannot be read. */
 function kernelNumber(name: string): number {
   try {
     return Number(readFileSync(`/proc/sys/kernel/${name}`, "utf8"));

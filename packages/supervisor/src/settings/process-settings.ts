@@ -9,15 +9,18 @@ import {
 } from "@flotilla/units";
 import { machineSize } from "./machine-size.js";
 
-/** The sections of units that run processes and are no services. */
+/** The sections of non-service units that run processes. */
 export type ProcessOwner = "Mount" | "Swap" | "Socket";
 
 type Given = Pick<Assignment, "section" | "key" | "value">;
 
-/** What they mean in [Service] is something else. */
+/** Keys that mean something else in [Service]. */
 const OWN = /^(?:Type|TimeoutSec|Exec(?:Start|Stop)(?:Pre|Post))$/;
 
-/** What [Mount], [Swap] or [Socket] says of its processes, as a service would say it: they are run as a service's are. */
+/**
+ * Copies the process settings of [Mount], [Swap] or [Socket] to [Service], because their commands
+ * run like a service's.
+ */
 export function processSettings(
   type: ProcessOwner,
   assignments: readonly Given[],
@@ -27,14 +30,14 @@ export function processSettings(
     .map(({ key, value }) => ({ section: "Service", key, value }));
 }
 
-/** The same in the form of a service's model. */
+/** Returns the same process settings as a service model. */
 export function processSection(
   { prefix, type }: UnitName,
   owner: ProcessOwner,
   assignments: readonly Given[],
   specifiers: MachineSpecifiers,
 ): ServiceSection | undefined {
-  // `%n` is the unit's own name, and not that of the service that it is read as.
+  // `%n` must expand to the unit's own name, not that of the synthetic service.
   const lines = processSettings(owner, assignments).map(({ key, value }) => {
     const own = value.replace(/%(.)/gs, (all, letter) => (letter === "n" ? `%p.${type}` : all));
     return `${key}=${own}\n`;

@@ -2,15 +2,15 @@ import { findSection, parseBoolean, type UnitType } from "@flotilla/units";
 import { type Effect, effectOf, keys } from "./effects.js";
 import type { UnitSettings } from "./unit-settings.js";
 
-/** Names by what becomes of them. */
+/** Maps each key to its effect. */
 function effects(lists: Readonly<Partial<Record<Effect, string>>>): ReadonlyMap<string, Effect> {
   const entries = Object.entries(lists) as [Effect, string][];
   return new Map(entries.flatMap(([effect, list]) => [...keys(list)].map((key) => [key, effect])));
 }
 
 /**
- * What becomes of the keys of other sections than [Service]. What they share with that and is not here is for
- * processes.
+ * How the keys of sections other than [Service] are treated. Unlisted keys that [Service] also has
+ * are process settings.
  */
 export const SECTION_EFFECTS: Readonly<Record<string, ReadonlyMap<string, Effect>>> = {
   // Conditions and assertions are all honoured.
@@ -75,12 +75,12 @@ export const SECTION_EFFECTS: Readonly<Record<string, ReadonlyMap<string, Effect
 
 /** The settings that keep a unit from being run here. */
 export function refusedKeys(settings: UnitSettings): readonly string[] {
-  // What is for the processes of a socket is there twice where it has any.
+  // If a socket runs commands, its process settings were copied to [Service].
   const ofProcesses = settings.name.type === "socket" ? settings.keys("Service") : undefined;
   return keysWith("refused", settings, (key) => !ofProcesses || ofProcesses.has(key));
 }
 
-/** What a unit goes without beside its processes, as its journal tells; undefined where it has all. */
+/** Returns the journal message for unenforced settings, other than process settings, if any. */
 export function describeMissed(settings: UnitSettings): string | undefined {
   const missed = keysWith("told", settings, () => settings.name.type === "slice");
   if (missed.length === 0) return undefined;
@@ -88,8 +88,9 @@ export function describeMissed(settings: UnitSettings): string | undefined {
 }
 
 /**
- * The keys of its own section of which this becomes; `isShared` tells for which of those that services have, too, the
- * same counts as there. A `no` asks for nothing, and what systemd does not know was told when the unit was loaded.
+ * Returns the keys in the unit's own section that have this effect. `isShared` selects the keys
+ * that are treated as in [Service]. Skips `no` values, which need no enforcement, and keys unknown
+ * to systemd, which were reported at load time.
  */
 function keysWith(
   effect: Effect,

@@ -121,7 +121,7 @@ export class UnitSettings {
     return this.#assignments.filter((one) => one.section === section);
   }
 
-  /** Undefined for what is not valid. */
+  /** Returns undefined for an invalid value. */
   #read(section: string, key: string, value: string): unknown {
     return findKey(section, key)?.type.read(value, {
       unit: this.name,
@@ -132,7 +132,7 @@ export class UnitSettings {
   }
 }
 
-/** By an older name, such as PropagateReloadTo=, the same key is meant. */
+/** Maps a legacy key name, such as PropagateReloadTo=, to the current one. */
 function withPresentName(given: Given): Given {
   const { section, key } = given;
   const { renamed = key, type } = findKey(section, key) ?? {};
@@ -150,7 +150,7 @@ function listOf(section: string, key: string): string {
   return conditions ?? findKey(section, key)?.renamed ?? key;
 }
 
-/** Undefined for what cannot be read: it does not count. */
+/** Returns undefined for an invalid value, so that it is ignored. */
 function parsed<T>(parse: () => T): T | undefined {
   try {
     return parse();

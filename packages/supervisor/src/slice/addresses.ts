@@ -1,7 +1,7 @@
 import type { ResourceControl } from "@flotilla/units";
 import type { AddressRules } from "../runtime.js";
 
-/** What the names of ranges stand for (systemd.resource-control(5), "IPAddressAllow="). */
+/** The named address ranges (systemd.resource-control(5), "IPAddressAllow="). */
 const RANGES: Readonly<Record<string, readonly string[]>> = {
   any: ["0.0.0.0/0", "::/0"],
   localhost: ["127.0.0.0/8", "::1/128"],
@@ -9,7 +9,7 @@ const RANGES: Readonly<Record<string, readonly string[]>> = {
   multicast: ["224.0.0.0/4", "ff00::/8"],
 };
 
-/** The lists of a unit and of the slices around it count together: a unit can allow what its slice denies. */
+/** Merges the lists of a unit and its slices, so a unit can allow what its slice denies. */
 export function addressesOf(controls: readonly ResourceControl[]): AddressRules | undefined {
   const ranges = (key: "ipAddressAllow" | "ipAddressDeny"): readonly string[] =>
     controls.flatMap((control) => control[key] ?? []).flatMap((one) => RANGES[one] ?? [one]);

@@ -10,7 +10,7 @@ export function bindsOf({
   return { allowed: socketBindAllow.map(ruleOf), denied: socketBindDeny.map(ruleOf) };
 }
 
-/** `ipv4:tcp:1000-2000`, of which each part may be missing; `any` is for ports. */
+/** Parses `ipv4:tcp:1000-2000`. Each part is optional, and `any` means any port. */
 function ruleOf(text: string): BindRule {
   const family = /ipv[46]/.exec(text)?.[0] as BindRule["family"];
   const protocol = /tcp|udp/.exec(text)?.[0] as BindRule["protocol"];

@@ -4,7 +4,7 @@ import { majorOf, minorOf } from "../device-number.js";
 import type { DeviceAccess } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
-/** What all programs may have unless DevicePolicy= is `strict` (systemd.resource-control(5)). */
+/** The devices allowed unless DevicePolicy= is `strict` (systemd.resource-control(5)). */
 const STANDARD: readonly DeviceRights[] = [
   ...["null", "zero", "full", "random", "urandom", "tty", "ptmx"].map((name) => ({
     device: `/dev/${name}`,
@@ -14,19 +14,19 @@ const STANDARD: readonly DeviceRights[] = [
 ];
 
 /**
- * What container runtimes make anew in each container. To make such a node is not to use it: that takes the right to
- * read or write.
+ * The nodes that container runtimes create in each container. The right to create a node does not
+ * grant reading or writing it.
  */
 const MADE_IN_CONTAINERS: readonly DeviceRights[] = STANDARD.filter(
   ({ device, rights }) => rights.includes("m") && device !== "/dev/ptmx",
 ).map(({ device }) => ({ device, rights: "m" }));
 
-/** ProtectClock= lets a service read it, even where other devices are closed to it. */
+/** ProtectClock= allows reading the RTC, even if other devices are denied. */
 const READ_CLOCK: DeviceRights = { device: "char-rtc", rights: "r" };
 
 /**
- * The device nodes that a unit may use; undefined: all. Those that are not there are left out. `holdsContainers`: a
- * container can be made under that.
+ * Returns the existing devices that a unit may use, or undefined for all. `holdsContainers` adds
+ * the rights needed to create a container.
  */
 export function devicesOf(
   { deviceAllow = [], devicePolicy }: ResourceControl,
@@ -40,7 +40,7 @@ export function devicesOf(
   );
 }
 
-/** A service's control with what its sandbox asks for: PrivateDevices= leaves no other devices than those in its /dev. */
+/** Adds the sandbox's device rules. PrivateDevices= allows only the devices in its own /dev. */
 export function withSandboxDevices(
   control: ResourceControl,
   settings: UnitSettings,
@@ -58,7 +58,7 @@ export function withSandboxDevices(
 type DeviceNumbers = Omit<DeviceAccess, "rights">;
 
 function numbersOf(device: string): readonly DeviceNumbers[] {
-  // These need not be there.
+  // These paths need not exist.
   const [, kind, major, minor] = /^\/dev\/(block|char)\/(\d+):(\d+)$/.exec(device) ?? [];
   if (kind !== undefined) {
     return [{ type: kind as DeviceAccess["type"], major: Number(major), minor: Number(minor) }];
@@ -71,7 +71,7 @@ function numbersOf(device: string): readonly DeviceNumbers[] {
   return [{ type: node.isBlockDevice() ? "block" : "char", ...numbers }];
 }
 
-/** Kinds of devices by number, or by a pattern for the kernel's names of them. */
+/** Resolves a device class from a major number or a pattern for names in /proc/devices. */
 function kindNumbers(type: DeviceAccess["type"], name: string): readonly DeviceNumbers[] {
   if (name === "*") return [{ type }];
   if (/^\d+$/.test(name)) return [{ type, major: Number(name) }];

@@ -4,15 +4,15 @@ import { addressesOf } from "./addresses.js";
 import { bindsOf } from "./binds.js";
 import { devicesOf } from "./devices.js";
 
-/** A slice that a unit is in, as its file has it. */
+/** A slice that contains a unit, with its configured limits. */
 export interface SliceControl extends ResourceControl {
   readonly id: string;
 }
 
-/** Those that come from a unit's file alone. */
+/** The limits that come from a single unit's file. */
 type OwnLimit = Exclude<keyof ResourceLimits, "addresses">;
 
-/** Each with its controller, by the names of DisableControllers=. */
+/** The controller of each limit, by its name in DisableControllers=. */
 const LIMITS: Readonly<Record<OwnLimit, string>> = {
   cpuQuotaPercent: "cpu",
   cpuQuotaPeriodMs: "cpu",
@@ -39,10 +39,10 @@ export function limitsIn(
 ): ResourceLimits & { readonly slices?: readonly SliceSpec[] } {
   const around = slices.map((slice, index) => ({
     id: slice.id,
-    // The same for all units in it, whichever is started last.
+    // A slice's limits must be the same whichever of its units starts last.
     ...limitsOf(slice, slices.slice(0, index), true),
   }));
-  // As systemd: slices have no say of their own, for nobody in them could allow what they deny.
+  // As in systemd, slices get no address filter, or their units could not allow what they deny.
   const addresses = addressesOf([...slices, unit]);
   return {
     ...limitsOf(unit, slices, contained),
@@ -51,7 +51,7 @@ export function limitsIn(
   };
 }
 
-/** Controllers of Delegate= by their names in cgroup v2; those of v1 alone are not there. */
+/** The cgroup v2 names of the controllers in Delegate=. v1-only controllers are omitted. */
 const CONTROLLERS: Readonly<Record<string, string>> = {
   ...{ cpu: "cpu", cpuacct: "cpu", cpuset: "cpuset" },
   ...{ io: "io", blkio: "io", memory: "memory", pids: "pids" },
@@ -62,7 +62,7 @@ export function delegated({ delegate }: ResourceControl): Pick<SandboxSpec, "del
   return { delegated: [...new Set(delegate.flatMap((name) => CONTROLLERS[name] ?? []))] };
 }
 
-/** Without a claim of its own it has the default of the innermost slice that has one. */
+/** Returns the limits. Unset memory protection comes from the innermost slice with a default. */
 function limitsOf(
   control: ResourceControl,
   around: readonly SliceControl[],

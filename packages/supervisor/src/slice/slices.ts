@@ -4,7 +4,7 @@ import type { UnitSettings } from "../settings/unit-settings.js";
 /** The slice that all others are in. */
 const ROOT = "-.slice";
 
-/** The slice that a unit is in directly (systemd.slice(5)); undefined for what is in none. */
+/** Returns a unit's direct slice (systemd.slice(5)), or undefined if it has none. */
 export function sliceOf(name: UnitName, settings: UnitSettings): string | undefined {
   if (name.type === "slice") return slicesAround(name.name).at(-2);
   if (!/^(?:service|mount|swap)$/.test(name.type)) return undefined;

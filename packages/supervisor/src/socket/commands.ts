@@ -11,10 +11,10 @@ import { stateOf } from "../target-unit.js";
 import type { ServiceResult } from "../types.js";
 import type { UnitDefinition, UnitSurroundings } from "../unit.js";
 
-/** When a socket has commands run: around the making of what it listens on, and around its end. */
+/** The commands that run before and after a socket is opened and closed. */
 export type SocketCommandKey = "ExecStartPre" | "ExecStartPost" | "ExecStopPre" | "ExecStopPost";
 
-/** Nothing is told to them of a service. */
+/** A placeholder: socket commands get no service state. */
 const SNAPSHOT: ServiceSnapshot = {
   ...stateOf("dead", 0),
   active: "activating",
@@ -32,7 +32,7 @@ export function commandsOf(
   return settings.typed<readonly ExecCommand[]>("Socket", [key]).flat();
 }
 
-/** One run of commands, as those of a service are run. What they leave behind ends with the last of them. */
+/** Runs one list of socket commands like a service's. Leftover processes are killed at the end. */
 export class SocketCommands {
   readonly #surroundings: UnitSurroundings;
   readonly #service: ServiceSection;
@@ -73,7 +73,7 @@ export class SocketCommands {
     });
   }
 
-  /** One after the other; resolves to how the first that fails ended. */
+  /** Runs the commands in order. Resolves to the first failure, or to `success`. */
   async run(commands: readonly ExecCommand[]): Promise<ServiceResult> {
     try {
       await this.#activation.open(this.#surroundings.runtime);
@@ -92,7 +92,7 @@ export class SocketCommands {
     }
   }
 
-  /** Ends what runs, and runs no more. */
+  /** Kills the running command and skips the rest. */
   end(): void {
     if (this.#isEnding) return;
     this.#isEnding = true;

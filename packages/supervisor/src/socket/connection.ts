@@ -1,12 +1,12 @@
 import type { Connection } from "../runtime.js";
 import type { HandedListener } from "./socket-unit.js";
 
-/** A connection on its way to the service that is made for it (Accept=yes). */
+/** A connection being passed to its per-connection service (Accept=yes). */
 export interface HandedConnection extends HandedListener {
   close(): Promise<void>;
 }
 
-/** What a service is told of the connection that it has. */
+/** Describes a connection for its service. */
 export function handConnection({ id, peer, close }: Connection): HandedConnection {
   return { id, name: "connection", variables: variablesOf(peer), close };
 }
@@ -24,9 +24,9 @@ export function instanceOf(number: number, { peer }: Connection): string {
   return `${number}-${local}:${peer.localPort}-${sourceOf(peer)}:${peer.port}`;
 }
 
-/** How many of the units that serve connections, by their names, have one from where this one comes. */
+/** Counts the per-connection units whose names show the same peer address as this connection. */
 export function countFromSource(units: readonly string[], { peer }: Connection): number {
-  // Whoever is on this machine is not told apart.
+  // Local peers are not counted by source.
   if (peer.family === "unix") return 0;
   const source = sourceOf(peer);
   return units.filter((name) => /-([^-]+):\d+\.service$/.exec(name)?.[1] === source).length;
@@ -36,7 +36,7 @@ function sourceOf(peer: Exclude<Connection["peer"], { family: "unix" }>): string
   return peer.family === "vsock" ? `${peer.cid}` : plain(peer.host);
 }
 
-/** IPv4 that came to a socket of both. */
+/** Unwraps an IPv4-mapped IPv6 address. */
 function plain(host: string): string {
   return host.replace(/^::ffff:(?=[\d.]+$)/, "");
 }

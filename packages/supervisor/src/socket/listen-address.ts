@@ -15,7 +15,7 @@ const TYPES: Readonly<Partial<Record<Listener["kind"], ListenerSpec["type"]>>> =
   "message-queue": "queue",
 };
 
-/** Numbers of netlink(7)'s families; systemd's words for them. */
+/** netlink(7) family numbers, by systemd's names. */
 const NETLINK: Readonly<Record<string, number>> = {
   ...{ route: 0, firewall: 3, "inet-diag": 4, nflog: 5, xfrm: 6, selinux: 7, iscsi: 8, audit: 9 },
   ...{ "fib-lookup": 10, connector: 11, netfilter: 12, "ip6-fw": 13, dnrtmsg: 14 },
@@ -24,7 +24,7 @@ const NETLINK: Readonly<Record<string, number>> = {
 
 const ANY_CID = 0xffff_ffff;
 
-/** What a Listen…= line asks for (systemd.socket(5)); undefined for what cannot be listened on here. */
+/** Parses a Listen…= line (systemd.socket(5)). Returns undefined if it is unsupported. */
 export function placeOf({ kind, address }: Listener): Place | undefined {
   const type = TYPES[kind];
   if (type === undefined) return undefined;
@@ -45,7 +45,7 @@ function internetAddress(text: string): Place["address"] | undefined {
     const cid = vsock[1] === "" ? ANY_CID : Number(vsock[1]);
     return { family: "vsock", cid, port: Number(vsock[2]) };
   }
-  // The interface may stand behind the address, or behind the port.
+  // The interface can follow either the address or the port.
   const six = /^\[([0-9A-Fa-f:.]+)(?:%([^\]]+))?\]:(\d+)(?:%(.+))?$/.exec(text);
   if (six) {
     const [, address, inside, port, behind] = six;
@@ -66,7 +66,7 @@ function hasIpv6(): boolean {
   return existsSync("/proc/net/if_inet6");
 }
 
-/** The file that comes with a listener; undefined where there is none. */
+/** Returns a listener's file system path, if it has one. */
 export function nodeOf({ type, address }: Place): string | undefined {
   const isNode =
     type === "stream" || type === "datagram" || type === "seqpacket" || type === "fifo";

@@ -1,27 +1,26 @@
 import type { HandedConnection } from "./connection.js";
 
-/** What is needed of the supervisor. */
 export interface ServedConnectionsOptions {
-  /** Makes a unit of a template. */
+  /** Instantiates a template. */
   readonly load: (name: string, template: string) => Promise<void>;
-  /** Leaves a unit alone that is up. */
+  /** Unloads a unit unless it is up. */
   readonly unload: (name: string) => Promise<void>;
-  /** Asks for a start; false when there can be none. `ended` is called when the job is over. */
+  /** Queues a start, or returns false if it cannot. Calls `ended` when the job finishes. */
   readonly start: (name: string, ended: () => void) => boolean;
   readonly log: (name: string, message: string) => void;
 }
 
-/** Units that are there for one connection each (Accept=yes): made when it comes, gone when it is over. */
+/** Manages per-connection units (Accept=yes): loaded on accept, and unloaded when they stop. */
 export class ServedConnections {
   readonly #options: ServedConnectionsOptions;
-  /** Those whose service has not started yet, by its name. */
+  /** The connections whose service has not started yet, by service name. */
   readonly #waiting = new Map<string, HandedConnection>();
 
   constructor(options: ServedConnectionsOptions) {
     this.#options = options;
   }
 
-  /** What a service that is about to start is handed; undefined for all that serve no connection. */
+  /** Returns the connection for a starting service, or undefined if it serves none. */
   connectionOf(name: string): readonly HandedConnection[] | undefined {
     const connection = this.#waiting.get(name);
     return connection && [connection];
@@ -33,9 +32,9 @@ export class ServedConnections {
     this.#waiting.set(name, connection);
     const started = (): void => {
       this.#waiting.delete(name);
-      // The service has its own descriptor of it, or there is none.
+      // The service now has its own copy of the descriptor, or did not start.
       void connection.close().catch((error: Error) => log(template, error.message));
-      // Of one that was never let start, by a condition for one, no change of state tells.
+      // A unit that never started, such as for an unmet condition, reports no state change.
       this.ended(name);
     };
     try {
@@ -47,9 +46,9 @@ export class ServedConnections {
     }
   }
 
-  /** The service may be down for good: then it goes. */
+  /** Unloads the service if it has stopped. */
   ended(name: string): void {
-    // After all that its end sets off in this turn.
+    // Deferred until the reactions to its stop have run.
     setImmediate(() => {
       void this.#options.unload(name).catch((error: Error) => {
         this.#options.log(name, `Failed to unload the connection's instance: ${error.message}`);

@@ -5,7 +5,7 @@ import { findGroup, findUser } from "../service/passwd.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import { nodeOf, type Place } from "./listen-address.js";
 
-/** SocketUser= and SocketGroup= of a file that has just been made. Throws where there is no such account. */
+/** Applies SocketUser= and SocketGroup= to a new file. Throws for an unknown account. */
 export async function giveAway(path: string, settings: UnitSettings): Promise<void> {
   const user = settings.last("Socket", "SocketUser");
   const group = settings.last("Socket", "SocketGroup");
@@ -19,7 +19,7 @@ export async function giveAway(path: string, settings: UnitSettings): Promise<vo
   if (owner || gid !== undefined) await chown(path, owner?.uid ?? -1, gid ?? -1);
 }
 
-/** Symlinks=. What is there already stays, unless RemoveOnStop= would remove it anyway. */
+/** Creates Symlinks=. Existing files are kept, unless RemoveOnStop= would remove them anyway. */
 export async function makeLinks(
   path: string,
   settings: UnitSettings,
@@ -39,7 +39,7 @@ export async function makeLinks(
   }
 }
 
-/** RemoveOnStop=: what the unit has made in the file system. */
+/** RemoveOnStop=: removes the files that the unit created. */
 export async function removeFiles(places: readonly Place[], settings: UnitSettings): Promise<void> {
   const files = places.flatMap((place) => nodeOf(place) ?? queueOf(place) ?? []);
   for (const path of [...files, ...settings.words("Socket", "Symlinks")]) {
@@ -47,7 +47,7 @@ export async function removeFiles(places: readonly Place[], settings: UnitSettin
   }
 }
 
-/** Where mq_overview(7) has message queues as files. */
+/** Returns the path of a message queue's file (mq_overview(7)). */
 function queueOf({ type, address }: Place): string | undefined {
   return type === "queue" && address.family === "unix" ? `/dev/mqueue${address.path}` : undefined;
 }

@@ -5,15 +5,15 @@ import type { Place } from "./listen-address.js";
 type Options = NonNullable<ListenerSpec["options"]>;
 type Family = Place["address"]["family"];
 
-/** ip(7)'s numbers of IPTOS='s words. */
+/** The ip(7) values of the IPTOS= keywords. */
 const TYPES_OF_SERVICE: Readonly<Record<string, number>> = {
   ...{ "low-delay": 16, throughput: 8, reliability: 4, "low-cost": 2 },
 };
 const INT_MAX = 0x7fff_ffff;
 
 /**
- * The options that a socket's settings ask for, in systemd's order: one may change what another has set.
- * Those that have no sense for a socket are asked for all the same, and the kernel refuses them.
+ * Returns the socket options in systemd's order, since one can override another. Options that do
+ * not apply to the socket are included too; the kernel refuses them.
  */
 export function optionsOf(settings: UnitSettings, { type, address }: Place): Options {
   if (type === "fifo") return given({ F_SETPIPE_SZ: sizeOf(settings, "PipeSize") });
@@ -26,7 +26,7 @@ export function optionsOf(settings: UnitSettings, { type, address }: Place): Opt
   });
 }
 
-/** What decides on the address that it gets. */
+/** Returns the options that affect binding. */
 function bindingOptions(settings: UnitSettings, family: "inet" | "inet6"): Wanted {
   const isSix = family === "inet6";
   const only = settings.typed<string>("Socket", ["BindIPv6Only"]).at(-1) ?? "default";
@@ -40,7 +40,7 @@ function bindingOptions(settings: UnitSettings, family: "inet" | "inet6"): Wante
   };
 }
 
-/** What holds for the connections, too. */
+/** Returns the options that also apply to accepted connections. */
 function connectionOptions(settings: UnitSettings, family: Family): Wanted {
   const isSctp = settings.last("Socket", "SocketProtocol") === "sctp";
   const stamps = settings.typed<string>("Socket", ["Timestamping"]).at(-1) ?? "off";
@@ -59,7 +59,7 @@ function connectionOptions(settings: UnitSettings, family: Family): Wanted {
     [PACKET_INFO[family]]: flag(settings, "PassPacketInfo"),
     [stamps === "ns" ? "SO_TIMESTAMPNS" : "SO_TIMESTAMP"]: stamps === "off" ? undefined : 1,
     SO_PRIORITY: numberOf(settings, "Priority"),
-    // The second of them may go over what net.core allows.
+    // The FORCE variants can exceed the net.core limits.
     ...{ SO_RCVBUF: receives, SO_RCVBUFFORCE: receives },
     ...{ SO_SNDBUF: sends, SO_SNDBUFFORCE: sends },
     SO_MARK: numberOf(settings, "Mark"),
@@ -71,7 +71,7 @@ function connectionOptions(settings: UnitSettings, family: Family): Wanted {
 
 const PACKET_INFO: Readonly<Record<Family, string>> = {
   ...{ inet: "IP_PKTINFO", inet6: "IPV6_RECVPKTINFO", netlink: "NETLINK_PKTINFO" },
-  // Neither has any.
+  // Neither family has such an option.
   ...{ unix: "IP_PKTINFO", vsock: "IP_PKTINFO" },
 };
 

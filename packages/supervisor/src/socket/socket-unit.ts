@@ -18,10 +18,10 @@ import { optionsOf } from "./socket-options.js";
 /** systemd's TriggerLimitIntervalSec= and TriggerLimitBurst= of sockets. */
 const TRIGGER_INTERVAL_MS = 2_000;
 const TRIGGER_BURST = { accepting: 200, whole: 20 };
-/** The most that listen(2) takes; the kernel has a bound of its own. */
+/** The largest value that listen(2) accepts. The kernel applies its own limit too. */
 const BACKLOG_MAX = 0x7fff_ffff;
 
-/** What another supervisor goes on from that finds the unit in the midst of its commands. */
+/** The state that a successor resumes from if commands were running. */
 const BEFORE_COMMANDS: Readonly<Partial<Record<UnitSubState, UnitSubState>>> = {
   ...{
     "start-pre": "dead",
@@ -31,32 +31,32 @@ const BEFORE_COMMANDS: Readonly<Partial<Record<UnitSubState, UnitSubState>>> = {
   },
 };
 
-/** States of a service in which it has no sockets of its own. */
+/** The service states in which it holds no sockets. */
 const RESTING: ReadonlySet<UnitSubState> = new Set(["dead", "failed", "auto-restart"] as const);
 
-/** A listener to hand to a service, and what it is called there (FileDescriptorName=). */
+/** A listener to pass to a service, and its name there (FileDescriptorName=). */
 export interface HandedListener {
   readonly id: string;
   readonly name: string;
-  /** The service itself has left it (FDSTORE=1). */
+  /** The service stored this descriptor itself (FDSTORE=1). */
   readonly isStored?: true;
-  /** What else the service is to find in its environment. */
+  /** Extra environment variables for the service. */
   readonly variables?: Readonly<Record<string, string>>;
 }
 
-/** A socket unit (systemd.socket(5)): starts a service with its sockets when something comes. */
+/** A socket unit (systemd.socket(5)). On incoming traffic, it starts a service with its sockets. */
 export class SocketUnit extends ListeningUnit {
   protected override readonly limitResult = "service-start-limit-hit";
   protected readonly waiting = "listening";
-  /** Connections so far: each has its number. */
+  /** The number of accepted connections, which also numbers the instances. */
   #accepted = 0;
   /** The commands that run. */
   #commands: SocketCommands | undefined;
-  /** One run of commands goes after the other. */
+  /** Serializes the runs of commands. */
   #ran: Promise<unknown> = Promise.resolve();
-  /** Grows with all that calls off a start. */
+  /** Incremented by anything that cancels a start. */
   #activity = 0;
-  /** It was stopped while commands ran that were to bring it up. */
+  /** The unit was stopped while its start commands ran. */
   #isCalledOff = false;
 
   constructor(definition: UnitDefinition, surroundings: UnitSurroundings) {
@@ -73,12 +73,12 @@ export class SocketUnit extends ListeningUnit {
     return socket;
   }
 
-  /** A service for each connection, in place of one that has the sockets. */
+  /** True if each connection gets its own service instance. */
   get #accepts(): boolean {
     return this.#socket.accept;
   }
 
-  /** What its service is to be given. */
+  /** The listeners to pass to its service. */
   get handed(): readonly HandedListener[] {
     if (this.#accepts) return [];
     const name = this.#socket.fileDescriptorName;
@@ -87,12 +87,12 @@ export class SocketUnit extends ListeningUnit {
 
   override adopt(given: unknown, sandbox?: Sandbox): void {
     this.#accepted = (given as { readonly accepted: number }).accepted;
-    // Commands that were under way are run again.
+    // Interrupted commands are run again.
     this.#ran = sandbox?.delete().catch((error: Error) => this.log(error.message)) ?? this.#ran;
     super.adopt(given);
   }
 
-  /** As in systemd: what the new file does not name ends at once, and what it adds begins with the next start. */
+  /** As in systemd, removed addresses close at once, and added ones open at the next start. */
   override replace(definition: UnitDefinition): void {
     super.replace(definition);
     if (!isDown(this.active)) void this.#heedAddresses();
@@ -119,20 +119,20 @@ export class SocketUnit extends ListeningUnit {
   }
 
   async #begin(): Promise<void> {
-    // Without a pause where there are none: it is seen to start all the time.
+    // Do not await if there are no commands, so that the unit stays `activating` throughout.
     if (this.#has("ExecStartPre") && !(await this.#rises("ExecStartPre", "start-pre"))) return;
     if (!(await this.listen())) return;
     if (this.#has("ExecStartPost") && !(await this.#rises("ExecStartPost", "start-post"))) return;
     this.wait({ flush: !this.#accepts && this.#socket.flushPending });
   }
 
-  /** Runs the commands of a key on the way up; false where the start does not go on. */
+  /** Runs the start commands of a key. Resolves to false if the start must not continue. */
   async #rises(key: SocketCommandKey, sub: UnitSubState): Promise<boolean> {
     const activity = ++this.#activity;
     const result = await this.#run(key, sub);
     if (activity !== this.#activity) return false;
     const message = `${key}= failed.`;
-    // There is nothing to end yet.
+    // Nothing is open yet.
     if (result !== "success" && key === "ExecStartPre") this.failAtOnce(result, message);
     else if (result !== "success") this.fail(result, message);
     return result === "success";
@@ -150,7 +150,7 @@ export class SocketUnit extends ListeningUnit {
   }
 
   protected override get endsSlowly(): boolean {
-    // What has not begun to start is not stopped.
+    // A unit that has not begun to start runs no stop commands.
     return !isDown(this.active) && (this.#has("ExecStopPre") || this.#has("ExecStopPost"));
   }
 
@@ -184,7 +184,7 @@ export class SocketUnit extends ListeningUnit {
     await this.#ran;
   }
 
-  /** What it would listen on may be the service's own by now. */
+  /** Refuses to start while the service runs, since it may have bound the addresses itself. */
   get refusal(): string | undefined {
     if (this.#accepts) return undefined;
     const sub = this.surroundings.triggering.subOf(this.triggers);
@@ -208,7 +208,7 @@ export class SocketUnit extends ListeningUnit {
     } else this.trigger();
   }
 
-  /** Accept=yes: has a service made for the connection that waits. */
+  /** Accept=yes: accepts the pending connection and starts a service for it. */
   async #accept(listener: Listener): Promise<void> {
     const { triggering } = this.surroundings;
     const connection = await listener.accept();
@@ -224,7 +224,7 @@ export class SocketUnit extends ListeningUnit {
     triggering.serve(this.triggers, instance, handConnection(connection));
   }
 
-  /** The limit that is reached. */
+  /** Returns the connection limit that has been reached, if any. */
   #refusalOf(connection: Connection): string | undefined {
     const served = this.surroundings.triggering.madeOf(this.triggers);
     const { maxConnections } = this.#socket;
@@ -292,7 +292,7 @@ export class SocketUnit extends ListeningUnit {
   }
 }
 
-/** SocketProtocol= is for sockets of these types. */
+/** The SocketProtocol= value that applies to each socket type. */
 const PROTOCOLS: Readonly<Partial<Record<ListenerSpec["type"], ListenerSpec["protocol"]>>> = {
   ...{ stream: "sctp", seqpacket: "sctp", datagram: "udplite" },
 };

@@ -1,7 +1,7 @@
 import type { Runtime, Sandbox } from "../runtime.js";
 import type { KeptUnits } from "./remembrance.js";
 
-/** The sandboxes that an earlier supervisor left, by unit; those that no unit goes on in are deleted. */
+/** Adopts an earlier supervisor's sandboxes, by unit. Deletes those that no unit owns. */
 export async function adoptSandboxes(
   runtime: Runtime,
   units: KeptUnits["units"],

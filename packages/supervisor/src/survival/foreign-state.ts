@@ -15,7 +15,7 @@ export interface ForeignState {
   readonly mainPid: number;
 }
 
-/** Tells a {@link ForeignState} from the state of a unit. */
+/** Distinguishes a {@link ForeignState} from the state of a unit. */
 export function isForeignState(state: unknown): state is ForeignState {
   return (state as Partial<ForeignState> | undefined)?.isForeign === true;
 }

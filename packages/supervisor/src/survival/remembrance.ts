@@ -1,18 +1,18 @@
 import type { KeptJob } from "../jobs/ordering.js";
 import type { Runtime, RuntimeRemains } from "../runtime.js";
 
-/** What is kept of a unit: the newest definition, and the state that its kind of unit gave. */
+/** A unit's handover state: its newest definition and its type-specific state. */
 export interface KeptUnit {
   readonly content: string;
   readonly loadedAt: number;
-  /** Made for a connection. */
+  /** The template of a per-connection instance. */
   readonly ofTemplate?: string;
   readonly state: unknown;
   /** The notes are of a newer format, or damaged. `state` is then undefined. */
   readonly isUnreadable?: boolean;
 }
 
-/** What an earlier supervisor wanted its successor to know. */
+/** The handover state of an earlier supervisor. */
 export interface KeptUnits {
   readonly units: ReadonlyMap<string, KeptUnit>;
   readonly jobs: readonly KeptJob[];
@@ -30,8 +30,8 @@ const STATE = "state ";
 const JOBS = "jobs";
 
 /**
- * What of a supervisor outlives it: notes that the runtime keeps as long as the processes that they
- * tell of. Does nothing over a runtime that keeps none.
+ * Writes handover state as notes, which the runtime keeps as long as the processes they describe.
+ * Does nothing if the runtime does not support notes.
  */
 export class Remembrance {
   readonly #note: ((key: string, value: string) => void) | undefined;
@@ -60,7 +60,9 @@ export class Remembrance {
     }
   }
 
-  /** Resolves when what was noted in this turn is on its way: nobody can kill this process before. */
+  /**
+   * Resolves once this tick's notes have been sent, so that killing this process cannot lose them.
+   */
   async sent(): Promise<void> {
     if (this.#note) await new Promise<void>((resolve) => process.nextTick(resolve));
   }

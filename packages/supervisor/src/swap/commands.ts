@@ -4,7 +4,7 @@ import type { UnitSettings } from "../settings/unit-settings.js";
 const SWAPON = "/sbin/swapon";
 export const SWAPOFF = "/sbin/swapoff";
 
-/** What a swap unit has done by util-linux. */
+/** The util-linux operations that a swap unit runs. */
 export type SwapCommand = "swapon" | "swapoff";
 
 /** swapon(8) and swapoff(8) with the arguments that systemd gives them. */
@@ -18,7 +18,7 @@ export function commandLine(
   return [SWAPON, "--fixpgsz", ...(passed === "" ? [] : ["-o", passed]), what];
 }
 
-/** Priority= counts where Options= names none. */
+/** Priority= applies unless Options= has `pri=`. */
 function priorityOf(options: string | undefined, settings: UnitSettings): readonly string[] {
   const priority = settings.typed<number>("Swap", ["Priority"]).at(-1);
   const isNamed = (options ?? "").split(",").some((option) => option.startsWith("pri="));

@@ -33,7 +33,7 @@ const STATES: TableStates<SwapSubState> = {
   },
 };
 
-/** A device or file to swap to (systemd.swap(5)), by swapon(8) and swapoff(8). */
+/** A swap unit (systemd.swap(5)), which runs swapon(8) and swapoff(8). */
 export class SwapUnit extends TableUnit<SwapSubState, SwapCommand> {
   protected readonly section = "Swap";
   protected readonly beginning = "swapon";
@@ -71,6 +71,6 @@ export class SwapUnit extends TableUnit<SwapSubState, SwapCommand> {
     else super.look(isOn);
   }
 
-  /** While it is off, others may switch it on. */
+  /** Keeps watching while inactive, because the swap can be enabled externally. */
   protected override unfollow(): void {}
 }

@@ -1,14 +1,14 @@
 /**
- * What a list such as SystemCallFilter= comes to. Its first line decides whether it tells what is
- * allowed or, with `~`, what is not; those after it add names or take them away.
+ * A parsed list such as SystemCallFilter=. The first line makes it an allow list or, with `~`, a
+ * deny list. Later lines add or remove names.
  */
 export interface AccessList {
   readonly allows: boolean;
-  /** With what a word says after a colon: the error of a call that is not allowed. */
+  /** Each name with its suffix after a colon, which is the error for a denied call. */
   readonly names: ReadonlyMap<string, string | undefined>;
 }
 
-/** Undefined where nothing is said. `expand` gives what a word stands for; none: the word itself. */
+/** Returns undefined if there are no lines. `expand` resolves a word; by default, to itself. */
 export function accessList(
   lines: readonly string[],
   expand: (word: string) => readonly string[] = (word) => [word],

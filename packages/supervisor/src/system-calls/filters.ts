@@ -5,7 +5,7 @@ import { accessList } from "./access-list.js";
 import { GROUPS } from "./groups.js";
 import { restrictions } from "./restrictions.js";
 
-/** What a service's settings make of its system calls; empty where they ask for nothing. */
+/** Returns a service's system call filters and architectures, if it sets any. */
 export function readSystemCalls(
   settings: UnitSettings,
 ): Pick<Protection, "systemCalls" | "architectures"> {
@@ -26,7 +26,7 @@ function filterOf(settings: UnitSettings): SystemCallFilter | undefined {
   const lines = linesOf(settings, "SystemCallFilter");
   const [first] = lines;
   if (first === undefined) return undefined;
-  // Whoever lists what is allowed need not think of what every program does.
+  // An allow list implicitly includes the calls that every program needs.
   const list = accessList(first.startsWith("~") ? lines : ["@default", ...lines], callsOf);
   if (!list) return undefined;
   const usual = outcomeOf(settings.last("Service", "SystemCallErrorNumber") ?? "kill");
@@ -53,7 +53,7 @@ function linesOf(settings: UnitSettings, key: string): readonly string[] {
   return settings.all("Service", [key]).map(({ value }) => value);
 }
 
-/** The calls of a group, or the one that is named. */
+/** Expands a group recursively, or returns the single named call. */
 function callsOf(name: string): readonly string[] {
   if (name === "@known") return [...SYSTEM_CALLS];
   const group = GROUPS[name];

@@ -1,6 +1,6 @@
 /**
- * The groups of system calls that filters name (systemd.exec(5), "SystemCallFilter="; as
- * `systemd-analyze syscall-filter` of systemd 252 tells them). Groups may hold others.
+ * The system call groups (systemd.exec(5), "SystemCallFilter="), as printed by `systemd-analyze
+ * syscall-filter` of systemd 252. Groups can include other groups.
  */
 export const GROUPS: Readonly<Record<string, string>> = {
   "@default": `arch_prctl brk cacheflush clock_getres clock_getres_time64 clock_gettime clock_gettime64

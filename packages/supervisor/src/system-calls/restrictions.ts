@@ -24,7 +24,7 @@ const NAMESPACES: Readonly<Record<string, number>> = {
   net: 0x4000_0000,
 };
 
-/** SCHED_OTHER, SCHED_BATCH and SCHED_IDLE; the others take the processor for as long as they like. */
+/** SCHED_OTHER, SCHED_BATCH and SCHED_IDLE. The other policies can monopolize the CPU. */
 const USUAL_POLICIES = [0, 3, 5];
 const WRITE_AND_EXECUTE = 2 | 4;
 const EXECUTE = 4;
@@ -46,7 +46,7 @@ function deny(calls: string, when?: readonly ArgumentTest[], outcome = EPERM): S
   return { calls: calls.split(" "), outcome, ...(when && { when }) };
 }
 
-/** What settings with a yes or no take away (systemd.exec(5)), as far as it is system calls. */
+/** The system calls that each boolean setting denies (systemd.exec(5)). */
 const BY_FLAG: Readonly<Record<string, readonly SystemCallRule[]>> = {
   LockPersonality: [deny("personality", [{ argument: 0, values: [0], not: true }])],
   MemoryDenyWriteExecute: [
@@ -70,7 +70,8 @@ const BY_FLAG: Readonly<Record<string, readonly SystemCallRule[]>> = {
     deny("fchmodat fchmodat2 mkdirat mknodat", [any(2, SET_ID)]),
     deny("open", [any(1, CREATES), any(2, SET_ID)]),
     deny("openat", [any(2, CREATES), any(3, SET_ID)]),
-    // Its mode lies behind a pointer; programs do without it on older kernels.
+    // seccomp cannot read its mode, which is behind a pointer. Programs fall back as on old
+    // kernels.
     deny("openat2", undefined, ENOSYS),
   ],
 };
@@ -86,7 +87,7 @@ export function restrictions(settings: UnitSettings): readonly SystemCallRule[] 
 function socketRules(settings: UnitSettings): readonly SystemCallRule[] {
   const lines = settings.all("Service", ["RestrictAddressFamilies"]).map(({ value }) => value);
   if (lines.length === 0) return [];
-  // `none` forgets what was said before it.
+  // `none` resets the earlier lines.
   const list = accessList(lines.slice(lines.lastIndexOf("none") + 1)) ?? NONE;
   const values = [...list.names.keys()]
     .map((name) => FAMILIES.indexOf(name.replace(/^AF_/, "").replace("LOCAL", "UNIX")))
@@ -110,7 +111,7 @@ function namespaceRules(settings: UnitSettings): readonly SystemCallRule[] {
     deny("unshare clone", [any(0, denied)]),
     // Its flags lie behind a pointer; the C library falls back to clone.
     deny("clone3", undefined, ENOSYS),
-    // Zero stands for whatever kind it is.
+    // Zero means any namespace type.
     deny("setns", [{ argument: 1, values: [0] }]),
     deny("setns", [any(1, denied)]),
   ];

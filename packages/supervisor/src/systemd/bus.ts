@@ -6,16 +6,16 @@ const SERVICE = "org.freedesktop.systemd1";
 const MANAGER_PATH = "/org/freedesktop/systemd1";
 const MANAGER = `${SERVICE}.Manager`;
 const PROPERTIES = "org.freedesktop.DBus.Properties";
-/** Reading all units again takes systemd seconds where there are thousands. */
+/** A daemon reload takes seconds if systemd has thousands of units. */
 const CALL_TIMEOUT_MS = 90_000;
 /** Calls in flight at a time; the bus refuses more than 128 of a connection. */
 const CALLS_MAX = 64;
 /** Calls that wait for their turn; more are refused as `overloaded`. */
 const WAITING_MAX = 16_384;
-/** Of a D-Bus message. */
+/** The D-Bus message type of signals. */
 const SIGNAL = 4;
 
-/** What systemd's errors are here; the rest of a name is the error's message. */
+/** Error codes by systemd error name. The D-Bus error's text becomes the message. */
 const CODES: Readonly<Record<string, SupervisorErrorCode>> = {
   BadUnitSetting: "bad-setting",
   JobTypeNotApplicable: "refused",
@@ -27,11 +27,11 @@ const CODES: Readonly<Record<string, SupervisorErrorCode>> = {
   TransactionJobsConflicting: "conflict",
   TransactionOrderIsCyclic: "cycle",
   UnitMasked: "bad-setting",
-  /** A job mode that is not for this kind of job. */
+  /** The job mode is invalid for the job type. */
   "org.freedesktop.DBus.Error.InvalidArgs": "refused",
 };
 
-/** A signal of systemd's. */
+/** A D-Bus signal from systemd. */
 export interface Signal {
   readonly path: string;
   readonly member: string;
@@ -42,7 +42,7 @@ export interface Signal {
 export class SystemdBus {
   readonly #bus: MessageBus;
   #calls = 0;
-  /** Those whose turn has not come, in their order. */
+  /** The queued calls, oldest first. */
   readonly #waiting: (() => void)[] = [];
   #lost: Error | undefined;
 
@@ -50,7 +50,7 @@ export class SystemdBus {
     this.#bus = bus;
   }
 
-  /** Connects and subscribes; `onLost` is told of the connection's end, whoever ended it. */
+  /** Connects and subscribes. `onLost` is called when either side closes the connection. */
   static async connect(
     address: string,
     onSignal: (signal: Signal) => void,
@@ -85,7 +85,7 @@ export class SystemdBus {
     return this.#call<T>({ path: MANAGER_PATH, interface: MANAGER, member, signature, body });
   }
 
-  /** All properties that a unit has by one of its interfaces, `Unit` or that of its kind. */
+  /** Returns a unit's properties on one interface: `Unit`, or that of its type. */
   async properties(path: string, name: string): Promise<Record<string, unknown>> {
     return this.#call({
       path,
@@ -130,7 +130,7 @@ export class SystemdBus {
     await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  /** Whoever waits longest takes the place of the call that is over. */
+  /** Passes a finished call's slot to the oldest queued call. */
   #over(): void {
     const next = this.#waiting.shift();
     if (next) next();

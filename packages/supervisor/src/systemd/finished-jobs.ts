@@ -1,6 +1,6 @@
 import type { JobResult } from "../types.js";
 
-/** Jobs whose end is remembered for those who ask for it later. */
+/** The number of job results kept for late callers. */
 const ENDED_MAX = 1024;
 
 const KNOWN: ReadonlySet<string> = new Set<JobResult>([
@@ -20,8 +20,8 @@ interface Waiting {
 }
 
 /**
- * Brings the ends of systemd's jobs together with those who wait, whichever comes first. Several may wait for
- * one job: systemd merges requests.
+ * Matches systemd's job results with their waiters, whichever arrives first. One job can have
+ * several waiters, because systemd merges requests.
  */
 export class FinishedJobs {
   readonly #ended = new Map<string, JobResult>();
@@ -47,7 +47,7 @@ export class FinishedJobs {
     if (this.#ended.size > ENDED_MAX && oldest !== undefined) this.#ended.delete(oldest);
   }
 
-  /** Nothing will be told any more. */
+  /** Rejects all waiters, since no more results will arrive. */
   close(error: Error): void {
     this.#closed = error;
     for (const { reject } of [...this.#waiting.values()].flat()) reject(error);

@@ -5,8 +5,8 @@ import { SupervisorError } from "../errors.js";
 import type { JournalEntry, JournalOptions } from "../types.js";
 
 /**
- * Reads a unit's lines from systemd's journal, by journalctl(1). Cursors are microseconds since the
- * epoch, a line's own time. `directory`: the journal's files, where they are not the machine's.
+ * Reads a unit's entries from systemd's journal with journalctl(1). A cursor is the entry's time in
+ * microseconds since the epoch. `directory` overrides the host's journal directory.
  */
 export async function* readSystemdJournal(
   unit: string,
@@ -35,7 +35,7 @@ export async function* readSystemdJournal(
     const message = "reading the journal requires journalctl; install the Debian package systemd";
     throw new SupervisorError("unsupported", message, { cause });
   });
-  // Looked at where the output ends.
+  // The rejection is handled after the output ends.
   failed.catch(() => {});
   try {
     if (signal?.aborted) return;
@@ -59,7 +59,7 @@ function entryOf(unit: string, line: string): JournalEntry | undefined {
     cursor: usec,
     timestamp: Math.floor(usec / 1000),
     unit,
-    // Both streams of a unit are one to systemd.
+    // systemd does not distinguish stdout from stderr.
     source: isManager ? "supervisor" : "stdout",
     identifier: String(fields["SYSLOG_IDENTIFIER"] ?? ""),
     pid: Number(fields["_PID"] ?? 0),
@@ -68,7 +68,7 @@ function entryOf(unit: string, line: string): JournalEntry | undefined {
   };
 }
 
-/** What is no UTF-8 text comes as a list of bytes. */
+/** journalctl encodes non-UTF-8 text as an array of bytes. */
 function textOf(message: unknown): string {
   return Array.isArray(message) ? Buffer.from(message as number[]).toString() : String(message);
 }

@@ -41,8 +41,8 @@ export interface SystemdOptions {
 const TEMPLATE: Properties = { LoadState: "loaded", ActiveState: "inactive", SubState: "dead" };
 
 /**
- * A unit whose properties are being read, and those that systemd tells of meanwhile: they may be newer than the answer.
- * Where they are older, the newer ones are on their way.
+ * A property read in progress, with the changes signalled meanwhile. They override the reply:
+ * either they are newer, or further signals will follow.
  */
 interface Reading {
   readonly path: string;
@@ -51,7 +51,7 @@ interface Reading {
 
 interface KnownUnit {
   readonly name: string;
-  /** Of its object on the bus; a template has none. */
+  /** The unit's D-Bus object path; a template has none. */
   readonly path: string | undefined;
   readonly content: string;
   readonly diagnostics: UnitStatus["diagnostics"];
@@ -89,7 +89,7 @@ class SystemdSupervisor implements LocalSupervisor {
   readonly #listeners = new Set<(status: UnitStatus) => void>();
   readonly #readings = new Set<Reading>();
   #bus: SystemdBus | undefined;
-  /** A reading of all units that has not begun: it serves everyone who asks until it does. */
+  /** A queued daemon reload, shared by all callers until it begins. */
   #nextReload: Promise<void> | undefined;
   #reloading: Promise<void> = Promise.resolve();
 
@@ -122,7 +122,7 @@ class SystemdSupervisor implements LocalSupervisor {
     }
     await mkdir(this.#file(""), { recursive: true });
     await this.#link(name);
-    // Dot files are no units: systemd never sees a half of one.
+    // systemd ignores dotfiles, so it never sees a partial file.
     await writeFile(this.#file(`.${name}`), content);
     await rename(this.#file(`.${name}`), this.#file(name));
     await this.#reload();
@@ -161,7 +161,7 @@ class SystemdSupervisor implements LocalSupervisor {
 
   resetFailed(name: string): void {
     this.#find(name);
-    // Like every request here it is on its way when this returns; what it does is told as a change.
+    // The request is asynchronous; its effect is reported as a state change.
     void this.#connected.manager("ResetFailedUnit", "s", name).catch(() => {});
   }
 
@@ -184,7 +184,7 @@ class SystemdSupervisor implements LocalSupervisor {
   }
 
   stopsWith(name: string): readonly string[] {
-    // Of two units the one that was loaded first may have been read before it knew of the other.
+    // Check both directions: one unit's properties may have been read before the other loaded.
     const names = ({ properties }: KnownUnit, relation: Relation, other: string): boolean => {
       const property = relation.replace(/^./, (letter) => letter.toUpperCase());
       return (properties[property] as readonly string[] | undefined)?.includes(other) ?? false;
@@ -263,7 +263,7 @@ class SystemdSupervisor implements LocalSupervisor {
     return join(this.#root, RUNTIME_UNITS, name);
   }
 
-  /** Shows systemd where the unit's file is. Throws `conflict` where somebody else has a unit of that name. */
+  /** Links the unit file into systemd's directory. Throws `conflict` if the name is taken. */
   async #link(name: string): Promise<void> {
     try {
       await symlink(join(this.#directory, name), this.#linkOf(name));
@@ -282,7 +282,7 @@ class SystemdSupervisor implements LocalSupervisor {
 
   async #know(name: string, content: string): Promise<KnownUnit> {
     const { diagnostics } = readDefinition(name, content, this.#options.specifiers ?? {});
-    // systemd has no unit of a template, only of its instances.
+    // systemd has unit objects only for instances, not templates.
     const path = name.includes("@.")
       ? undefined
       : await this.#connected.manager<string>("LoadUnit", "s", name);
@@ -314,11 +314,11 @@ class SystemdSupervisor implements LocalSupervisor {
     if (path !== undefined) this.#names.delete(path);
     if (await this.#isOwnLink(name)) await rm(this.#linkOf(name), { force: true });
     await rm(this.#file(name), { force: true });
-    // A failed unit would be kept in memory for its sake.
+    // Otherwise systemd would keep a failed unit in memory.
     await this.#connected.manager("ResetFailedUnit", "s", name).catch(() => {});
   }
 
-  /** Has systemd read all unit files again: one reading for all that changed before it. */
+  /** Runs a daemon reload. One reload covers all changes made before it begins. */
   #reload(): Promise<void> {
     this.#nextReload ??= this.#reloading
       .catch(() => {})
@@ -347,7 +347,7 @@ class SystemdSupervisor implements LocalSupervisor {
       const job = await this.#connected.manager<string>(method, "ss", name, mode);
       return await orAborted(this.#jobs.result(job), signal);
     } catch (error) {
-      // The unit itself is there: it is one that it requires.
+      // The unit itself is loaded, so the missing unit is a dependency.
       if (SupervisorError.is(error) && error.code === "not-found") return "missing";
       throw error;
     }
@@ -367,7 +367,7 @@ class SystemdSupervisor implements LocalSupervisor {
     }
   }
 
-  /** systemd tells what is special of a unit's kind first, and then what all have: then it is whole. */
+  /** systemd signals type-specific properties first, so the status is complete after `Unit`. */
   #changed(unit: KnownUnit, kind: string, changed: Properties): void {
     const before = unit.properties;
     unit.properties = { ...before, ...changed };

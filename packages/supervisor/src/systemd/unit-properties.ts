@@ -4,14 +4,14 @@ import type { ActiveState, LoadState, ServiceResult, UnitStatus, UnitSubState } 
 /** Properties of a unit by their names, those of its kind included. */
 export type Properties = Readonly<Record<string, unknown>>;
 
-/** What systemd says for "not known" or "no limit". */
+/** systemd's value for "unknown" or "no limit". */
 const UNKNOWN = 2 ** 64;
 /** `si_code` of a process that exited by itself; see sigaction(2). */
 const CLD_EXITED = 1;
 
 const LOAD: Readonly<Record<string, LoadState>> = { stub: "loaded", merged: "loaded" };
 
-/** The status of a unit, as this package's own supervisor would tell it. */
+/** Converts systemd's properties to this package's unit status. */
 export function statusFrom(
   name: string,
   properties: Properties,

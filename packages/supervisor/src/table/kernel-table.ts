@@ -2,24 +2,24 @@ import { existsSync, readFileSync, realpathSync } from "node:fs";
 import type { Clock } from "../clock.js";
 import { isDevicePath } from "../device/device-of.js";
 
-/** The most by which it is told late what others do. Node cannot wait for a change of the tables. */
+/** The polling interval for external changes. Node cannot wait for these tables to change. */
 const LOOK_MS = 1_000;
 
-/** A table of what the kernel has, by paths. It looks again and again while somebody listens. */
+/** A kernel table of paths, polled while it has listeners. */
 export interface KernelTable {
   /** Whether the path is there at this moment. */
   has(path: string): boolean;
-  /** Tells every second what is there; returns how to stop listening. */
+  /** Adds a listener, which is called every second. Returns a function that removes it. */
   add(listener: (has: KernelTable["has"]) => void): () => void;
-  /** Tells it now: something has changed. */
+  /** Calls the listeners now, after a known change. */
   look(): void;
 }
 
-/** What is mounted (proc_pid_mountinfo(5)), what is swapped to (proc_swaps(5)), and which devices there are. */
+/** The tables of mounts (proc_pid_mountinfo(5)), swaps (proc_swaps(5)) and devices. */
 export interface KernelTables {
-  /** Without automounts, which wait for that. */
+  /** Excludes autofs mount points. */
   readonly mounts: KernelTable;
-  /** Whoever looks there may have to wait for a file system, or for the one that is there to go. */
+  /** Accessing these paths can block until a file system is mounted or unmounted. */
   readonly automounts: KernelTable;
   readonly swaps: KernelTable;
   readonly devices: KernelTable;
@@ -31,7 +31,7 @@ export function kernelTables(clock: Clock): KernelTables {
     automounts: new PolledTable(clock, () => readMounts((type) => type === "autofs")),
     swaps: new PolledTable(clock, () => {
       const has = readPaths("/proc/swaps", 0);
-      // A link's name stands for what it leads to, such as those of /dev/disk.
+      // Resolve symlinks, such as those in /dev/disk.
       return (path) => has(realPath(path));
     }),
     devices: new PolledTable(clock, () => (path) => isDevicePath(path) && existsSync(path)),
@@ -76,13 +76,13 @@ class PolledTable implements KernelTable {
   }
 }
 
-/** The paths in a file, which are in this field of its lines. */
+/** Reads the paths in one field of a file's lines. */
 function readPaths(file: string, field: number): KernelTable["has"] {
   const paths = new Set(readLines(file).map((line) => fieldsOf(line)[field]));
   return (path) => paths.has(path);
 }
 
-/** Where file systems of some types are mounted: the type comes after fields of any number, and a dash. */
+/** Reads the mount points of the wanted types. The type follows the optional fields and a dash. */
 function readMounts(isWanted: (type: string | undefined) => boolean): KernelTable["has"] {
   const mounts = readLines("/proc/self/mountinfo").map(fieldsOf);
   const wanted = mounts.filter((fields) => isWanted(fields[fields.indexOf("-", 6) + 1]));
@@ -90,7 +90,7 @@ function readMounts(isWanted: (type: string | undefined) => boolean): KernelTabl
   return (path) => paths.has(path);
 }
 
-/** A kernel without swap has no table of it. */
+/** Returns no lines for a missing table, as on a kernel without swap support. */
 function readLines(file: string): readonly string[] {
   try {
     return readFileSync(file, "utf8").trimEnd().split("\n");
@@ -107,7 +107,7 @@ function realPath(path: string): string {
   }
 }
 
-/** Of a line in the kernel's tables, where blanks and their like are octal numbers. */
+/** Splits a line of a kernel table into fields, and decodes octal escapes such as spaces. */
 export function fieldsOf(line: string): readonly string[] {
   return line
     .split(/[ \t]/)

@@ -10,7 +10,7 @@ import { SWAPOFF } from "../swap/commands.js";
 import { kernelTables } from "./kernel-table.js";
 
 const FOLDER = "mounts";
-/** A file system that does not let go holds up no supervisor's start for longer. */
+/** The longest that a busy file system can delay the supervisor's start. */
 const END_MS_MAX = 10_000;
 
 interface Note {
@@ -18,7 +18,7 @@ interface Note {
   readonly where: string;
 }
 
-/** Before the kernel gets it: should this supervisor be killed for good, its successor takes it back. */
+/** Records a mount or swap before it is made, so that a successor can undo it after a crash. */
 export async function noteEntry(directory: string, unit: string, where: string): Promise<void> {
   const note: Note = { boot: bootId(), where };
   await mkdir(join(directory, FOLDER), { recursive: true });
@@ -30,8 +30,8 @@ export async function forgetEntry(directory: string, unit: string): Promise<void
 }
 
 /**
- * Unmounts and switches off what an earlier supervisor had mounted and swapped to and nobody goes on with, as its
- * processes have ended: its units may be on other machines by now. `kept` units go on.
+ * Removes the mounts and swaps of an earlier supervisor whose processes have ended, since their
+ * units may now run on other machines. Skips the `kept` units.
  */
 export async function removeLeftEntries(
   directory: string,
@@ -53,19 +53,22 @@ export async function removeLeftEntries(
     const ended = isThere
       ? promisify(execFile)(program, rest, { timeout: END_MS_MAX })
       : Promise.resolve();
-    // The next one tries again.
+    // On failure, keep the record for the next supervisor to retry.
     await ended.then(() => forgetEntry(directory, unit)).catch(() => {});
   }
 }
 
-/** Only a runtime that has taken it over can let those go who wait there. What is mounted over it goes, too. */
+/**
+ * Takes over an automount and closes it, the only way to unblock its waiters. Also removes the file
+ * system mounted over it.
+ */
 async function removeAutomount(id: string, path: string, runtime: Runtime): Promise<void> {
   const events = { wanted: () => {}, unmounted: () => {}, lost: () => {} };
   const automount = await runtime.automount?.({ id, path }, events);
   await automount?.close();
 }
 
-/** Torn by a crash of the machine, it tells nothing. */
+/** Treats a record torn by a machine crash as empty. */
 function parseNote(text: string): Note {
   try {
     return JSON.parse(text) as Note;

@@ -19,23 +19,23 @@ const TIMEOUT_MS = 90_000;
 
 type TableSubState = MountSubState | SwapSubState;
 
-/** The states of a kind of unit, by what they mean. */
+/** The sub-states of a unit type, by role. */
 export interface TableStates<Sub extends TableSubState> {
   readonly active: Readonly<Record<Sub, ActiveState>>;
-  /** The command runs that has the kernel take it up. */
+  /** The mount or swapon command is running. */
   readonly begins: Sub;
-  /** The kernel has it, and the command runs still. */
+  /** The entry is in the kernel's table, and the command is still running. */
   readonly appears: Sub;
   readonly on: Sub;
-  /** The command runs that takes it back. */
+  /** The umount or swapoff command is running. */
   readonly ends: Sub;
-  /** What comes when the process of a state takes too long. */
+  /** The next state when a state's process times out. */
   readonly afterTimeout: Readonly<Partial<Record<Sub, Sub>>>;
-  /** What comes when the unit is stopped while a process runs. */
+  /** The next state when the unit is stopped while a process runs. */
   readonly whenStopped: Readonly<Partial<Record<Sub, Sub>>>;
 }
 
-/** What another supervisor needs to go on with the unit. */
+/** The saved state that a successor needs to adopt the unit. */
 interface TableUnitImage {
   readonly content: string;
   readonly sub: TableSubState;
@@ -54,15 +54,15 @@ function withoutPrefixes(argv: readonly string[]): ExecCommand {
   };
 }
 
-/** Whether a unit was up when another supervisor left it; `state` is what that one kept of it. */
+/** True if the saved `state` shows that a unit was up when the earlier supervisor ended. */
 export function wasUp(state: unknown): boolean {
   const { sub = "dead" } = (state ?? {}) as Partial<TableUnitImage>;
   return sub !== "dead" && sub !== "failed";
 }
 
 /**
- * What mounts and swaps have in common: programs of util-linux do the work, run as a service's processes are, and a
- * table of the kernel's tells what became of it. As in systemd, what others do by hand counts, too.
+ * Base class of mount and swap units. They run util-linux programs like a service's commands, and
+ * read the outcome from a kernel table. As in systemd, external changes count too.
  */
 export abstract class TableUnit<Sub extends TableSubState, Command extends string>
   implements ManagedUnit
@@ -78,11 +78,11 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   #stateChangedAt = 0;
   #activation: Activation | undefined;
   #command: Command | undefined;
-  /** How many commands there were: an adopted process is known by its number. */
+  /** The command counter, which identifies an adopted process. */
   #number = 0;
-  /** Of the command that runs. */
+  /** The PID of the running command. */
   #pid = 0;
-  /** What is done to processes goes one after the other. */
+  /** Serializes the operations on processes. */
   #work: Promise<void> = Promise.resolve();
   #cancelTimer: (() => void) | undefined;
   #leaveTable: (() => void) | undefined;
@@ -106,11 +106,11 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   protected abstract readonly beginning: Command;
   protected abstract readonly ending: Command;
   protected abstract get table(): KernelTable;
-  /** What the table calls it by. */
+  /** The unit's path in the kernel table. */
   protected abstract get place(): string;
   /** A program's path and its arguments. */
   protected abstract commandLine(command: Command): readonly string[];
-  /** Before the kernel is to take it up; throws where that makes no sense. */
+  /** Runs before the start command. Throws if the start cannot proceed. */
   protected abstract prepare(): Promise<void>;
 
   get active(): ActiveState {
@@ -149,7 +149,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     if (this.sub === "failed") this.#setState("dead" as Sub);
   }
 
-  /** Counts from the next command on: it undoes what an older one has done, too. */
+  /** Applies from the next command, even one that undoes the old definition's work. */
   replace(definition: UnitDefinition): void {
     const before = this.definition.model.unit;
     const { startLimitBurst, startLimitIntervalMs } = definition.model.unit;
@@ -179,7 +179,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
       if (sub.includes("-sig")) this.#signal(sub);
       return;
     }
-    // What has changed meanwhile is told when all units are there.
+    // Report changes made in the meantime after all units have been adopted.
     queueMicrotask(() => {
       if (!this.#isOver && this.sub === sub) this.settle("success");
     });
@@ -236,7 +236,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     const { begins, appears, on } = this.#states;
     if (this.sub === on && !isThere) this.enterDead("success");
     else if (this.sub === begins && isThere) this.#setState(appears);
-    // Some programs have it taken up, find that it does not work, and take it back.
+    // Some programs add the entry, find that it does not work, and remove it.
     else if (this.sub === appears && !isThere) this.#setState(begins);
   }
 
@@ -270,7 +270,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   async #prepare(): Promise<void> {
     await this.prepare();
     const { directory } = this.surroundings.triggering;
-    // A disk that is full keeps nothing from being mounted.
+    // A full disk must not prevent the mount.
     await noteEntry(directory, this.name, this.place).catch((error: Error) =>
       this.log(error.message),
     );
@@ -304,7 +304,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     });
   }
 
-  /** What a file system's own daemon does is no news. */
+  /** Handles the command's exit, and ignores events from a file system's own daemon. */
   #take(event: ServiceEvent): void {
     if (event.type === "notify") for (const one of event.descriptors ?? []) one.close();
     if (event.type !== "exited") return;
@@ -322,7 +322,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     this.#over(result);
   }
 
-  /** The command is over: the kernel tells what it has done. */
+  /** Checks the kernel table after the command has finished. */
   #over(result: ServiceResult): void {
     this.#pid = 0;
     const { isThere } = this;
@@ -330,7 +330,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     this.ended(result, isThere);
   }
 
-  /** A command is over, and the unit is as the kernel has it. */
+  /** Sets the state from the kernel table after a command has finished. */
   protected ended(result: ServiceResult, isThere: boolean): void {
     if (this.sub === this.#states.begins) {
       if (result === "success") this.log("The command exited successfully but had no effect.");
@@ -382,14 +382,14 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   #inTurn(run: () => Promise<void>): void {
     this.#work = this.#work.then(async () => {
       if (this.#isOver) return;
-      // A fault of this package must neither end the process nor leave the unit deaf.
+      // A bug in this package must not crash the process or block the unit's queue.
       await run().catch((error: Error) => this.log(`Internal error: ${error.stack}`));
     });
   }
 
   // ── states ────────────────────────────────────────────────────────────────────────────────────
 
-  /** The first thing that went wrong counts. */
+  /** Records a result. The first failure wins. */
   #record(result: ServiceResult): void {
     if (this.#result === "success") this.#result = result;
   }
@@ -404,7 +404,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     if (this.sub !== this.#states.on) this.#setState(this.#states.on);
   }
 
-  /** It is there without a command of this unit's. */
+  /** Becomes active because the entry exists, without running a command. */
   protected enterOn(): void {
     this.#result = "success";
     this.follow();
@@ -454,7 +454,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   }
 }
 
-/** The programs are told nothing of a service. */
+/** A placeholder: these commands get no service state. */
 const SNAPSHOT: ServiceSnapshot = {
   ...stateOf("dead", 0),
   active: "activating",

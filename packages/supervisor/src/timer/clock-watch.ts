@@ -3,34 +3,34 @@ import { intlTimeZones, type TimeZones } from "@flotilla/units";
 import { systemTimeZones } from "@flotilla/units/node";
 import type { Clock } from "../clock.js";
 
-/** The most by which it is told late that the clock was set. Node has no timer that tells at once. */
+/** The polling interval for clock changes. Node has no timer that reports them immediately. */
 const LOOK_MS = 2_000;
 
-/** The two clocks are read one after the other: a smaller step cannot be told from that. */
+/** A smaller step cannot be distinguished from the delay between reading the two clocks. */
 const STEP_MS_MIN = 50;
 
-/** What is another than before. */
+/** Says whether the clock, the time zone or both changed. */
 export interface ClockChange {
-  /** Somebody set the clock, or the machine slept. */
+  /** The clock was set, or the machine was suspended. */
   readonly clock: boolean;
   readonly zone: boolean;
 }
 
 export interface ClockWatchOptions {
-  /** The process has a time zone of its own (`TZ`), whatever that of the machine becomes. */
+  /** The process has its own time zone (`TZ`), and ignores the machine's. */
   readonly hasOwnZone?: boolean;
   /** /etc/localtime by default. */
   readonly zoneFile?: string;
 }
 
-/** Tells when the machine's clock is set or its time zone changes. It looks while somebody listens. */
+/** Reports changes to the machine's clock and time zone. It polls while it has listeners. */
 export class ClockWatch {
   readonly #clock: Clock;
   readonly #hasOwnZone: boolean;
   readonly #zoneFile: string;
   readonly #listeners = new Set<(change: ClockChange) => void>();
   #cancel: (() => void) | undefined;
-  /** How far the clock was ahead of the one that nobody sets. */
+  /** The last offset of the wall clock from the monotonic clock. */
   #ahead: number | undefined;
   #zoneMark: string | undefined;
   #zones: TimeZones | undefined;
@@ -45,15 +45,15 @@ export class ClockWatch {
     this.#zoneMark = this.#readZoneMark();
   }
 
-  /** Those that hold now: the JavaScript engine keeps the local zone that it began with. */
+  /** The current time zones. The JavaScript engine itself keeps the local zone it started with. */
   get zones(): TimeZones {
-    // It is looked at by itself only while somebody listens.
+    // Without listeners there is no polling, so check now.
     if (this.#listeners.size === 0) this.#lookAtZone();
     this.#zones ??= intlTimeZones();
     return this.#zones;
   }
 
-  /** Returns how to stop listening. */
+  /** Adds a listener and returns a function that removes it. */
   add(listener: (change: ClockChange) => void): () => void {
     if (this.#listeners.size === 0) {
       this.#ahead = this.#readAhead();
@@ -85,7 +85,7 @@ export class ClockWatch {
     return Math.abs(this.#ahead - before) >= STEP_MS_MIN;
   }
 
-  /** Undefined where this process was held up between the two clocks: the next look will tell. */
+  /** Returns undefined if the process was delayed between the two reads; the next poll retries. */
   #readAhead(): number | undefined {
     const before = this.#clock.steady();
     const ahead = this.#clock.now() - before;
@@ -104,8 +104,8 @@ export class ClockWatch {
   }
 
   /**
-   * As systemd has it, the file's time tells: a link that is made anew is a change. Two links that are
-   * made within a tick of the kernel's clock have the same time, but not the same inode.
+   * As in systemd, a new mtime means a change, so recreating the link counts. The inode
+   * distinguishes two links created within one kernel clock tick.
    */
   #readZoneMark(): string | undefined {
     const file = lstatSync(this.#zoneFile, { throwIfNoEntry: false });

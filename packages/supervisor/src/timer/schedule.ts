@@ -8,7 +8,7 @@ import {
 } from "@flotilla/units";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
-/** From when a time span counts (systemd.timer(5)). */
+/** The event that a time span is relative to (systemd.timer(5)). */
 export type TimerBase =
   | "OnActiveSec"
   | "OnBootSec"
@@ -20,10 +20,10 @@ export type TimerValue =
   | { readonly base: TimerBase; readonly ms: number }
   | { readonly base: "OnCalendar"; readonly calendar: CalendarSpec };
 
-/** [Timer], read. Times are milliseconds. */
+/** The parsed [Timer] section. Times are milliseconds. */
 export interface TimerSettings {
   readonly values: readonly TimerValue[];
-  /** It elapses, too, when the clock is set, or when the time zone changes. */
+  /** Also elapse when the clock is set, or when the time zone changes. */
   readonly onClockChange: boolean;
   readonly onTimezoneChange: boolean;
   readonly unit: string;
@@ -33,10 +33,7 @@ export interface TimerSettings {
   readonly remainAfterElapse: boolean;
 }
 
-/**
- * What time spans count from, in milliseconds of a clock that nobody sets; undefined for what has not
- * happened.
- */
+/** The base times of spans, in monotonic milliseconds; undefined if the event has not occurred. */
 export interface SpanPast {
   readonly now: number;
   readonly bootedAt: number;
@@ -45,16 +42,16 @@ export interface SpanPast {
   readonly activatedAt: number;
   /** When the timer last elapsed since it was started. */
   readonly triggeredAt: number | undefined;
-  /** When the triggered unit last left, and last came to rest. */
+  /** When the triggered unit last left, and last entered, the inactive or failed state. */
   readonly unitActiveAt: number | undefined;
   readonly unitInactiveAt: number | undefined;
 }
 
-/** What calendars count from, in milliseconds since the epoch. */
+/** The base times of calendar events, in milliseconds since the epoch. */
 export interface CalendarPast {
   /** When the supervisor began. */
   readonly startedAt: number;
-  /** When the timer last elapsed, before this supervisor, too; or else when it was started. */
+  /** The last elapse, even under an earlier supervisor, or else the timer's start. */
   readonly after: number;
 }
 
@@ -95,21 +92,21 @@ function readValue(key: string, value: string): TimerValue | undefined {
 }
 
 /**
- * When the first of a timer's spans is over, by the clock of `past`: what is over already counts as due.
- * Undefined where none counts. Pure; the rules are those of systemd's `timer_enter_waiting`.
+ * Returns the end of the earliest span on the clock of `past`, or undefined if none applies. A past
+ * end is due now. It is pure, and follows systemd's `timer_enter_waiting`.
  */
 export function nextSpanEnd(values: readonly TimerValue[], past: SpanPast): number | undefined {
   return soonest(values.map((value) => spanEnd(value, past)));
 }
 
-/** A span that comes once, and is over: it has done what it does. */
+/** True for a one-time span that has already elapsed. */
 export function isSpent(value: TimerValue, past: SpanPast): boolean {
   if (value.base === "OnUnitActiveSec" || value.base === "OnUnitInactiveSec") return false;
   const end = spanEnd(value, past);
   return past.triggeredAt !== undefined && end !== undefined && end < past.now;
 }
 
-/** When the first of a timer's calendars comes next, in milliseconds since the epoch; undefined for never. */
+/** Returns the next calendar event in milliseconds since the epoch, or undefined for never. */
 export function nextCalendarTime(
   values: readonly TimerValue[],
   { startedAt, after }: CalendarPast,
@@ -118,7 +115,7 @@ export function nextCalendarTime(
   const times = values.map((value) => {
     const next =
       value.base === "OnCalendar" ? elapseAfter(value.calendar, after, zones) : undefined;
-    // What was missed while nothing ran is due at the start.
+    // An event missed during downtime is due at startup.
     return next === undefined ? undefined : Math.max(next, startedAt);
   });
   return soonest(times);
@@ -132,7 +129,7 @@ function elapseAfter(
   try {
     return nextDate(calendar, new Date(after), zones)?.getTime();
   } catch (error) {
-    // Some expressions are valid, and no time of theirs is ever found.
+    // Some valid expressions never match a time.
     if (UnitsError.is(error)) return undefined;
     throw error;
   }

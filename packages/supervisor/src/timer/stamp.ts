@@ -1,7 +1,7 @@
 import { mkdirSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
-/** When a persistent timer last elapsed (Persistent=), as the time of an empty file; undefined before. */
+/** Returns a Persistent= timer's last elapse, stored as an empty file's mtime, if any. */
 export function readStamp(path: string): number | undefined {
   try {
     return statSync(path).mtimeMs;

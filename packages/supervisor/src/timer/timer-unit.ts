@@ -16,26 +16,26 @@ import { readStamp, writeStamp } from "./stamp.js";
 
 interface TimerImage {
   readonly sub: "dead" | "waiting" | "running" | "elapsed" | "failed";
-  /** Absent in what an older supervisor left. */
+  /** Absent in state saved by an older supervisor. */
   readonly activated?: Moment;
   readonly triggered?: Moment;
   readonly lastTriggerAt?: number;
   readonly spanEndsAt?: number;
 }
 
-/** A timer unit (systemd.timer(5)): starts another unit when the time has come. */
+/** A timer unit (systemd.timer(5)). It starts another unit when it elapses. */
 export class TimerUnit extends TriggeringUnit {
   #settings: TimerSettings;
   #activated: Moment;
   /** When it last elapsed since it was started. */
   #triggered: Moment | undefined;
-  /** When it last elapsed, by the clock that is set: before it was started, too, with Persistent=. */
+  /** The wall clock time of the last elapse. With Persistent=, it can predate the start. */
   #lastTriggerAt: number | undefined;
-  /** Values that come once, and have. */
+  /** One-time values that have already elapsed. */
   #spent: ReadonlySet<TimerValue> = new Set();
-  /** When a time span is over next, by the clock that nobody sets. */
+  /** The monotonic time at which the next span ends. */
   #spanEndsAt: number | undefined;
-  /** When a calendar comes next, by the other one. */
+  /** The wall clock time of the next calendar event. */
   #calendarAt: number | undefined;
   #cancel: (() => void) | undefined;
   #unwatch: (() => void) | undefined;
@@ -77,7 +77,7 @@ export class TimerUnit extends TriggeringUnit {
       this.#calendarAt = this.#nextCalendarTime();
       this.#wait();
     }
-    // What it started may have ended in the gap.
+    // The triggered unit may have stopped during the handover.
     else if (this.sub === "running") queueMicrotask(() => this.lookAtTriggered());
   }
 
@@ -87,7 +87,7 @@ export class TimerUnit extends TriggeringUnit {
     if (waits && this.#countsFromUnit()) this.#enterWaiting();
   }
 
-  /** As in systemd, a timer that waits goes by its new times at once. */
+  /** As in systemd, a waiting timer applies its new schedule immediately. */
   override replace(definition: UnitDefinition): void {
     this.take(definition);
     if (this.sub === "waiting") this.#enterWaiting();
@@ -135,7 +135,7 @@ export class TimerUnit extends TriggeringUnit {
     return `${this.surroundings.triggering.directory}/timers/stamp-${this.name}`;
   }
 
-  /** A timer that never ran counts from now, and its stamp tells so to the next start. */
+  /** A timer without a stamp counts from now, and writes a stamp for the next start. */
   #readStamp(): number {
     const stamp = readStamp(this.#stamp);
     if (stamp === undefined) this.#writeStamp(this.#activated.wall);
@@ -199,7 +199,7 @@ export class TimerUnit extends TriggeringUnit {
   #nextCalendarTime(): number | undefined {
     const { clockWatch, startedAt } = this.surroundings.triggering;
     const { wall, steady } = this.#now();
-    // A time to come is one of a clock that was set back: what that passes again comes again.
+    // A future time means that the clock was set back. Events that it passes again fire again.
     const after = Math.min(this.#lastTriggerAt ?? this.#activated.wall, wall);
     if (this.#lastTriggerAt !== undefined) this.#lastTriggerAt = after;
     else this.#activated = { ...this.#activated, wall: after };
