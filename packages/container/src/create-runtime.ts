@@ -93,7 +93,7 @@ export async function createRuntime(options: RuntimeOptions): Promise<LocalRunti
   const host = new HelperHost({
     locks: [directory, ...cgroups.locks],
     directory,
-    // Without cgroups each sandbox has a helper of its own, which nobody would find again.
+    // Without cgroups each sandbox has its own helper, which a successor could not find.
     adoptMs: cgroups.mode === "none" ? 0 : adoptMs,
     graceMs: options.graceMs ?? 0,
     lockWaitMs: options.lockWaitMs ?? 10_000,

@@ -1,4 +1,4 @@
-/** A promise and how to resolve it, as Promise.withResolvers of later Node versions. */
+/** A promise and its resolve function, like Promise.withResolvers in later Node versions. */
 export interface Deferred<T> {
   readonly promise: Promise<T>;
   readonly resolve: (value: T) => void;

@@ -68,13 +68,13 @@ export interface LocalRuntime extends Runtime {
   detach(): Promise<void>;
 }
 
-/** Notes of this package and of its user, kept apart by how their keys begin. */
+/** Key prefixes that separate this package's notes from its caller's. */
 const SANDBOX_NOTE = "sandbox ";
 /** The helper itself reads these. */
 const SURVIVOR_NOTE = "survives ";
 const USER_NOTE = "user ";
 
-/** What a runtime works with. */
+/** The dependencies of a runtime. */
 export interface RuntimeParts {
   readonly cgroups: Cgroups;
   readonly host: HelperHost;
@@ -82,13 +82,13 @@ export interface RuntimeParts {
   readonly containers: OciHost | undefined;
   readonly images: ImageHost | undefined;
   readonly engine: EngineHost | undefined;
-  /** What an earlier runtime of the same directory left. */
+  /** The adoptable state left by an earlier runtime of the same directory. */
   readonly kept: KeptThings | undefined;
   readonly warn: (warning: Warning) => void;
   readonly oomScoreAdjust: ((sandbox: string) => number) | undefined;
 }
 
-/** Sandboxes whose processes are started, and outlived, by a helper. */
+/** A runtime whose processes are started by a helper that outlives them. */
 export class HelperRuntime implements LocalRuntime {
   readonly #parts: RuntimeParts;
   readonly #sandboxes = new Map<string, Promise<HelperSandbox>>();
@@ -111,7 +111,7 @@ export class HelperRuntime implements LocalRuntime {
   }
 
   async create(spec: SandboxSpec): Promise<HelperSandbox> {
-    // One whose processes hung in the kernel when it was deleted: they may have ended since.
+    // Retry a deletion that failed on processes stuck in the kernel; they may have exited since.
     const former = await this.#sandboxes.get(spec.id)?.catch(() => undefined);
     if (former?.halfDeleted) await former.delete();
     if (this.#closed !== undefined) throw new ContainerError("closed", "the runtime is closed");
@@ -138,14 +138,17 @@ export class HelperRuntime implements LocalRuntime {
     return host.outlives ? (key, value) => host.note(`${USER_NOTE}${key}`, value) : undefined;
   }
 
-  /** Held by the shared helper: without cgroups, where each sandbox has its own, none can be handed over. */
+  /**
+   * Creates a listener in the shared helper. Without cgroups each sandbox has its own helper, so
+   * sockets cannot be passed to it.
+   */
   async listen(spec: ListenerSpec): Promise<Listener> {
     const { cgroups, host } = this.#parts;
     if (cgroups.mode === "none" && spec.type !== "changes" && spec.type !== "writes") {
       throw new ContainerError("resources", "socket units require cgroups");
     }
     const lost = (): void => listener.onLost?.();
-    // Of the helper that there is then: the one that made the listener may be lost.
+    // Look up the current helper on each use: the one that created the listener may be lost.
     const held = async (): Promise<Listeners> => (await host.shared()).listeners;
     const close = async (id: string): Promise<void> => (await held()).close(id);
     const [port, refusedOptions] = await (await held()).open(spec, lost);
@@ -170,7 +173,7 @@ export class HelperRuntime implements LocalRuntime {
     return existsSync("/dev/autofs") ? (spec, events) => this.#automount(spec, events) : undefined;
   }
 
-  /** The helper's own processes never wait there: what mounts has to be one of them. */
+  /** The helper's own processes never block on the automount, so the mount command must be one. */
   async #automount(spec: AutomountSpec, events: AutomountEvents): Promise<Automount> {
     const { cgroups, host } = this.#parts;
     if (cgroups.mode === "none") {
@@ -224,7 +227,7 @@ export class HelperRuntime implements LocalRuntime {
     }
   }
 
-  /** The sandbox's means on this machine; the helper makes them, unless it is adopted. */
+  /** Builds the sandbox object. The helper creates its resources, unless it is adopted. */
   async #make(spec: SandboxSpec): Promise<HelperSandbox> {
     const { cgroups, host, images, engine, notify, warn } = this.#parts;
     const makeLauncher = await this.#launcherFor(spec);
@@ -259,7 +262,7 @@ export class HelperRuntime implements LocalRuntime {
     });
   }
 
-  /** Checks what a container needs before anything is made for it. */
+  /** Checks a container's requirements before anything is created for it. */
   async #launcherFor(spec: SandboxSpec): Promise<(notify: string | undefined) => Launcher> {
     const { rootDirectory, id } = spec;
     if (rootDirectory === undefined) return () => processLauncher;

@@ -10,9 +10,9 @@ const SOCKET_PATH_MAX = 107;
 const PREFIX = "flotilla-notify-";
 
 /**
- * Where the notify sockets are. Units may run as users who cannot enter the state directory, and a
- * socket's path is short by law, so root's are under /run, others' under the temporary directory.
- * A link in the state directory remembers the place, so that the next run removes it.
+ * The directory of the notify sockets. Units may run as users who cannot enter the state directory,
+ * and socket paths must be short. So it is under /run for root, and under the temporary directory
+ * otherwise. A link in the state directory lets the next run remove it.
  */
 export class NotifyDirectory {
   readonly #link: string;
@@ -23,12 +23,12 @@ export class NotifyDirectory {
     if (place !== undefined) this.#place = Promise.resolve(place);
   }
 
-  /** Removes the place of the run before, or goes on with it. Call it with the lock held. */
+  /** Removes the previous run's directory, or reuses it with `keep`. Call it with the lock held. */
   static async open(stateDirectory: string, keep = false): Promise<NotifyDirectory> {
     const link = join(stateDirectory, "notify");
     const old = await readlink(link).catch(() => undefined);
     if (keep) return new NotifyDirectory(link, old);
-    // The link may have been tampered with: only what has our name is removed.
+    // The link may have been tampered with, so remove only a directory with our prefix.
     if (old !== undefined && basename(old).startsWith(PREFIX)) {
       await rm(old, { recursive: true, force: true });
     }
@@ -36,7 +36,7 @@ export class NotifyDirectory {
     return new NotifyDirectory(link);
   }
 
-  /** Where a sandbox's socket is: in a directory of its own, which only its user may enter. */
+  /** Returns a sandbox's socket path, in a directory that only its user may enter. */
   async pathOf(id: string): Promise<string> {
     this.#place ??= makePlace(this.#link);
     const socket = join(await this.#place, nameOf(id), "notify");
@@ -46,7 +46,7 @@ export class NotifyDirectory {
     return socket;
   }
 
-  /** Does what the helper does with a sandbox, where there is none any more. */
+  /** Removes a socket's directory, as the helper would if it had not been lost. */
   async remove(socket: string): Promise<void> {
     await rm(join(socket, ".."), { recursive: true, force: true });
   }
@@ -67,7 +67,7 @@ async function makePlace(link: string): Promise<string> {
   for (const base of bases) {
     const path = await mkdtemp(join(base, PREFIX)).catch(() => undefined);
     if (path === undefined) continue;
-    // Entered by anyone who knows a name inside; each directory inside has its own guard.
+    // Searchable by anyone who knows a name inside; each subdirectory has its own permissions.
     await chmod(path, 0o711);
     await symlink(path, link);
     return path;

@@ -56,7 +56,7 @@ export async function openPseudoTerminal(
   const script = join(dirname(await helperScript()), "pseudo-terminal.pl");
   const child = spawn(perl, [script, String(rows), String(columns)], {
     stdio: ["pipe", "pipe", "pipe", "pipe"],
-    // What is typed at the daemon's own terminal is not for it.
+    // Keep signals from the daemon's own terminal from reaching it.
     detached: true,
     env: { LC_ALL: "C" },
     cwd: "/",
@@ -65,14 +65,14 @@ export async function openPseudoTerminal(
     throw new ContainerError("helper-unavailable", `${perl} cannot be started: ${error.message}`);
   };
   const ended = once(child, "close").then(() => undefined);
-  // Where no descriptors are left for pipes it has none, and tells of that alone.
+  // If file descriptors are exhausted, the child has no pipes and only emits an error.
   if (!child.stdio) await ended.catch(unavailable);
   const control = child.stdio[3] as Duplex;
   let reason = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
     reason ||= text.trim();
   });
-  // Its end is told by the end of the output.
+  // Ignore write errors: the end of the output signals the exit.
   for (const stream of [child.stdin, control]) stream.on("error", () => {});
   const path = await Promise.race([
     once(control, "data").then(([line]) => String(line).trim()),

@@ -16,22 +16,22 @@ import {
   XOR_32,
 } from "./program.js";
 
-/** Registers that a call leaves alone. */
+/** Callee-saved registers. */
 const PACKET = 6;
 const PROTOCOL = 7;
-/** Another one, for words of an address. */
+/** A scratch register for the words of an address. */
 const WORD = 1;
 
-/** Where `struct __sk_buff` has its protocol. */
+/** The offset of `protocol` in `struct __sk_buff`. */
 const PROTOCOL_AT = 16;
 /** `bpf_skb_load_bytes`. */
 const LOAD_BYTES = 26;
-/** An address is read to here, below the stack's end. */
+/** The stack offset to which the address is copied. */
 const ADDRESS_AT = -16;
-/** Jumps reach no further. */
+/** The largest jump offset. */
 const JUMP_MAX = 0x7fff;
 
-/** Protocols as the kernel has them in a word, and where their headers have both addresses. */
+/** EtherTypes in network byte order, and the header offset of the peer address per direction. */
 const FAMILIES = [
   { words: 1, protocol: 0x0008, ingress: 12, egress: 16 },
   { words: 4, protocol: 0xdd86, ingress: 8, egress: 24 },
@@ -41,8 +41,8 @@ type Family = (typeof FAMILIES)[number];
 type Direction = "ingress" | "egress";
 
 /**
- * Has the kernel ask for each packet that a cgroup's sockets get (`ingress`) or send whether the other end is allowed:
- * it is where a range of `allowed` has it, or none of `denied` does.
+ * Builds the cgroup program that filters incoming or outgoing packets by peer address. An address
+ * passes if it is in a range of `allowed`, or in none of `denied`.
  */
 export function addressProgram(rules: AddressRules, direction: Direction): string {
   const program: readonly Instruction[] = [
@@ -71,7 +71,7 @@ function judge(
     ...allowed.map((range) => ({ words: wordsOf(range), verdict: 1 as const })),
     ...denied.map((range) => ({ words: wordsOf(range), verdict: 0 as const })),
   ].filter(({ words }) => words.length === family.words);
-  // What comes after a range that has all addresses is never reached, which the kernel refuses.
+  // Rules after a catch-all range are unreachable, which the verifier rejects.
   const last = ranges.findIndex(({ words }) => words.every(({ mask }) => mask === 0));
   const reached = last < 0 ? ranges : ranges.slice(0, last + 1);
   for (const { words, verdict } of reached) body.push(...whenIn(words, answer(verdict)));
@@ -82,7 +82,7 @@ function judge(
   return [[UNLESS_EQUAL, PROTOCOL, 0, body.length, family.protocol], ...body];
 }
 
-/** Runs the body for an address in a range, else goes on behind it. */
+/** Runs the body if the address is in the range, and otherwise skips it. */
 function whenIn(words: readonly Word[], body: readonly Instruction[]): readonly Instruction[] {
   const tested = words.map((word, index) => ({ ...word, index })).filter(({ mask }) => mask !== 0);
   return [
@@ -96,13 +96,13 @@ function whenIn(words: readonly Word[], body: readonly Instruction[]): readonly 
   ];
 }
 
-/** Four bytes of an address, as a processor reads them that has the lowest first, and those that count. */
+/** Four bytes of an address, read as little-endian, and the mask of significant bits. */
 interface Word {
   readonly value: number;
   readonly mask: number;
 }
 
-/** `10.0.0.0/8` or `fe80::/64`; an address alone is a range of one. */
+/** Parses `10.0.0.0/8` or `fe80::/64`. Without a prefix length, it matches one address. */
 function wordsOf(range: string): readonly Word[] {
   const [address = "", length] = range.split("/");
   const bytes = address.includes(":") ? bytesOfIpv6(address) : address.split(".").map(Number);
@@ -124,7 +124,7 @@ function bytesOfIpv6(address: string): readonly number[] {
   return [...front, ...Array<number>(16 - front.length - back.length).fill(0), ...back];
 }
 
-/** Two bytes, or the IPv4 address that may stand at the end. */
+/** Parses one IPv6 group, or a trailing IPv4 address. */
 function part(text: string): readonly number[] {
   if (text.includes(".")) return text.split(".").map(Number);
   const value = Number.parseInt(text, 16);

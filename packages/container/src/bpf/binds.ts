@@ -11,7 +11,7 @@ import {
   UNLESS_EQUAL,
 } from "./program.js";
 
-/** Registers for what is asked. */
+/** Registers for the fields of the bind request. */
 const FAMILY = 2;
 const PROTOCOL = 3;
 const PORT = 4;
@@ -20,7 +20,7 @@ const PORT = 4;
 const FAMILIES = { ipv4: 2, ipv6: 10 } as const;
 const PROTOCOLS = { tcp: 6, udp: 17 } as const;
 
-/** `struct bpf_sock_addr`; the port is as it goes over the wire. */
+/** Loads the fields of `struct bpf_sock_addr`. The port is in network byte order. */
 const PROLOGUE: readonly Instruction[] = [
   [LOAD, FAMILY, CONTEXT, 28, 0],
   [LOAD, PROTOCOL, CONTEXT, 36, 0],
@@ -29,15 +29,15 @@ const PROLOGUE: readonly Instruction[] = [
 ];
 
 /**
- * Has the kernel ask, whenever a process of a cgroup binds a socket, whether it may: it may where a rule of `allowed`
- * has the address, or none of `denied` does.
+ * Builds the cgroup program that checks each bind(2). An address passes if it matches a rule of
+ * `allowed`, or none of `denied`.
  */
 export function bindProgram({ allowed, denied }: BindRules, place: "bind4" | "bind6"): string {
   const rules = [
     ...allowed.map((rule) => ({ tests: testsOf(rule), verdict: 1 as const })),
     ...denied.map((rule) => ({ tests: testsOf(rule), verdict: 0 as const })),
   ];
-  // What comes after a rule for all addresses is never reached, which the kernel refuses.
+  // Rules after a catch-all rule are unreachable, which the verifier rejects.
   const last = rules.findIndex(({ tests }) => tests.length === 0);
   const reached = last < 0 ? rules : rules.slice(0, last + 1);
   const judged = reached.flatMap(({ tests, verdict }) => [
@@ -52,7 +52,7 @@ export function bindProgram({ allowed, denied }: BindRules, place: "bind4" | "bi
 
 type Test = readonly [code: number, register: number, value: number];
 
-/** What leads past a rule. */
+/** Returns the conditional jumps that skip a rule if it does not match. */
 function testsOf({ family, protocol, ports }: BindRule): readonly Test[] {
   const tests: Test[] = [];
   if (family !== undefined) tests.push([UNLESS_EQUAL, FAMILY, FAMILIES[family]]);

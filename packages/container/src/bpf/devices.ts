@@ -12,7 +12,7 @@ import {
   UNLESS_EQUAL,
 } from "./program.js";
 
-/** Registers for what is asked. */
+/** Registers for the fields of the access request. */
 const TYPE = 2;
 const ASKED = 3;
 const MAJOR = 4;
@@ -23,7 +23,7 @@ const TYPES = { block: 1, char: 2 } as const;
 const RIGHTS = { m: 1, r: 2, w: 4 } as const;
 const ALL = 7;
 
-/** `struct bpf_cgroup_dev_ctx`: the type is the lower half of the first word, what is asked for the upper. */
+/** Loads `struct bpf_cgroup_dev_ctx`. Its first word has the type (low) and the access (high). */
 const PROLOGUE: readonly Instruction[] = [
   [LOAD, TYPE, CONTEXT, 0, 0],
   [COPY, ASKED, TYPE, 0, 0],
@@ -34,14 +34,14 @@ const PROLOGUE: readonly Instruction[] = [
 ];
 
 /**
- * Has the kernel ask, whenever a process of a cgroup opens or makes a device node, whether that is in the list.
- * cgroup v2 has no file for that.
+ * Builds the cgroup program that allows opening or creating only the listed device nodes. cgroup v2
+ * has no control file for this.
  */
 export function deviceProgram(allowed: readonly DeviceAccess[]): string {
   return encode("device", [...PROLOGUE, ...allowed.flatMap(allow), ...answer(0)]);
 }
 
-/** Answers yes where all is as the rule has it, else goes on behind it. */
+/** Allows the access if it matches the rule, and otherwise falls through. */
 function allow({ type, major, minor, rights }: DeviceAccess): readonly Instruction[] {
   const given = [...rights].reduce((all, one) => all | RIGHTS[one as keyof typeof RIGHTS], 0);
   const tests: (readonly [register: number, value: number])[] = [
@@ -51,7 +51,7 @@ function allow({ type, major, minor, rights }: DeviceAccess): readonly Instructi
   if (major !== undefined) tests.push([MAJOR, major]);
   if (minor !== undefined) tests.push([MINOR, minor]);
   return [
-    // What is asked for beyond the rights that there are.
+    // Compute the requested rights that the rule does not grant.
     [COPY, RESULT, ASKED, 0, 0],
     [AND, RESULT, 0, 0, ALL & ~given],
     ...tests.map(([register, value], index): Instruction => {

@@ -1,4 +1,4 @@
-/** An instruction of eBPF: what is done to which register, how far to jump, and an operand. */
+/** An eBPF instruction: opcode, destination and source registers, offset and immediate. */
 export type Instruction = readonly [
   code: number,
   to: number,
@@ -7,7 +7,7 @@ export type Instruction = readonly [
   value: number,
 ];
 
-/** `LOAD` takes a word of memory; the 32-bit ones leave nothing in the upper half. */
+/** Opcodes. `LOAD` reads a word of memory; the 32-bit operations clear the upper half. */
 export const LOAD = 0x61;
 export const COPY = 0xbf;
 export const SET = 0xb7;
@@ -19,17 +19,17 @@ export const XOR_32 = 0xa4;
 export const UNLESS_EQUAL = 0x55;
 export const IF_ABOVE = 0x25;
 export const IF_BELOW = 0xa5;
-/** Of as many bits as its operand says. */
+/** The operand is the width in bits. */
 export const TO_BIG_ENDIAN = 0xdc;
 export const CALL = 0x85;
 export const EXIT = 0x95;
 
-/** Registers: the result, what the program is called with, and the end of its stack. */
+/** Registers: the return value, the context argument and the frame pointer. */
 export const RESULT = 0;
 export const CONTEXT = 1;
 export const STACK = 10;
 
-/** What asks a program, by the kernel's numbers for its type and its place (linux/bpf.h). */
+/** The program type and attach type of each hook (linux/bpf.h). */
 export const PLACES = {
   device: [15, 6],
   ingress: [8, 0],
@@ -38,7 +38,7 @@ export const PLACES = {
   bind6: [18, 9],
 } as const;
 
-/** Ends a program with yes or no. */
+/** Exits the program with deny (0) or allow (1). */
 export function answer(value: 0 | 1): readonly Instruction[] {
   return [
     [SET, RESULT, 0, 0, value],
@@ -46,7 +46,7 @@ export function answer(value: 0 | 1): readonly Instruction[] {
   ];
 }
 
-/** The program as the helper attaches it: type, place, and hexadecimal digits. */
+/** Encodes a program for the helper: program type, attach type and hexadecimal code. */
 export function encode(place: keyof typeof PLACES, program: readonly Instruction[]): string {
   return [...PLACES[place], instructionDigits(program)].join(" ");
 }

@@ -1,13 +1,13 @@
 import { access, readdir, readFile, stat } from "node:fs/promises";
 import type { DeviceNumbers } from "./io-limits.js";
 
-/** Devices that are made of others are followed down no further than this. */
+/** Maximum depth of stacked block devices. */
 const DEPTH_MAX = 16;
 
 /**
- * The disks that I/O on paths ends at, as `major:minor`: a block device's own, or that of the file system that a
- * file is on; not a partition or an encrypted volume, but what carries it, since the kernel limits disks. A path
- * is left out where there is none, or it cannot be told (btrfs, network).
+ * Maps paths to their disks, as `major:minor`. A path is a block device, or a file on one.
+ * Partitions and encrypted volumes resolve to the underlying disk, since the kernel limits only
+ * disks. A path is omitted if it has no disk or the disk is unknown (btrfs, network).
  */
 export async function disksOf(paths: readonly string[]): Promise<DeviceNumbers> {
   const disks = new Map<string, string>();
@@ -33,11 +33,11 @@ async function deviceAt(path: string): Promise<string | undefined> {
   if (found === undefined || found.isCharacterDevice()) return undefined;
   const number = found.isBlockDevice() ? found.rdev : found.dev;
   const major = deviceMajor(number);
-  // File systems without a device of their own have 0.
+  // File systems without a block device have major number 0.
   return major === 0 ? undefined : `${major}:${deviceMinor(number)}`;
 }
 
-/** As makedev(3) puts them together; no kernel has majors over 4095. */
+/** Decodes makedev(3)'s format. No kernel has major numbers above 4095. */
 function deviceMajor(number: number): number {
   return (number >>> 8) & 0xfff;
 }
@@ -46,7 +46,7 @@ function deviceMinor(number: number): number {
   return (number & 0xff) | ((number >>> 12) & 0xfff00);
 }
 
-/** What a mapped device (device-mapper) is made of, where that is one device. */
+/** Returns the device under a device-mapper device, if there is exactly one. */
 async function carrierOf(device: string): Promise<string | undefined> {
   const directory = `/sys/dev/block/${device}/slaves`;
   const [only, another] = await readdir(directory).catch((): string[] => []);
@@ -54,14 +54,14 @@ async function carrierOf(device: string): Promise<string | undefined> {
   return numberIn(`${directory}/${only}/dev`);
 }
 
-/** Requests wait at disks, in their queues; partitions have none. */
+/** Resolves a partition to its disk. Only disks have a request queue. */
 async function wholeDisk(device: string): Promise<string | undefined> {
   const directory = `/sys/dev/block/${device}`;
   const hasQueue = await access(`${directory}/queue`).then(
     () => true,
     () => false,
   );
-  // The directory is a link into that of the disk: this is no path to be shortened.
+  // The directory is a symlink into the disk's, so `..` must not be normalized away.
   return hasQueue ? device : numberIn(`${directory}/../dev`);
 }
 

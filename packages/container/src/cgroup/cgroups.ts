@@ -13,14 +13,14 @@ import { type LimitWrite, SandboxCgroup } from "./sandbox-cgroup.js";
 import { SharedLimits } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
 
-/** In a v1-only machine one controller's tree tells which processes belong together. */
+/** On a v1-only machine, one controller's hierarchy tracks each sandbox's processes. */
 const TRACKING_CONTROLLERS = ["freezer", "pids", "cpuacct", "cpu", "memory"];
 
 const CLAIM_FILES: ReadonlySet<string> = new Set(["memory.low", "memory.min"]);
-/** In place of a value: the helper writes the sum of what the cgroups below have, whenever that changes. */
+/** A special value: the helper keeps the file equal to the sum over the child cgroups. */
 const SUM_BELOW = "sum";
 
-/** No file of a cgroup: the helper has the controller there in `directory`. */
+/** A pseudo-file: the helper enables the named controller in `directory`. */
 const CONTROLLER = "controller";
 
 /** How long leftovers of an earlier run may take to die. */
@@ -30,9 +30,9 @@ const STALE_WAIT_MS = 10_000;
 export class Cgroups {
   readonly mode: CgroupMode;
   readonly #layout: CgroupLayout;
-  /** The parent's directory in the tree that tracks; undefined in mode "none". */
+  /** The parent's directory in the tracking hierarchy; undefined in mode "none". */
   readonly #parent: string | undefined;
-  /** The parent below each mount point of v1, without the mount point. */
+  /** The parent's path relative to each v1 mount point. */
   readonly #relative: string;
   readonly #shared: SharedLimits | undefined;
 
@@ -50,8 +50,8 @@ export class Cgroups {
   }
 
   /**
-   * Finds a tree that may be written to and makes the parent there. `wanted: "none"` and machines
-   * without permission give a manager whose `mode` is "none". `isOutlived`: see {@link makeRoom}.
+   * Creates the parent cgroup in a writable hierarchy. `mode` is "none" with `wanted: "none"` or
+   * without permission. For `isOutlived`, see {@link makeRoom}.
    */
   static async open(
     parent: string,
@@ -67,7 +67,7 @@ export class Cgroups {
         () => false,
       );
       if (made && (await isWritable(directory))) {
-        // Where it may not go there, limits are told as ignored.
+        // If the move fails, limits are reported as ignored.
         if (layout.mode === "v2") {
           const own = await ownCgroup(layout.unified ?? "");
           await makeRoom(own, directory, isOutlived).catch(() => {});
@@ -83,12 +83,12 @@ export class Cgroups {
     return this.#layout;
   }
 
-  /** What to lock, so that no other runtime uses the same parent. */
+  /** The directories to lock, so that no other runtime uses the same parent. */
   get locks(): readonly string[] {
     return this.#parent === undefined ? [] : [this.#parent];
   }
 
-  /** Where v1 trees are beside it, the v2 tree's mount point. */
+  /** The v2 mount point, in hybrid mode only. */
   get hybridMounts(): readonly string[] {
     const { mode, unified } = this.#layout;
     return mode === "hybrid" && unified !== undefined ? [unified] : [];
@@ -99,7 +99,7 @@ export class Cgroups {
     return this.#parent === undefined ? undefined : join(this.#relative, pathBelow(spec));
   }
 
-  /** Kills and removes what an earlier runtime of the same parent left. Call it with the lock held. */
+  /** Kills and removes the cgroups that an earlier runtime left. Call it with the lock held. */
   async removeStale(): Promise<void> {
     if (this.#parent === undefined) return;
     const parent = this.#parent;
@@ -113,7 +113,7 @@ export class Cgroups {
     }
   }
 
-  /** A sandbox's cgroups, which the helper makes; undefined in mode "none". */
+  /** Plans a sandbox's cgroups, which the helper creates. Returns undefined in mode "none". */
   async plan(spec: SandboxSpec): Promise<SandboxCgroup | undefined> {
     if (this.#parent === undefined) return undefined;
     const path = pathBelow(spec);
@@ -137,7 +137,7 @@ export class Cgroups {
       const file = { directory: track, file: "memory.oom.group", content: "1", join: track };
       limits.push({ name: "oomKillsAll", ...file });
     }
-    // Beside v1's controllers, which are root's alone, there are none to hand over.
+    // Controllers can be delegated only in pure v2; v1 controllers belong to root.
     for (const content of this.mode === "v2" ? (spec.delegated ?? []) : []) {
       const name = `delegated ${content}`;
       limits.push({ name, directory: track, file: CONTROLLER, content, join: track });
@@ -153,7 +153,7 @@ export class Cgroups {
     });
   }
 
-  /** Removes the parent's directories where they are empty. */
+  /** Removes the parent's directories if they are empty. */
   async close(): Promise<void> {
     if (this.#parent === undefined) return;
     const parents = this.#layout.mounts.map((mount) => join(mount, this.#relative));
@@ -164,7 +164,10 @@ export class Cgroups {
     }
   }
 
-  /** v2 counts memory and OOM kills wherever it has the controller, v1 CPU time in a tree of its own. */
+  /**
+   * Returns the accounting cgroup. v2 counts memory and OOM kills if it has the controller; v1
+   * counts CPU time in a separate hierarchy.
+   */
   #accounting(path: string): string | undefined {
     const { controllers } = this.#layout;
     const mount = controllers.get("cpuacct");
@@ -172,7 +175,10 @@ export class Cgroups {
     return controllers.has("memory") || !this.#parent ? undefined : join(this.#parent, path);
   }
 
-  /** A claim to memory holds only as far as those above have it, too; slices are left to who wrote them. */
+  /**
+   * Propagates memory protection to the runtime's cgroups, since it applies only up to that of the
+   * ancestors. Slices keep their configured values.
+   */
   #passedOn(claim: LimitWrite): readonly LimitWrite[] {
     if (!CLAIM_FILES.has(claim.file)) return [];
     const names = this.#relative.split("/");
@@ -181,7 +187,9 @@ export class Cgroups {
     return own.reverse().map((directory) => ({ ...claim, directory, content: SUM_BELOW }));
   }
 
-  /** What to write for a limit of the cgroup `at`, so that it holds for `path`; both below the parent. */
+  /**
+   * Returns the writes that set a limit on cgroup `at` for `path`. Both are relative to the parent.
+   */
   #writes(
     { controller, v1 = [], v2 = [] }: Limit,
     at: string,
@@ -204,9 +212,9 @@ function pathBelow({ id, slices = [] }: SandboxSpec): string {
 }
 
 interface LimitAt {
-  /** The slice that it is a limit of; undefined for the sandbox's own. */
+  /** The slice that the limit belongs to; undefined for the sandbox's own. */
   readonly owner: string | undefined;
-  /** The cgroup that has it, below the runtime's. */
+  /** The cgroup to set it on, relative to the runtime's. */
   readonly at: string;
   readonly limit: Limit;
 }

@@ -1,12 +1,12 @@
 import type { DeviceLimits } from "../runtime.js";
 import type { Limit, Write, Writes } from "./limit.js";
 
-/** Disks as `major:minor`, by the paths that name them; those that no disk is found for are left out. */
+/** Disks as `major:minor`, by path. Paths without a known disk are omitted. */
 export type DeviceNumbers = ReadonlyMap<string, string>;
 
 /**
- * A weight counts where a disk's scheduler goes by it: iocost (io.weight), or BFQ, which has files of its own.
- * Without a device it is that of all others.
+ * Returns the writes for an I/O weight, which needs iocost (io.weight) or BFQ (its own files).
+ * Without a device, it sets the default weight.
  */
 export function ioWeight(weight: number, device?: string): Writes {
   const own = device === undefined ? "" : `${device} `;
@@ -20,12 +20,12 @@ export function ioWeight(weight: number, device?: string): Writes {
   };
 }
 
-/** BFQ's weights end at 1000. As systemd: 100 stays what it is, and both sides of it are stretched. */
+/** Scales a weight to BFQ's maximum of 1000. As in systemd, the default of 100 is preserved. */
 function bfqWeight(weight: number): number {
   return weight <= 100 ? weight : 100 + Math.floor(((weight - 100) * 900) / 9900);
 }
 
-/** The limits for each device. Those without a number cannot be written: both versions lack them. */
+/** Returns each device's limits. A device without a number gets no writes in v1 or v2. */
 export function deviceLimits(devices: readonly DeviceLimits[], numbers: DeviceNumbers): Limit[] {
   return devices.flatMap((device) => {
     const { path, weight, latencyTargetMs } = device;

@@ -17,7 +17,7 @@ export interface CgroupLayout {
   readonly mounts: readonly string[];
 }
 
-/** Reads the layout off a mount table in the format of proc(5)'s `/proc/self/mounts`. */
+/** Parses the layout from a mount table in the format of `/proc/self/mounts` (proc(5)). */
 export function parseLayout(mounts: string): CgroupLayout {
   let unified: string | undefined;
   const controllers = new Map<string, string>();
@@ -58,8 +58,8 @@ export function readLayout(): CgroupLayout {
 }
 
 /**
- * A unit's name as one directory name that no file of a cgroup can have. Like systemd, a leading
- * `_` marks what would collide; other unusual bytes become `\xhh`.
+ * Escapes a unit name as a directory name that cannot collide with a cgroup control file. As in
+ * systemd, a colliding name gets a leading `_`. Unusual bytes become `\xhh`.
  */
 export function cgroupName(id: string): string {
   const escaped = Buffer.from(id)

@@ -1,17 +1,17 @@
-/** By the names of cgroup v1; in v2, `blkio` is `io`. Programs of eBPF go to the tree of v2, whatever v1 has. */
+/** Controllers by their v1 names; `blkio` is `io` in v2. eBPF programs always attach to v2. */
 export type Controller = "cpu" | "cpuset" | "memory" | "pids" | "blkio" | "bpf";
 
 export type Write = readonly [file: string, content: string];
 
-/** What each version of cgroups has written for a limit; nothing where it has no such limit. */
+/** The file writes for a limit in each cgroup version; absent if that version lacks it. */
 export interface Writes {
   readonly v2?: readonly Write[];
   readonly v1?: readonly Write[];
 }
 
-/** One limit. It holds where any of its writes is taken, or all of its programs. */
+/** One limit. It is enforced if any of its writes succeeds, or if all its programs attach. */
 export interface Limit extends Writes {
-  /** As it is told where it cannot be enforced: by its name in a specification. */
+  /** Its name in the specification, which is reported if it cannot be enforced. */
   readonly name: string;
   readonly controller: Controller;
 }

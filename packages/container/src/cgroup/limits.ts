@@ -5,7 +5,7 @@ import type { ResourceLimits } from "../runtime.js";
 import { type DeviceNumbers, deviceLimits, ioWeight } from "./io-limits.js";
 import type { Controller, Limit, Writes } from "./limit.js";
 
-/** How numbers and texts of a specification are written. */
+/** The controller and the writes for each field of a specification. */
 type LimitKinds = {
   readonly [name in Exclude<keyof ResourceLimits, "cpuQuotaPeriodMs" | "ioDevices">]-?: readonly [
     Controller,
@@ -13,10 +13,10 @@ type LimitKinds = {
   ];
 };
 
-/** No file of a cgroup: the helper attaches what is "written" there. */
+/** A pseudo-file: the helper attaches the content as an eBPF program. */
 const PROGRAM = "program";
 
-/** The period that quotas are counted in, the kernel's default, and its bounds. */
+/** The kernel's default CPU quota period, and its bounds. */
 const PERIOD_US = 100_000;
 const PERIOD_MIN_US = 1_000;
 const PERIOD_MAX_US = 1_000_000;
@@ -26,12 +26,12 @@ const QUOTA_MIN_US = 1_000;
 const whole = (value: number): string => String(Math.floor(value));
 const within = (low: number, high: number, value: number): string =>
   whole(Math.min(high, Math.max(low, value)));
-/** Infinity becomes null in the notes that are kept of a specification. */
+/** Formats a memory protection. Infinity becomes null when a specification is saved as JSON. */
 const claim = (bytes: number): string => (Number.isFinite(bytes) ? whole(bytes) : "max");
 
 function quota(percent: number, { cpuQuotaPeriodMs }: ResourceLimits): readonly [number, number] {
   const wanted = cpuQuotaPeriodMs === undefined ? PERIOD_US : cpuQuotaPeriodMs * 1000;
-  // As systemd: so long that the smallest quota is no more than what is asked for.
+  // As in systemd, lengthen the period until the minimum quota does not exceed the request.
   const shortest = Math.max(PERIOD_MIN_US, Math.floor((QUOTA_MIN_US * 100) / percent));
   const period = Math.min(PERIOD_MAX_US, Math.max(shortest, Math.round(wanted)));
   return [Math.max(QUOTA_MIN_US, Math.round((percent * period) / 100)), period];
@@ -98,10 +98,10 @@ const KINDS: LimitKinds = {
   ],
 };
 
-/** Of these, to have all is something else than to have no limit. */
+/** The fields for which Infinity means full protection, not the absence of a limit. */
 const CLAIMS: ReadonlySet<string> = new Set(["memoryMinBytes", "memoryLowBytes"]);
 
-/** The limits that a specification asks for; `numbers` tells its devices. */
+/** Returns the limits of a specification. `numbers` maps its device paths to disks. */
 export function limitsOf(spec: ResourceLimits, numbers: DeviceNumbers = new Map()): Limit[] {
   const limits = Object.entries(KINDS).flatMap(([name, [controller, writes]]) => {
     const value = spec[name as keyof LimitKinds];

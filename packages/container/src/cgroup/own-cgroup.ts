@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 
-/** Where this process is once it has made room. */
+/** The leaf cgroup that {@link makeRoom} moves this process into. */
 const LEAF = "_daemon";
 
 /** This process's own v2 cgroup, a place that a delegated, unprivileged daemon may write to. */
@@ -13,16 +13,17 @@ export async function ownCgroup(unified: string): Promise<string> {
 }
 
 /**
- * Where this process is in a cgroup above `parent`, it goes into one beside it: a cgroup of v2 that has processes
- * cannot pass controllers on, and so nothing below it could be limited (cgroups(7), "no internal processes").
- * That is so in a container, and in a service of systemd's that has Delegate=yes. Others that are there are left
- * alone, and in the way. `own`: this process's, by {@link ownCgroup}. `isOutlived`: sandboxes may go on without it.
+ * Moves this process into a leaf cgroup if it is in an ancestor of `parent`. A v2 cgroup with
+ * processes cannot enable controllers for its children (cgroups(7), "no internal processes"). This
+ * happens in containers and in systemd services with Delegate=yes. Other processes in that cgroup
+ * are not moved, and still block the controllers. `own` comes from {@link ownCgroup}. `isOutlived`
+ * means that sandboxes may outlive this process.
  */
 export async function makeRoom(own: string, parent: string, isOutlived: boolean): Promise<void> {
-  // The machine's root may have processes, and alone has no type.
+  // The root cgroup may have processes. It is the only one without `cgroup.type`.
   if (!parent.startsWith(`${own}/`) || !existsSync(join(own, "cgroup.type"))) return;
-  // systemd starts a service's next process there, which the kernel refuses while controllers are passed on.
-  // Since systemd 254 DelegateSubgroup= has made the room already.
+  // systemd starts the service's next process in this cgroup, which the kernel refuses while
+  // controllers are enabled. Since systemd 254, DelegateSubgroup= provides the leaf instead.
   if (isOutlived && own.endsWith(".service")) return;
   const leaf = join(own, LEAF);
   await mkdir(leaf, { recursive: true });

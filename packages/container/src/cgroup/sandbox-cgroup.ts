@@ -7,14 +7,14 @@ import { SHARED_LIMIT } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
 import { usageOf } from "./usage.js";
 
-/** The kernel finishes a cgroup's last process a moment after it was reaped. */
+/** A cgroup stays busy for a moment after its last process is reaped. */
 const REMOVE_TRIES = 200;
 const REMOVE_PAUSE_MS = 5;
 const OOM_POLL_MS = 2_000;
 
-/** A limit as the helper writes it, and the cgroup that a process has to be in for it to hold. */
+/** A limit as the helper writes it, and the cgroup that a process must join for it to apply. */
 export interface LimitWrite {
-  /** As it is told where it cannot be enforced. */
+  /** The name to report if it cannot be enforced. */
   readonly name: string;
   readonly directory: string;
   readonly file: string;
@@ -31,11 +31,13 @@ interface CgroupFields {
   readonly everywhere: readonly string[];
 }
 
-/** One sandbox's directories in the cgroup trees. The helper makes them, and removes them. */
+/** One sandbox's directories in the cgroup hierarchies. The helper creates and removes them. */
 export class SandboxCgroup {
   /** The directory whose members are the sandbox's processes. */
   readonly track: string;
-  /** Joined to have what `track` does not count by itself counted: CPU time (v1), memory (v2: it is `track`). */
+  /**
+   * The cgroup to join for accounting: CPU time in v1, or memory in v2, where it equals `track`.
+   */
   readonly accounting: string | undefined;
   readonly limits: readonly LimitWrite[];
   /** The limits on all sandboxes of the runtime together. */
@@ -63,7 +65,7 @@ export class SandboxCgroup {
     return this.#ignored;
   }
 
-  /** Whether there is a count of OOM kills to ask for. */
+  /** True if an OOM kill counter is available. */
   get limitsMemory(): boolean {
     return this.#memoryDirectory !== undefined;
   }
@@ -73,7 +75,7 @@ export class SandboxCgroup {
     return this.#wasKilled;
   }
 
-  /** Takes the names of the limits that the helper could not write. */
+  /** Records the limits that the helper could not write. */
   refuse(names: readonly string[]): void {
     this.#ignored = [...new Set([...this.#ignored, ...names])].filter(
       (name) => name !== SHARED_LIMIT,
@@ -118,7 +120,7 @@ export class SandboxCgroup {
     void look();
   }
 
-  /** Ends what {@link followOom} began. */
+  /** Stops {@link followOom}. */
   unfollowOom(): void {
     this.#oomWatch?.close();
     clearInterval(this.#oomPoll);

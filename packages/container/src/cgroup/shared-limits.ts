@@ -4,7 +4,7 @@ import type { SandboxSpec } from "../runtime.js";
 import type { CgroupLayout } from "./layout.js";
 import type { LimitWrite } from "./sandbox-cgroup.js";
 
-/** The name of these limits. No unit has asked for them, so none is told if they cannot be set. */
+/** The name of these limits. No unit requested them, so failures to set them are not reported. */
 export const SHARED_LIMIT = "shared";
 
 /** The share of the machine's tasks that all sandboxes together may have. */
@@ -19,7 +19,7 @@ export class SharedLimits {
   /** With CONFIG_RT_GROUP_SCHED, a new cpu cgroup of v1 refuses real-time processes. */
   readonly #refusesRealTime: boolean;
 
-  /** `parent` is the runtime's cgroup in the tree that tracks, and `relative` its path in any tree. */
+  /** `parent` is the runtime's cgroup in the tracking hierarchy, and `relative` its path in any. */
   constructor(layout: CgroupLayout, parent: string, relative: string) {
     this.#layout = layout;
     this.#parent = parent;
@@ -49,7 +49,7 @@ export class SharedLimits {
   }
 }
 
-/** 0 if the kernel does not tell. */
+/** Returns the machine's task limit, or 0 if it cannot be read. */
 function machineTasks(): number {
   const read = (name: string): number => Number(readFileSync(`/proc/sys/kernel/${name}`, "utf8"));
   try {

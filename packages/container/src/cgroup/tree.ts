@@ -1,7 +1,7 @@
 import { readdir, readFile, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 
-/** Names of the cgroups right below one; none where it does not exist. */
+/** Returns the names of a cgroup's children, or none if it does not exist. */
 export async function childCgroups(directory: string): Promise<string[]> {
   const entries = await readdir(directory, { withFileTypes: true }).catch(() => []);
   return entries.filter((entry) => entry.isDirectory()).map((entry) => entry.name);
@@ -18,7 +18,7 @@ export async function removeTree(directory: string): Promise<boolean> {
   );
 }
 
-/** SIGKILL to all of a cgroup: at one stroke where the kernel can (5.14), else one by one. */
+/** Sends SIGKILL to a whole cgroup: atomically on Linux 5.14 and later, otherwise one by one. */
 export async function killCgroup(directory: string): Promise<void> {
   const killed = await writeFile(join(directory, "cgroup.kill"), "1", { flag: "r+" }).then(
     () => true,

@@ -5,7 +5,7 @@ import type { ResourceUsage } from "../runtime.js";
 const TICKS_PER_SECOND = 100;
 const PAGE_BYTES = 4096;
 
-/** What living processes use now, summed from proc(5); those that end meanwhile count as nothing. */
+/** Sums the current usage of processes from proc(5). Those that exit meanwhile count as zero. */
 export async function usageOf(pids: readonly number[]): Promise<ResourceUsage> {
   const parts = await Promise.all(pids.map(usageOfOne));
   return parts.reduce(

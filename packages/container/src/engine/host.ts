@@ -13,7 +13,7 @@ const CLOSE_MS = 10_000;
 /** The pause before a failed sweep is repeated. */
 const RETRY_MS = 10_000;
 
-/** What the containers of a runtime share if a Docker Engine runs them. */
+/** The state that a runtime's containers share if a Docker Engine runs them. */
 export class EngineHost {
   readonly engine: Engine;
   readonly images: ImageHost;

@@ -12,7 +12,7 @@ export class Automounts {
 
   async open(spec: AutomountSpec, events: AutomountEvents): Promise<Automount> {
     const { id, path, options = "", idleMs = 0 } = spec;
-    // Before the answer: right behind that it may be told what is wanted.
+    // Register before the reply, because a mount request may follow it immediately.
     this.#events.set(id, events);
     try {
       await this.#ask("automount", id, [path, options, String(Math.ceil(idleMs / 1000))]);
@@ -29,7 +29,7 @@ export class Automounts {
     };
   }
 
-  /** Takes the fields of `wanted`. */
+  /** Handles the helper's `wanted` message. */
   wanted([id = "", token = "", kind, pid]: readonly string[]): void {
     this.#events.get(id)?.wanted({
       wants: kind === "mount" ? "mount" : "unmount",
@@ -42,7 +42,7 @@ export class Automounts {
     this.#events.get(id)?.unmounted();
   }
 
-  /** The helper is gone. */
+  /** Reports the loss of the helper to all automounts. */
   lose(): void {
     const events = [...this.#events.values()];
     this.#events.clear();

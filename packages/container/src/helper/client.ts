@@ -9,26 +9,28 @@ import { connectHelper, type HelperLink, type HelperOptions, spawnHelper } from 
 import { Listeners } from "./listeners.js";
 import { encodeFrame, FRAME_BYTES_MAX, FrameReader, type HelperFeature } from "./protocol.js";
 
-/** While so many requests wait for the helper's answer, what would begin something waits with its caller. */
+/** With this many requests pending, new `sandbox` and `exec` requests wait in their callers. */
 export const REQUESTS_MAX = 4096;
 
-/** All else is about what runs already, and goes at once: a signal that is late may be one too late. */
+/**
+ * The requests that can be held back. Others concern running processes, and a signal cannot wait.
+ */
 const BEGINNINGS: ReadonlySet<string> = new Set(["sandbox", "exec"]);
 
 const EMPTY: Buffer = Buffer.alloc(0);
 
-/** How the helper is to make a sandbox. */
+/** The fields of the helper's `sandbox` request. */
 export interface SandboxFields {
-  /** The cgroup whose members are its processes, or how they are found without one. */
+  /** The cgroup that tracks its processes, or the tracking method if there is none. */
   readonly track: string;
   readonly notify: string;
   readonly credit: number;
   /** Whether clone3 may put children into `track`. */
   readonly clone: boolean;
   readonly leased?: boolean | undefined;
-  /** Sandboxes of the same one share their network and IPC. */
+  /** Sandboxes in the same group share their network and IPC namespaces. */
   readonly namespaceGroup?: string | undefined;
-  /** Joined to have CPU time counted. */
+  /** The cgroup to join for CPU accounting. */
   readonly accounting?: string | undefined;
   readonly limits?: readonly LimitWrite[];
 }
@@ -36,20 +38,20 @@ export interface SandboxFields {
 interface Waiting {
   resolve(values: string[]): void;
   reject(error: Error): void;
-  /** Registered under the answered pid before any later message is looked at. */
+  /** Registered under the returned PID before any later message is handled. */
   readonly process?: ProcessEvents;
 }
 
-/** The conversation with one helper process. */
+/** The client for one helper process. */
 export class Helper {
-  /** Resolves when nothing can come any more: the process has ended, or this end was closed. */
+  /** Resolves when the helper has exited or this side has closed the connection. */
   readonly ended: Promise<void>;
   readonly descriptors: KeptDescriptors = new KeptDescriptors();
   readonly listeners: Listeners = new Listeners((...request) => this.request(...request));
   readonly automounts: Automounts = new Automounts((...request) => this.request(...request));
   readonly #link: HelperLink;
   readonly #waiting = new Map<string, Waiting>();
-  /** Let those go on that wait until fewer requests do, the first first. */
+  /** Wakes the callers that wait for a free request slot, oldest first. */
   readonly #held: (() => void)[] = [];
   readonly #sandboxes = new Map<string, SandboxEvents>();
   readonly #processes = new Map<number, ProcessEvents>();
@@ -72,7 +74,7 @@ export class Helper {
         this.#lose(`helper protocol error: ${String(error)}`);
       }
     });
-    // EPIPE and the like: the end itself is told by `ended`.
+    // Ignore EPIPE and similar errors: `ended` reports the disconnect.
     link.input.on("error", () => {});
     this.ended = link.ended.then((reason) => this.#lose(reason));
   }
@@ -94,9 +96,9 @@ export class Helper {
   }
 
   /**
-   * Takes over a helper that an earlier daemon left in `directory`; undefined where there is none. One that
-   * is too old is told to end, with all that it runs.
-   * Throws "in-use" while another daemon has it, and "helper-too-new".
+   * Takes over the helper that an earlier daemon left in `directory`, if any. A helper that is too
+   * old is told to exit, killing its processes. Throws "in-use" while another daemon has it, and
+   * "helper-too-new".
    */
   static async takeOver(directory: string): Promise<Helper | undefined> {
     const link = await connectHelper(directory);
@@ -106,7 +108,7 @@ export class Helper {
       await helper.#ready();
       return helper;
     } catch (error) {
-      // One that ends, by itself or as one of another version: its locks tell when it has.
+      // The helper is exiting, by itself or because it is too old. Its locks show when it is gone.
       if (!ContainerError.is(error) || ["in-use", "helper-too-new"].includes(error.code))
         throw error;
       return undefined;
@@ -126,8 +128,8 @@ export class Helper {
   }
 
   /**
-   * Makes a sandbox; its events arrive until `remove` is answered. Gives the names of limits that
-   * cannot be enforced.
+   * Creates a sandbox, and returns the names of the limits that cannot be enforced. Its events
+   * arrive until `remove` is answered.
    */
   async addSandbox(
     id: string,
@@ -167,24 +169,24 @@ export class Helper {
     }
   }
 
-  /** What an earlier daemon left; ask once, right after taking the helper over. */
+  /** Returns an earlier daemon's adoptable state. Call it once, right after `takeOver`. */
   async adopt(): Promise<KeptThings> {
     await this.#send("adopt");
     return this.#kept;
   }
 
-  /** Listens to a sandbox that an earlier daemon made; gives what `addSandbox` gave. */
+  /** Subscribes to an earlier daemon's sandbox. Returns the same as `addSandbox`. */
   async resumeSandbox(id: string, credit: number, events: SandboxEvents): Promise<string[]> {
     this.#sandboxes.set(id, events);
     return this.request("resume", id, [String(credit)]);
   }
 
-  /** Keeps a value for the next daemon; "" forgets it. */
+  /** Stores a value for the next daemon; "" deletes it. */
   note(key: string, value: string): void {
     this.#write(boundedFrame(["note", key, value]));
   }
 
-  /** Should this daemon go, the helper waits for another one no longer than `ms` from now. */
+  /** Sets a deadline `ms` from now, until which the helper waits for a successor of this daemon. */
   hold(ms: number): void {
     const now = Number(process.hrtime.bigint() / 1_000_000n);
     this.#write(encodeFrame(["hold", String(Math.max(0, Math.round(ms))), String(now)]));
@@ -202,9 +204,9 @@ export class Helper {
     return Number(pid);
   }
 
-  /** Keeps a descriptor that was sent; false where the sandbox's name has the same one already. */
+  /** Stores a received descriptor. Returns false if the sandbox's store already has it. */
   async keep(sandbox: string, id: string, name: string, untilHungUp: boolean): Promise<boolean> {
-    // Before the answer: right behind that its end may be told.
+    // Register before the reply, because a hang-up may follow it immediately.
     this.descriptors.add(sandbox, id, name);
     const asked = this.request("keep", sandbox, [id, name, untilHungUp ? "1" : ""]);
     const isNew = await asked.then(
@@ -216,13 +218,13 @@ export class Helper {
     return isNew;
   }
 
-  /** Closes a descriptor that was sent, or kept. */
+  /** Closes a received or stored descriptor. */
   closeDescriptor(id: string): void {
     this.descriptors.remove(id);
     this.#write(encodeFrame(["close", id]));
   }
 
-  /** Learns of the end of a process that lost its parent. */
+  /** Subscribes to the exit of an orphaned process. */
   async watch(id: string, pid: number, events: ProcessEvents): Promise<void> {
     await this.request("watch", id, [String(pid)], events);
   }
@@ -247,14 +249,14 @@ export class Helper {
     this.#write(encodeFrame(["notify-credit", id, String(messages)]));
   }
 
-  /** Ends the conversation for good: the helper kills what is left and exits. */
+  /** Shuts the helper down: it kills the remaining processes and exits. */
   async close(): Promise<void> {
     this.#write(encodeFrame(["quit"]));
     this.#link.input.end();
     await this.ended;
   }
 
-  /** Ends the conversation; the helper waits for another daemon, if it was started so. */
+  /** Disconnects. The helper waits for another daemon if it was started with `adopt`. */
   async detach(): Promise<void> {
     // The socket to an adopted helper now closes, which would count as the loss of all that it runs.
     this.#sandboxes.clear();
@@ -263,7 +265,7 @@ export class Helper {
     this.#link.output.destroy();
   }
 
-  /** What is sent in one turn goes in one write: the helper wakes up once for it. */
+  /** Batches the frames of one tick into one write, so that the helper wakes up once. */
   #write(frame: Buffer): void {
     const { input } = this.#link;
     if (this.#lost !== undefined || input.writableEnded) return;
@@ -298,7 +300,7 @@ export class Helper {
     });
     this.#onReady = undefined;
     if (error === undefined) return;
-    // What runs under an older helper cannot be taken over. A newer one waits for its own release.
+    // An older helper's processes cannot be adopted. A newer helper waits for its own release.
     if (error.code !== "helper-too-new") this.#write(encodeFrame(["quit"]));
     this.#link.input.end();
     throw error;
@@ -308,7 +310,7 @@ export class Helper {
     this.#handlers[String(name)]?.(fields);
   }
 
-  /** What to do with each message; its fields stay bytes until a handler wants text. */
+  /** The handler of each message. Fields stay bytes until a handler needs text. */
   readonly #handlers: Readonly<Record<string, (fields: Buffer[]) => void>> = {
     ready: (fields) => {
       this.#pid = Number(fields[1]);
@@ -362,7 +364,7 @@ export class Helper {
     } else waiting.reject(requestError(values[0] ?? "", values[1] ?? ""));
   }
 
-  /** Everything that waits is told; the processes are dead or about to be (see `Sandbox`). */
+  /** Reports the helper's loss to all waiters. Its processes are dead or dying (see `Sandbox`). */
   #lose(reason: string): void {
     if (this.#lost !== undefined) return;
     const error = new ContainerError("helper-lost", reason);
@@ -383,7 +385,10 @@ export class Helper {
   }
 }
 
-/** Throws "invalid-argument": the helper would hang up on more, and that ends everything that it runs. */
+/**
+ * Throws "invalid-argument" for an oversized frame, on which the helper would disconnect and kill
+ * all its processes.
+ */
 function boundedFrame(fields: readonly string[]): Buffer {
   const frame = encodeFrame(fields);
   if (frame.length <= FRAME_BYTES_MAX) return frame;

@@ -1,7 +1,7 @@
 import { ContainerError, type ContainerErrorCode } from "../errors.js";
 import { compatibilityWith, PROTOCOL_VERSION } from "./protocol.js";
 
-/** Why the helper that says `ready` cannot be used; undefined where it can. */
+/** Returns an error if the version in the helper's `ready` message is incompatible. */
 export function versionError([version, pid, oldestDaemon]: readonly number[]):
   | ContainerError
   | undefined {
@@ -16,13 +16,13 @@ export function versionError([version, pid, oldestDaemon]: readonly number[]):
   );
 }
 
-/** Why a helper ends instead of being ready. */
+/** Converts the helper's `refused` message to an error. */
 export function refusal(reason: string): ContainerError {
   const code = reason.startsWith("in use:") ? "in-use" : "helper-unavailable";
   return new ContainerError(code, reason);
 }
 
-/** Those that the helper itself gives. */
+/** The error codes that the helper sends. */
 const KNOWN_CODES: readonly ContainerErrorCode[] = [
   "exists",
   "not-found",
@@ -31,7 +31,7 @@ const KNOWN_CODES: readonly ContainerErrorCode[] = [
   "resources",
 ];
 
-/** What it answers to a request that failed. */
+/** Converts the reply to a failed request to an error. */
 export function requestError(code: string, message: string): ContainerError {
   const known = KNOWN_CODES.find((candidate) => candidate === code);
   return new ContainerError(known ?? "resources", message);

@@ -1,15 +1,15 @@
-/** What the helper tells of one sandbox. */
+/** The helper's events for one sandbox. */
 export interface SandboxEvents {
   output(pid: number, stream: 1 | 2, data: Buffer): void;
-  /** `descriptors` came along; each is to be kept or closed. */
+  /** Each of the attached `descriptors` must be stored or closed. */
   notify(pid: number, data: Buffer, descriptors: readonly string[]): void;
   warning(pid: number, step: string, message: string): void;
   empty(): void;
-  /** The helper is gone: what the sandbox still runs must be killed without it. */
+  /** The helper is gone, so the sandbox's processes must be killed without it. */
   lost(): void;
 }
 
-/** What the helper tells of one process. */
+/** The helper's events for one process. */
 export interface ProcessEvents {
   /** Called with the PID before any output of the process is delivered. */
   started?(pid: number): void;
@@ -18,7 +18,7 @@ export interface ProcessEvents {
   exited(status: number): void;
 }
 
-/** Why a process was not executed, as the helper tells it. */
+/** The helper's report of why a process was not executed. */
 export interface HelperFailure {
   readonly step: string;
   readonly exitCode: number;

@@ -7,13 +7,13 @@ import { helperScript } from "./script.js";
 
 const TAKE_OVER_PAUSE_MS = 20;
 
-/** What a runtime's helpers are started with. */
+/** The options for starting a runtime's helpers. */
 export interface HelperHostOptions {
   /** Directories that the shared helper holds locked. */
   readonly locks: readonly string[];
   /** The runtime's own directory, where a helper waits for the next daemon. */
   readonly directory: string;
-  /** How long it waits; 0: it does not. */
+  /** How long the helper waits for the next daemon; 0 disables adoption. */
   readonly adoptMs: number;
   readonly graceMs: number;
   readonly lockWaitMs: number;
@@ -39,7 +39,7 @@ export class HelperHost {
     return this.#current === undefined || this.#current.lost ? 0 : this.#current.pid;
   }
 
-  /** What the shared helper keeps for a sandbox of this name. */
+  /** Returns the descriptors that the shared helper stores for this sandbox name. */
   keptDescriptors(sandbox: string): readonly KeptDescriptor[] {
     const helper = this.#current;
     if (helper === undefined || helper.lost) return [];
@@ -47,27 +47,29 @@ export class HelperHost {
     return helper.descriptors.of(sandbox).map((one) => ({ ...one, close: close(one.id) }));
   }
 
-  /** True when what runs may outlive this daemon. */
+  /** True if processes may outlive this daemon. */
   get outlives(): boolean {
     return this.#options.adoptMs > 0;
   }
 
-  /** Keeps a value for the next daemon, in the shared helper; "" forgets it. */
+  /** Stores a value for the next daemon in the shared helper; "" deletes it. */
   note(key: string, value: string): void {
     if (!this.outlives) return;
-    // Kept here as well: a helper that is lost takes its notes along.
+    // Keep a copy, because the notes are lost if the helper is.
     if (value === "") this.#notes.delete(key);
     else this.#notes.set(key, value);
     this.#current?.note(key, value);
   }
 
-  /** For all helpers, also those to come. */
+  /** Sets the adoption deadline of all current and future helpers. */
   hold(ms: number): void {
     this.#heldUntil = performance.now() + ms;
     for (const helper of this.#all) helper.hold(ms);
   }
 
-  /** Takes over what an earlier daemon left, or (where that is not wanted) ends it; then starts. */
+  /**
+   * Adopts an earlier daemon's helper, or stops it if adoption is off. Starts a new one if needed.
+   */
   async open(): Promise<KeptThings | undefined> {
     const left = await this.#takeOver();
     if (left === undefined || this.#options.adoptMs === 0) {
@@ -82,7 +84,8 @@ export class HelperHost {
       kept = await left.adopt();
     } catch (error) {
       if (!left.lost) throw error;
-      // Its time ran out just now, and it ends with all that it ran: its locks tell when it has.
+      // Its deadline just passed, so it is exiting with its processes. The new helper waits for its
+      // locks.
       await this.shared();
       return undefined;
     }
@@ -90,7 +93,7 @@ export class HelperHost {
     return kept;
   }
 
-  /** The helper that holds the locks; started anew if it was lost. */
+  /** Returns the helper that holds the locks, and restarts it if it was lost. */
   async shared(): Promise<Helper> {
     if (this.#current !== undefined && !this.#current.lost) return this.#current;
     this.#starting ??= this.#start(true).finally(() => {
@@ -114,7 +117,7 @@ export class HelperHost {
     await Promise.all([...this.#all].map((helper) => helper.close()));
   }
 
-  /** Lets the helpers go; they wait for another daemon. */
+  /** Disconnects from the helpers, which wait for another daemon. */
   async detach(): Promise<void> {
     await this.#starting?.catch(() => {});
     await Promise.all([...this.#all].map((helper) => helper.detach()));
@@ -142,7 +145,7 @@ export class HelperHost {
     void helper.ended.then(() => this.#all.delete(helper));
   }
 
-  /** The end of a daemon that was killed just now may not have come to its helper yet. */
+  /** Retries on "in-use": the helper may not have noticed yet that its daemon was killed. */
   async #takeOver(): Promise<Helper | undefined> {
     const { directory, lockWaitMs } = this.#options;
     const deadline = performance.now() + lockWaitMs;

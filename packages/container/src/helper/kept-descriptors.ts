@@ -1,4 +1,4 @@
-/** The descriptors that a helper keeps for those to come, by the sandbox that they are of. */
+/** The descriptors that a helper stores for later processes, by sandbox. */
 export class KeptDescriptors {
   readonly #bySandbox = new Map<
     string,

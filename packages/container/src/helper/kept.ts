@@ -1,10 +1,10 @@
 import { deferred } from "../deferred.js";
 import { type HelperFailure, type ProcessEvents, toFailure } from "./events.js";
 
-/** A process of an earlier daemon: what became of it, or is yet to come. */
+/** A process started by an earlier daemon, with its past or future outcome. */
 export interface KeptProcess {
   readonly pid: number;
-  /** What the earlier daemon called it. */
+  /** The label that the earlier daemon gave it. */
   readonly tag: string;
   /** Whether it had exited when the helper was taken over. */
   readonly hasEnded: boolean;
@@ -13,7 +13,7 @@ export interface KeptProcess {
   readonly exited: Promise<number>;
 }
 
-/** What a helper has kept of an earlier daemon's. */
+/** The adoptable state that a helper has kept from an earlier daemon. */
 export class KeptThings {
   readonly sandboxes: Map<string, KeptProcess[]> = new Map();
   readonly notes: Map<string, string> = new Map();
@@ -22,7 +22,7 @@ export class KeptThings {
     this.sandboxes.set(id, []);
   }
 
-  /** Takes the fields of `kept-process`; gives what is to be told of one that lives. */
+  /** Handles a `kept-process` message. Returns the event handlers if the process is alive. */
   addProcess([id = "", pid, tag = "", executed, status = "", ...failed]: readonly string[]):
     | { readonly pid: number; readonly events: ProcessEvents }
     | undefined {

@@ -19,22 +19,22 @@ export interface HelperOptions {
   readonly lockWaitMs: number;
   readonly perl: string;
   readonly script: string;
-  /** Wait so long for another daemon, at a socket in `directory`, once this one is gone. */
+  /** After this daemon exits, wait `ms` for another one at a socket in `directory`. */
   readonly adopt?: { readonly ms: number; readonly directory: string };
 }
 
-/** The two directions of a conversation with a helper, and its end. */
+/** A connection to a helper: its two streams and its end. */
 export interface HelperLink {
-  /** 0 until the helper has told it. */
+  /** 0 until the helper has reported it. */
   readonly pid: number;
   readonly input: Writable;
   readonly output: Readable;
-  /** Resolves with the reason once nothing will come any more. */
+  /** Resolves with the reason when the connection has closed. */
   readonly ended: Promise<string>;
   kill(): void;
 }
 
-/** Starts a helper process, a child of this one. Throws "resources" where there are no descriptors for it. */
+/** Spawns a helper as a child process. Throws "resources" if file descriptors are exhausted. */
 export function spawnHelper(options: HelperOptions): HelperLink {
   const { adopt } = options;
   const child = spawn(
@@ -46,8 +46,8 @@ export function spawnHelper(options: HelperOptions): HelperLink {
       `grace-ms=${options.graceMs}`,
       ...(adopt === undefined ? [] : [`adopt-ms=${adopt.ms}`, `socket=${adopt.directory}`]),
     ],
-    // A session of its own, so that ^C at the daemon's terminal does not reach it; a clean
-    // environment, so that PERL5OPT and its kin do not either. Symbols are bound once, not in each child.
+    // A new session keeps ^C at the daemon's terminal from reaching it, and a clean environment
+    // keeps out PERL5OPT and similar variables. Symbols are bound once, not in each child.
     {
       stdio: ["pipe", "pipe", "pipe"],
       detached: true,
@@ -64,7 +64,7 @@ export function spawnHelper(options: HelperOptions): HelperLink {
       resolve(detail ? `${reason}: ${detail}` : reason);
     });
   });
-  // Whatever the types say: a child that there were no descriptors for has none of its streams.
+  // Despite the types, a child has no streams if file descriptors were exhausted.
   if (!(child as Partial<typeof child>).stderr) {
     const message = `${options.perl} cannot be started: there are no file descriptors left`;
     throw new ContainerError("resources", message);
@@ -92,7 +92,7 @@ export async function connectHelper(directory: string): Promise<HelperLink | und
 }
 
 async function connectIn(folder: FileHandle): Promise<HelperLink | undefined> {
-  // A socket's path has 107 bytes at most, the directory's may have more.
+  // A socket path is limited to 107 bytes, and the directory's path may be longer.
   const socket = connect(join("/proc/self/fd", String(folder.fd), SOCKET));
   try {
     await once(socket, "connect");

@@ -2,32 +2,32 @@ import type { Connection, ListenerSpec } from "../runtime.js";
 import { listenerSettings } from "./listener-settings.js";
 import type { Ask } from "./protocol.js";
 
-/** The listeners that a helper holds, and the connections that were taken of them. */
+/** The listeners that a helper holds, and the connections accepted from them. */
 export class Listeners {
   readonly #ask: Ask;
-  /** Who waits for something to come. */
+  /** The callbacks of armed listeners. */
   readonly #incoming = new Map<string, () => void>();
-  /** Who is to know when a listener is lost. */
+  /** The callbacks for the loss of each listener. */
   readonly #lost = new Map<string, () => void>();
 
   constructor(ask: Ask) {
     this.#ask = ask;
   }
 
-  /** Makes one, or finds the one that is there; gives the port that it has, and the options that it has not. */
+  /** Creates a listener or reuses the existing one. Returns its port and the refused options. */
   async open(spec: ListenerSpec, lost: () => void): Promise<[number, readonly string[]]> {
     const [port, ...refused] = await this.#ask("listen", spec.id, listenerSettings(spec));
     this.#lost.set(spec.id, lost);
     return [Number(port), refused];
   }
 
-  /** Calls back once, when something waits there. */
+  /** Calls back once when a connection or data is pending. */
   async arm(id: string, incoming: () => void, flush: boolean): Promise<void> {
     this.#incoming.set(id, incoming);
     await this.#ask("arm", id, flush ? ["1"] : []);
   }
 
-  /** Takes a connection that waits, to be known as `as`; undefined where there is none any more. */
+  /** Accepts a connection under the ID `as`. Returns undefined if none is pending. */
   async accept(id: string, as: string): Promise<Connection["peer"] | undefined> {
     const [family, one = "", two, host = "", port] = await this.#ask("accept", id, [as]);
     if (family === undefined) return undefined;
@@ -45,21 +45,21 @@ export class Listeners {
     };
   }
 
-  /** Of a listener or a connection. */
+  /** Closes a listener or a connection. */
   async close(id: string): Promise<void> {
     this.#incoming.delete(id);
     this.#lost.delete(id);
     await this.#ask("unlisten", id, []);
   }
 
-  /** Something waits at a listener that was armed. */
+  /** Handles a pending event on an armed listener. */
   incoming(id: string): void {
     const incoming = this.#incoming.get(id);
     this.#incoming.delete(id);
     incoming?.();
   }
 
-  /** The helper is gone. */
+  /** Reports the loss of the helper to all listeners. */
   lose(): void {
     const all = [...this.#lost.values()];
     this.#lost.clear();

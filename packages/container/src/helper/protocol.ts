@@ -13,11 +13,11 @@ export const PROTOCOL_VERSION = 11;
 export const OLDEST_HELPER_VERSION = 11;
 
 /**
- * What a helper can name in `ready`. The daemon has a fallback for each, because an adopted helper
- * may be older. `sigwait`: it recognizes a container's PID 1 that waits for a signal in sigtimedwait,
- * and does not kill it as one without a handler. `notify-credit`: it reads only as many sd_notify
- * messages as the daemon has allowed. `drain-at-exit`: it sends what is in the pipes of a process
- * before its exit, even without credit.
+ * The optional features that a helper can announce in `ready`. The daemon has a fallback for each,
+ * because an adopted helper may be older. `sigwait`: it recognizes a container's PID 1 that waits
+ * for a signal in sigtimedwait, and does not kill it as one without a handler. `notify-credit`: it
+ * reads only as many sd_notify messages as the daemon has allowed. `drain-at-exit`: it sends a
+ * process's piped output before its exit, even without credit.
  */
 export type HelperFeature = "sigwait" | "notify-credit" | "drain-at-exit";
 
@@ -36,7 +36,7 @@ export function compatibilityWith(version: number, oldestDaemon: number = versio
 /** A frame longer than this is refused by either side: argv and environment have 2 MiB at most. */
 export const FRAME_BYTES_MAX: number = 8 << 20;
 
-/** Sends the helper a request about one thing that it has, and gives the values of its answer. */
+/** Sends the helper a request about one object, and resolves to the values of the reply. */
 export type Ask = (name: string, id: string, fields: readonly string[]) => Promise<string[]>;
 
 /** Encodes one message. */
@@ -53,7 +53,7 @@ export function encodeFrame(fields: readonly string[]): Buffer {
   return frame;
 }
 
-/** Splits a stream into messages; keeps what is incomplete for the next call. */
+/** Splits a stream into messages, and buffers an incomplete one for the next call. */
 export class FrameReader {
   #chunks: Buffer[] = [];
   #buffered = 0;

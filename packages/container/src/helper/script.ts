@@ -2,7 +2,7 @@ import { access } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 import { ContainerError } from "../errors.js";
 
-/** Seen from `dist/`, then from `src/helper/`. */
+/** Relative to `dist/`, then to `src/helper/`. */
 const SCRIPT_CANDIDATES = ["../helper/spawner.pl", "../../helper/spawner.pl"];
 
 /** The path of the helper script in this package. */

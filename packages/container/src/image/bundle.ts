@@ -6,7 +6,7 @@ import type { Identity } from "../oci/users.js";
 import type { ProcessSpec } from "../runtime.js";
 import type { Capabilities } from "./capabilities.js";
 
-/** What a process needs to enter a running container, even after a daemon restart. */
+/** The state needed to enter a running container, even after a daemon restart. */
 export interface ContainerState {
   /** The host ID of the container's root; 0 without a user namespace. */
   readonly firstId: number;

@@ -4,7 +4,7 @@ import type { IdRanges } from "./id-ranges.js";
 import type { MemoryDirectory } from "./memory-directory.js";
 import type { RunningPod } from "./pod.js";
 
-/** What all image containers of a runtime share. */
+/** The state that all image containers of a runtime share. */
 export interface ImageHost extends OciHost {
   readonly bundles: MemoryDirectory;
   readonly ids: IdRanges;

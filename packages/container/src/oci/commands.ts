@@ -2,7 +2,7 @@ import { deferred } from "../deferred.js";
 import type { Helper } from "../helper/client.js";
 import { processSettings } from "../process/settings.js";
 
-/** A name that no sandbox of a caller can have: it holds a NUL-free but impossible unit name. */
+/** Cannot collide with a caller's sandbox: it is not a valid unit name, but has no NUL. */
 const SANDBOX = "//oci";
 
 const OUTPUT_CREDIT = 1 << 20;
@@ -16,7 +16,7 @@ export interface Command {
   kill(): Promise<void>;
 }
 
-/** Runs the container runtime's short commands through the helper, as children of no sandbox. */
+/** Runs the container runtime's short commands through the helper, outside any unit's sandbox. */
 export class RuntimeCommands {
   /** Arguments before every subcommand. */
   readonly global: readonly string[];

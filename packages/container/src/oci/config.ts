@@ -5,10 +5,10 @@ import { plainRules, seccompObject } from "./seccomp.js";
 import { SEARCH_PATH, STARTER_MOUNT, type StartedProgram } from "./starter.js";
 import type { Identity } from "./users.js";
 
-/** Where the directory with the notify socket is in a container: on its own /dev, not in its root. */
+/** The notify socket's directory in a container. It is on the container's /dev, not its root. */
 export const NOTIFY_MOUNT = "/dev/flotilla";
 
-/** What the root itself has to have for the mounts. */
+/** The mount points that must exist in the root. */
 export const MOUNT_POINTS = ["dev", "proc", "sys"] as const;
 
 /** An entry of `mounts` in the OCI runtime specification. */
@@ -46,7 +46,7 @@ export const MOUNTS: readonly OciMount[] = [
   { destination: "/sys", type: "sysfs", source: "sysfs", options: [...SAFE, "ro"] },
 ];
 
-/** Changes the root's options. For crun `/` alone is no destination. */
+/** Remounts the root with new options. crun does not accept a plain `/` as the destination. */
 export const ROOT: OciMount = {
   destination: "/.",
   type: "bind",
@@ -79,18 +79,18 @@ export const READONLY_PATHS: readonly string[] = [
   "/proc/sysrq-trigger",
 ];
 
-/** What a bundle is made of. */
+/** The inputs of {@link bundleConfig}. */
 export interface BundleSpec {
   readonly process: ProcessSpec;
   /** On the host, without symbolic links. */
   readonly root: string;
   readonly identity: Identity;
-  /** There where the runtime cannot run the process by itself. */
+  /** Set if the container runtime needs the starter to run the process. */
   readonly started: StartedProgram | undefined;
   readonly hostname: string;
   /** The directory of the notify socket on the host. */
   readonly notifyDirectory: string | undefined;
-  /** crun does: what the root's mount was like is forgotten. */
+  /** True for crun, which remounts the root and so drops its mount flags. */
   readonly mountsRootAnew: boolean;
   /** /proc gets its options after the container is created. */
   readonly remountsProc: boolean;
@@ -99,9 +99,9 @@ export interface BundleSpec {
 }
 
 /**
- * The `config.json` of a bundle (OCI runtime specification 1.0): namespaces for everything but IPC, which
- * is the sandbox's, and the network, which is the sandbox's or the host's, since units serve ports there. The
- * container runtime is in both already.
+ * Builds a bundle's `config.json` (OCI runtime specification 1.0). It has no IPC or network
+ * namespace: the container inherits both from the container runtime's process. IPC is the
+ * sandbox's. The network is the sandbox's or the host's, since units serve ports there.
  */
 export function bundleConfig(bundle: BundleSpec): object {
   const { process, identity } = bundle;
@@ -180,7 +180,7 @@ function processArguments(
   return started ? [STARTER_MOUNT, started.path, ...argv] : [path, ...argv.slice(1)];
 }
 
-/** As sd_listen_fds(3) reads them. A container's process is its first; the runtimes do not all say so. */
+/** The variables of sd_listen_fds(3). The process is PID 1; not every runtime sets LISTEN_PID. */
 export function listenerVariables({ listeners = [] }: ProcessSpec): string[] {
   return listeners.length > 0 ? ["LISTEN_PID=1", `LISTEN_FDS=${listeners.length}`] : [];
 }

@@ -4,7 +4,7 @@ import { basename } from "node:path";
 import { ContainerError } from "../errors.js";
 import { findProgram } from "../programs.js";
 
-/** The programs that make containers, in order of preference: crun starts in half runc's time. */
+/** The supported OCI runtimes, in order of preference: crun starts in half of runc's time. */
 const PROGRAMS = ["crun", "runc"] as const;
 
 export type OciProgram = (typeof PROGRAMS)[number];
@@ -16,8 +16,8 @@ export interface OciRuntime {
 }
 
 /**
- * Finds the runtime that is wanted. `auto` takes what there is, or none; a name or a path that is
- * not there is a "no-oci-runtime" error.
+ * Finds the wanted runtime. `auto` returns the first one installed, if any. Throws "no-oci-runtime"
+ * if a given name or path is missing.
  */
 export async function findOciRuntime(wanted: string): Promise<OciRuntime | undefined> {
   if (wanted === "none") return undefined;

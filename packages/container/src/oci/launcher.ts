@@ -19,13 +19,13 @@ import { resolveIdentity } from "./users.js";
 /** Linux's host names have 64 bytes at most. */
 const HOSTNAME_MAX = 63;
 
-/** What a process passes on to its children, and so the runtime to the container, beside scheduling. */
+/** The settings, besides scheduling, that a container inherits from the runtime's process. */
 const INHERITED = [
   ...["nice", "limits", "oomScoreAdjust", "coredumpFilter", "personality"],
   ...["stdin", "stdout", "stderr", "listeners", "nonBlocking", "terminal"],
 ] as const satisfies readonly (keyof ProcessSpec)[];
 
-/** What all containers of a runtime share. */
+/** The state that all containers of a runtime share. */
 export interface OciHost {
   readonly runtime: OciRuntime;
   /** Where bundles and the runtime's own state are. */
@@ -38,7 +38,7 @@ export interface OciHost {
   readonly script: string;
 }
 
-/** Prepares the directory and removes what an earlier run left, unless that is to be kept. */
+/** Prepares the directory, and removes an earlier run's containers unless `keep` is set. */
 export async function openOciHost(
   runtime: OciRuntime,
   state: { readonly directory: string; readonly keep: boolean },
@@ -63,7 +63,7 @@ export async function openOciHost(
 
 function globalArguments(runtime: OciRuntime, directory: string): string[] {
   const root = ["--root", join(directory, "state")];
-  // The cgroups are ours already: crun is to leave them alone. runc has no such choice.
+  // This package manages the cgroups, so crun must not. runc has no such option.
   return runtime.program === "crun" ? [...root, "--cgroup-manager=disabled"] : root;
 }
 
@@ -95,7 +95,7 @@ export class OciLauncher implements Launcher {
     return join(NOTIFY_MOUNT, "notify");
   }
 
-  /** Learns the containers that an earlier daemon made for this sandbox. */
+  /** Finds the containers that an earlier daemon created for this sandbox. */
   async adopt(): Promise<void> {
     const names = await readdir(join(this.#host.directory, this.#key)).catch(() => []);
     for (const name of names) {
@@ -163,7 +163,7 @@ export class OciLauncher implements Launcher {
     const { runtime, commands } = this.#host;
     const log = logOptions(runtime.program, join(bundle, "log"));
     const pidFile = join(bundle, "pid");
-    // Where a keyring is asked for, the runtime has it already.
+    // If a keyring is requested, the runtime's process already has it.
     const options = ["--bundle", bundle, ...(spec.protection ? ["--no-new-keyring"] : [])];
     const steps = runSteps(
       { runtime: [runtime.path, ...commands.global, ...log], options, name: container, pidFile },
@@ -172,7 +172,7 @@ export class OciLauncher implements Launcher {
     const settings = processSettings({
       ...stepsCommand(this.#host, join(bundle, "error"), steps),
       environment: { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" },
-      // The runtimes would make a missing directory; systemd fails, and so does this one's chdir.
+      // The runtimes would create a missing directory. This chdir fails instead, as systemd does.
       workingDirectory: hostDirectory ?? join(this.#root, spec.workingDirectory ?? "/"),
       ...inheritedOf(spec),
       protection: outerProtection(spec.protection),
@@ -200,12 +200,12 @@ export class OciLauncher implements Launcher {
 /** The settings that a container inherits from its runtime's process. */
 export function inheritedOf(spec: ProcessSpec): Partial<ProcessSpec> {
   const entries = INHERITED.filter((key) => spec[key] !== undefined).map((key) => [key, spec[key]]);
-  // Reset on fork, nothing would reach the container.
+  // Drop reset-on-fork, or the container would inherit no scheduling settings.
   const { resetOnFork: _ignored, ...scheduling } = spec.scheduling ?? {};
   return { ...Object.fromEntries(entries), scheduling };
 }
 
-/** A launch that fails in the helper's child, with the code and words given. */
+/** Returns a launch that fails in the helper's child, with the given code and message. */
 export function failedLaunch(failure: SpawnFailure): Launch {
   const spec: ProcessSpec = { path: "/nonexistent", argv: ["-"], environment: {} };
   return { settings: processSettings(spec), explain: async () => failure };
@@ -217,7 +217,7 @@ export function defaultHostname(id: string): string {
   return name.replace(/^-+/, "").slice(0, HOSTNAME_MAX) || "container";
 }
 
-/** The runtime's own words, and the step that they tell of. */
+/** Replaces a generic failure with the container runtime's message and the matching step. */
 async function explainFailure(
   failure: SpawnFailure,
   bundle: string,

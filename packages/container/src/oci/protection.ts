@@ -6,7 +6,7 @@ import { compileFilter } from "../seccomp/compile.js";
 import { encode } from "../seccomp/program.js";
 import { USUAL_FILTER } from "./seccomp.js";
 
-/** What a container has of its own, whatever its root has there: rules for it are the container runtime's. */
+/** Paths that a container mounts itself. The container runtime applies the rules for them. */
 const KERNEL_PLACES = ["/proc", "/sys", "/dev"] as const;
 
 /** `runc spec`'s. */
@@ -20,8 +20,8 @@ function isKernels(rule: MountRule): boolean {
 }
 
 /**
- * What the helper does for a container before its runtime starts: the container finds its root as the rules have it,
- * and is in the network and the IPC that the runtime is in.
+ * Returns the protection that the helper applies before the container runtime starts. The container
+ * inherits the mount rules for its root, and the network and IPC namespaces.
  */
 export function outerProtection(protection: Protection = {}): Protection {
   const { joined, keyring, namespaces } = protection;
@@ -33,21 +33,21 @@ export function outerProtection(protection: Protection = {}): Protection {
   };
 }
 
-/** The parts of a bundle's `config.json` that follow from what the process is kept from. */
+/** The parts of a bundle's `config.json` that implement the process's protection. */
 export interface InnerProtection {
   readonly capabilities: Readonly<Record<string, readonly string[]>>;
-  /** Mount options of /proc and /dev beside the usual ones. */
+  /** Additional mount options for /proc and /dev. */
   readonly options: Readonly<Record<string, readonly string[]>>;
   readonly mounts: readonly object[];
   /** Mount options that the helper has given to the root. */
   readonly root: readonly string[];
   readonly masked: readonly string[];
   readonly readOnly: readonly string[];
-  /** A filter in place of the usual one, as crun takes it: a program for the kernel, in base64. */
+  /** A filter that replaces the default one, in crun's format: a BPF program in base64. */
   readonly filter: string | undefined;
 }
 
-/** Throws "invalid-argument" for a capability that there is not, and for filters that are too long. */
+/** Throws "invalid-argument" for an unknown capability, and for filters that are too long. */
 export function innerProtection({ protection = {}, elevated }: ProcessSpec): InnerProtection {
   const { ambientCapabilities = [], mounts = [] } = protection;
   const ambient = boundingSet({ capabilities: ambientCapabilities }, []);
@@ -87,7 +87,7 @@ export function procOptions({ mounts = [] }: Protection = {}): readonly string[]
   return mounts.flatMap((rule) => (rule.kind === "processes" ? rule.options.split(",") : []));
 }
 
-/** The innermost rule counts. */
+/** The innermost rule wins. */
 function isExecutable(mounts: readonly MountRule[], path: string): boolean {
   const around = mounts.findLast(
     (rule) => "path" in rule && rule.kind.endsWith("executable") && ["/", path].includes(rule.path),

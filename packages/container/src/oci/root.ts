@@ -8,7 +8,7 @@ const LINKS_MAX = 40;
 
 const TEXT_BYTES_MAX = 16 << 20;
 
-/** Checks that a container's root is a directory, and gives it without symbolic links. */
+/** Checks that a container's root is a directory, and returns its path with symlinks resolved. */
 export async function checkRoot(directory: string): Promise<string> {
   if (!directory.startsWith("/")) {
     throw new ContainerError("bad-root", `root directory ${directory} is not an absolute path`);
@@ -24,11 +24,11 @@ export async function checkRoot(directory: string): Promise<string> {
 }
 
 /**
- * Makes what is missing of a root's own folders. A runtime would do it, too, and fails where another that was
- * started at the same time on the same root was quicker.
+ * Creates missing folders in a root. The container runtime would too, but it fails if it races with
+ * another container that starts on the same root.
  */
 export async function makeFolders(root: string, names: readonly string[]): Promise<void> {
-  // What cannot be made, the runtime tells better. A link is left as it is.
+  // Ignore errors, which the container runtime reports better. Symlinks are left alone.
   const make = async (path: string): Promise<void> => {
     await mkdir(path);
     // runc gives a tmpfs the mode of its mount point, which must not depend on the umask.

@@ -1,9 +1,9 @@
 import type { Protection, SystemCallFilter, SystemCallRule } from "../runtime.js";
 
 /**
- * A deny list for the few system calls that need no capability and yet reach far into the kernel,
- * or make namespaces in which capabilities come back. What needs a capability is refused already.
- * Source for the risks: containers/common's and moby's default profiles.
+ * Denies the few system calls that need no capability but expose much of the kernel, or create
+ * namespaces that restore capabilities. Calls that need a capability already fail. Source for the
+ * risks: containers/common's and moby's default profiles.
  */
 const DENIED: readonly string[] = [
   "add_key",
@@ -43,7 +43,7 @@ const EPERM = 1;
 const ENOSYS = 38;
 const CLONE_NEWUSER = 0x1000_0000;
 
-/** What every container is kept from. */
+/** The default filter of every container. */
 export const USUAL_FILTER: SystemCallFilter = {
   rules: [
     { calls: DENIED, outcome: EPERM },
@@ -59,8 +59,8 @@ export const USUAL_FILTER: SystemCallFilter = {
 };
 
 /**
- * A process's own rules where any container runtime can take them: they refuse some calls, whatever the arguments.
- * Undefined where there are others.
+ * Returns a process's rules if any container runtime can apply them, that is, if they only deny
+ * calls regardless of arguments. Otherwise returns undefined.
  */
 export function plainRules({
   systemCalls = [],

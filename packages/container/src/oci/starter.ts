@@ -3,10 +3,10 @@ import { join, resolve } from "node:path";
 import type { ProcessSpec } from "../runtime.js";
 import { resolveInRoot } from "./root.js";
 
-/** Where the starter is in a container: on its own /dev, not in its root. */
+/** The starter's path in a container. It is on the container's /dev, not its root. */
 export const STARTER_MOUNT = "/dev/flotilla-start";
 
-/** What a container is to run that its runtime cannot run as it is to be. */
+/** A program that the container runtime must run through the starter. */
 export interface StartedProgram {
   /** The starter on the host. */
   readonly starter: string;
@@ -15,10 +15,11 @@ export interface StartedProgram {
 }
 
 /**
- * The container runtimes execute what their first argument names, so that a program cannot be given another one
- * (`ExecStart=@/bin/busybox ls`), and they give it a session without a terminal. Here they get a starter instead,
- * which makes standard input the session's terminal where it is to be one, and executes its own first argument with
- * the others. Undefined where there is no need, and for a program that is not there: the runtime tells of that.
+ * Writes the starter, if needed. Container runtimes execute argv[0], so a program cannot get a
+ * different one (`ExecStart=@/bin/busybox ls`), and its session has no controlling terminal. The
+ * starter makes standard input the controlling terminal if requested, then executes its first
+ * argument with the rest as argv. Returns undefined if it is not needed, or if the program is
+ * missing, which the runtime reports.
  */
 export async function prepareStarter(
   spec: ProcessSpec,
@@ -33,7 +34,7 @@ export async function prepareStarter(
   const starter = join(bundle, "start");
   const code = takesTerminal ? machine.takeTerminal + machine.execute : machine.execute;
   await writeFile(starter, executable(machine.number, code));
-  // Any user of the container's may be the one who runs it, whatever the umask is here.
+  // Any user in the container may have to run it, regardless of this process's umask.
   await chmod(starter, 0o755);
   return { starter, path };
 }
@@ -44,10 +45,10 @@ export function terminalStarter(): Buffer | undefined {
   return machine && executable(machine.number, machine.takeTerminal + machine.execute);
 }
 
-/** As execvp(3) looks for it. */
+/** Searches for a program in a root, as execvp(3) does. */
 export async function findProgram(spec: ProcessSpec, root: string): Promise<string | undefined> {
   const { path, environment, protection } = spec;
-  // What is bound is not in the root yet.
+  // Bind mounts are not in the root yet.
   const isBound = protection?.mounts?.some((rule) => rule.kind === "bind") ?? false;
   if (isBound && path.startsWith("/")) return path;
   const folders = path.includes("/") ? [""] : (environment["PATH"] ?? SEARCH_PATH).split(":");
@@ -60,10 +61,10 @@ export async function findProgram(spec: ProcessSpec, root: string): Promise<stri
   return undefined;
 }
 
-/** Where a container's commands are looked for unless its environment says otherwise. */
+/** The default PATH in a container. */
 export const SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/** ELF's number of an architecture, and code for it. */
+/** An architecture's ELF machine number, and the starter's code for it. */
 interface Machine {
   readonly number: number;
   /** `setsid()`, which `crun exec` leaves out, then `ioctl(0, TIOCSCTTY, 0)`. */
@@ -178,7 +179,7 @@ function executable(number: number, code: string): Buffer {
   file.writeUInt16LE(SEGMENT_BYTES, 54);
   file.writeUInt16LE(2, 56);
   writeSegment(file, HEADER_BYTES, { type: LOAD, flags: READ | EXECUTE, size: file.length });
-  // Without it some kernels make memory executable for what is executed next, too.
+  // Without this segment, some kernels make memory executable for the next program too.
   writeSegment(file, HEADER_BYTES + SEGMENT_BYTES, { type: STACK, flags: READ | WRITE, size: 0 });
   text.copy(file, start);
   return file;

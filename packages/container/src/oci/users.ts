@@ -9,7 +9,7 @@ export interface Identity {
   readonly home?: string | undefined;
 }
 
-/** Looks the specification's names up in the root; a failure has systemd's code. */
+/** Resolves the specification's user and groups in the root. Failures use systemd's exit codes. */
 export async function resolveIdentity(
   root: string,
   spec: ProcessSpec,

@@ -9,7 +9,7 @@ import { type ImageSandbox, NOTIFY_SOCKET } from "../image/start.js";
 import type { ProcessSpec } from "../runtime.js";
 import type { Launch, Launcher } from "./sandbox.js";
 
-/** Sends each process to its place: an image container, or the sandbox's host or root directory. */
+/** Routes each process to its launcher: an image container, the host or a root directory. */
 export class DispatchingLauncher implements Launcher {
   readonly makesCgroups: boolean;
   /** Takes the place of crun or runc for image containers, if the runtime has a Docker Engine. */

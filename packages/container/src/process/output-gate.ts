@@ -29,7 +29,7 @@ export class OutputGate {
     return this.#reader;
   }
 
-  /** Setting a reader hands it what was held; setting none pauses. */
+  /** Setting a reader delivers the buffered output. Clearing it pauses delivery. */
   set reader(reader: Sandbox["onOutput"]) {
     this.#reader = reader;
     this.#queue.setPaused(reader === undefined);

@@ -35,7 +35,7 @@ export class PacedQueue<T> {
     this.#next();
   }
 
-  /** A paused queue keeps its items, and nobody waits for their delivery. */
+  /** A paused queue keeps its items, and releases the callers of `delivered`. */
   setPaused(isPaused: boolean): void {
     this.#isPaused = isPaused;
     if (isPaused) for (const { resolve } of this.#waiting.splice(0)) resolve();

@@ -7,7 +7,7 @@ export const SHARE = 0.5;
 /** Time that can be saved up, so that a burst of output is not slowed down. */
 export const BURST_MS = 500;
 
-/** A step that seems longer was interrupted, as in a suspended machine. Nobody should wait for that. */
+/** A longer step was probably interrupted, as by a suspend, so it is not charged in full. */
 const CHARGE_MS_MAX = 100;
 
 /** The clock and event loop of a {@link Pacer}. */

@@ -24,7 +24,7 @@ function namesOf(mask: bigint): readonly string[] {
   return CAPABILITIES.filter((_, bit) => (mask >> BigInt(bit)) & 1n).map((name) => `CAP_${name}`);
 }
 
-/** The helper's `exec` settings for what a process is kept from. */
+/** Returns the helper's `exec` settings for a process's protection. */
 export function protectionSettings(protection: Protection): string[] {
   const { noNewPrivileges, ambientCapabilities = [] } = protection;
   const settings: string[] = [];
@@ -51,7 +51,9 @@ export function protectionSettings(protection: Protection): string[] {
   return settings;
 }
 
-/** Names such as `CAP_KILL` of what is left of some capabilities, or of those that are asked for in their place. */
+/**
+ * Returns the requested capabilities, or else `usual`, minus the dropped ones, as `CAP_…` names.
+ */
 export function boundingSet(
   { capabilities, droppedCapabilities = [] }: Protection,
   usual: readonly string[],
@@ -59,7 +61,7 @@ export function boundingSet(
   return namesOf(maskOf(capabilities ?? usual) & ~maskOf(droppedCapabilities));
 }
 
-/** Those that allow little come last: they may forbid to load another. */
+/** Compiles the filters. Allow lists come last, because they may forbid loading another filter. */
 export function filterPrograms({
   systemCalls = [],
   architectures,

@@ -21,11 +21,11 @@ import { OUTPUT_WINDOW_BYTES, OutputGate } from "./output-gate.js";
 import { pacer } from "./pacer.js";
 import { exitOf, sendSignal, signalNumber } from "./signals.js";
 
-/** How a specification becomes something that the helper can execute. */
+/** A process specification, prepared for the helper to execute. */
 export interface Launch {
   /** The helper's `exec` settings. */
   readonly settings: readonly string[];
-  /** Puts a failure in the words of what failed, as a container runtime's log tells it. */
+  /** Replaces a failure with a more specific one, such as from a container runtime's log. */
   explain?(failure: SpawnFailure): Promise<SpawnFailure>;
   /** Waits for a start that continues after execve, and returns its failure. */
   confirm?(exited: Promise<unknown>): Promise<SpawnFailure | undefined>;
@@ -33,18 +33,18 @@ export interface Launch {
   finished?(): Promise<void>;
 }
 
-/** A container outside the sandbox's cgroup, for which a process of the sandbox stands in. */
+/** A container outside the sandbox's cgroup, represented by a proxy process in the sandbox. */
 export interface ExternalContainer {
   readonly address: string | undefined;
   readonly oomKilled: boolean;
   usage(): Promise<ResourceUsage | undefined>;
-  /** If the process that exited stood in for the container, resolves once that is dead too. */
+  /** If the exited process was the container's proxy, resolves once the container is dead too. */
   exiting(pid: number): Promise<void> | undefined;
 }
 
-/** What differs between bare processes and containers. */
+/** The operations that differ between host processes and containers. */
 export interface Launcher {
-  /** Whether there may be cgroups beside those that the helper makes. */
+  /** True if it may create cgroups in addition to the helper's. */
   readonly makesCgroups: boolean;
   /** Whether an image container runs in the sandbox. */
   readonly runsImage?: boolean;
@@ -54,9 +54,9 @@ export interface Launcher {
   launch(spec: ProcessSpec): Promise<Launch>;
   /** Returns a promise if a process's exit must wait for something that ends after it. */
   exiting?(pid: number): Promise<void> | undefined;
-  /** Learns what the launches of an earlier daemon left. */
+  /** Adopts the launches of an earlier daemon. */
   adopt(processes: readonly KeptProcess[]): Promise<void>;
-  /** Removes what the launches left. */
+  /** Cleans up after its launches. */
   delete(): Promise<void>;
 }
 
@@ -72,7 +72,7 @@ export interface Warning {
 export interface SandboxParts {
   readonly id: string;
   readonly cgroup: SandboxCgroup | undefined;
-  /** Limits that cannot be enforced for want of a cgroup. */
+  /** Limits that cannot be enforced because there is no cgroup. */
   readonly ignoredLimits: readonly string[];
   readonly leased: boolean;
   /** Its cgroup belongs to the user of its processes. */
@@ -104,7 +104,7 @@ export class HelperSandbox implements Sandbox {
   readonly #heldExits = new Set<Promise<void>>();
   #execs = 0;
   #attaching: Promise<Helper> | undefined;
-  /** The helper's answer to the making of the sandbox. */
+  /** Settles when the helper has created the sandbox. */
   #made: Promise<void> = Promise.resolve();
   #helper: Helper | undefined;
   #processes = 0;
@@ -148,14 +148,14 @@ export class HelperSandbox implements Sandbox {
     this.#notifications.reader = reader;
   }
 
-  /** The processes of an earlier daemon, of a sandbox that was adopted. */
+  /** For an adopted sandbox: the processes of the earlier daemon. */
   get adopted(): readonly AdoptedProcess[] | undefined {
     return this.#adopted;
   }
 
   /**
-   * Takes the place of the sandbox that an earlier daemon made. What was held meanwhile comes after
-   * the caller of this has had its turn, so that it can set its handlers first.
+   * Adopts an earlier daemon's sandbox. Buffered events arrive after the caller has resumed, so
+   * that it can set its handlers first.
    */
   async adopt(kept: readonly KeptProcess[]): Promise<void> {
     const helper = await this.#parts.helper();
@@ -170,7 +170,7 @@ export class HelperSandbox implements Sandbox {
       });
       return { pid, tag, executed, exited: over.promise };
     });
-    // Where it fails the helper is lost, which `lost` tells.
+    // A failure means that the helper is lost, which the `lost` event reports.
     void helper.resumeSandbox(this.id, OUTPUT_WINDOW_BYTES, this.#events()).then(
       (ignored) => this.#isMade(ignored),
       () => {},
@@ -178,15 +178,15 @@ export class HelperSandbox implements Sandbox {
     this.#notifications.open();
   }
 
-  /** Takes back what was made for a sandbox that never came to be. */
+  /** Cleans up after a sandbox whose creation failed. */
   async abandon(): Promise<void> {
     await this.#parts.cgroup?.remove();
     await this.#parts.release(undefined);
   }
 
   /**
-   * Has the helper make the sandbox. That is not waited for, so that it goes in one exchange with the
-   * first process, unless there are limits: which of them hold is to be known.
+   * Asks the helper to create the sandbox. It does not wait for the reply, which saves a round trip
+   * before the first process, unless it needs to know which limits are enforced.
    */
   async attach(): Promise<void> {
     await this.#attached();
@@ -226,7 +226,7 @@ export class HelperSandbox implements Sandbox {
     } catch (error) {
       this.#processes--;
       await launch.finished?.();
-      // Where the sandbox could not be made, that is the reason.
+      // If the sandbox could not be created, report that error instead.
       await this.#made;
       throw error;
     }
@@ -287,7 +287,7 @@ export class HelperSandbox implements Sandbox {
     return (await this.#parts.cgroup?.stats(pids)) ?? usageOf(pids);
   }
 
-  /** Whether it was to be deleted and could not be. */
+  /** True if a deletion has failed. */
   get halfDeleted(): boolean {
     return this.#halfDeleted;
   }
@@ -310,11 +310,11 @@ export class HelperSandbox implements Sandbox {
       () => true,
       () => false,
     );
-    // With its making that begins.
+    // Only now: the OOM watch starts when the sandbox has been created.
     cgroup?.unfollowOom();
     if (made && helper !== undefined && !helper.lost) {
       await helper.removeSandbox(this.id).catch((error: unknown) => {
-        // The helper's part may be done since an earlier call.
+        // An earlier call may already have removed it from the helper.
         const isGone = ContainerError.is(error) && error.code === "not-found";
         if (!helper.lost && !isGone) throw error;
       });
@@ -392,14 +392,14 @@ export class HelperSandbox implements Sandbox {
       failure ? launch.explain?.(failure) : launch.confirm?.(exited),
     );
     const ended = Promise.all([explained, exited]).then(
-      // What was not executed ends with the code of what failed, not with the runtime's.
+      // A process that was not executed exits with the failed step's code, not the runtime's.
       ([failure, exit]): ProcessExit =>
         failure === undefined ? exit : { type: "exited", code: failure.exitCode },
     );
-    // The exit is told at once; clearing up after it happens beside, and its failure is harmless:
-    // the sandbox's deletion does it again.
+    // Report the exit at once and clean up in the background. A failed cleanup is harmless, because
+    // deleting the sandbox repeats it.
     void ended.then(async () => {
-      // runc's cgroup goes with its container, and in cgroup v1 so does its count of OOM kills.
+      // Read the OOM count first: in cgroup v1 it disappears with the cgroup that runc created.
       if (this.#parts.launcher.makesCgroups) await this.oomKilled();
       await launch.finished?.().catch(() => {});
     });
@@ -436,7 +436,7 @@ export class HelperSandbox implements Sandbox {
       this.#events(),
     );
     this.#made = making.then((ignored) => this.#isMade(ignored));
-    // Told by the first `exec`, if nobody asks before.
+    // The first `exec` reports the error, unless an earlier call does.
     this.#made.catch(() => {});
     this.#helper = helper;
     this.#notifications.open();
@@ -457,7 +457,7 @@ export class HelperSandbox implements Sandbox {
     let isOver = false;
     return {
       keep: async (name, untilHungUp) => {
-        // Another sandbox would have another helper.
+        // Without cgroups, the next sandbox would have a different helper.
         if (this.#parts.track === "tree") {
           throw new ContainerError("resources", "the file descriptor store requires cgroups");
         }
@@ -480,7 +480,7 @@ export class HelperSandbox implements Sandbox {
         this.#notifications.push(pid, data, sent);
       },
       warning: (pid, step, message) => this.#parts.warn({ sandbox: this.id, pid, step, message }),
-      // After the continuations of `exited`, which was told before.
+      // Run after the continuations of the earlier `exited` event.
       empty: () => queueMicrotask(() => this.#tellEmpty()),
       lost: () => {
         const killed = this.#parts.cgroup?.kill() ?? Promise.resolve();

@@ -1,6 +1,6 @@
 import type { Scheduling } from "../runtime.js";
 
-/** Numbers of the kernel's; see sched(7), set_mempolicy(2) and ioprio_set(2). */
+/** The kernel's constants; see sched(7), set_mempolicy(2) and ioprio_set(2). */
 const POLICIES = { other: 0, fifo: 1, rr: 2, batch: 3, idle: 5 } as const;
 const RESET_ON_FORK = 0x4000_0000;
 const MEMORY_MODES = ["default", "preferred", "bind", "interleave", "local"] as const;

@@ -70,7 +70,7 @@ function outputSetting(output: NonNullable<ProcessSpec["stdout"]>): string {
   return "listener" in output ? `fd ${output.listener}` : `${output.open} ${output.path}`;
 }
 
-/** What is read may hold any byte, and settings are text. */
+/** Input data is hex-encoded, because it may contain any byte and settings are text. */
 function inputSetting(stdin: NonNullable<ProcessSpec["stdin"]>): string {
   if ("listener" in stdin) return `fd ${stdin.listener}`;
   if ("terminal" in stdin) return `${stdin.taken} ${stdin.terminal}`;

@@ -1,6 +1,6 @@
 /**
- * Numbers of system calls, as of Linux 6.7: names in the order of their numbers, and a number where the
- * next one does not follow the last.
+ * System call numbers as of Linux 6.7. Names are listed in numeric order, and a number restarts the
+ * count after a gap.
  */
 const SINCE_424 = `424 pidfd_send_signal io_uring_setup io_uring_enter io_uring_register open_tree move_mount
    fsopen fsconfig fsmount fspick pidfd_open clone3 close_range openat2 pidfd_getfd faccessat2
@@ -47,7 +47,7 @@ const X86_64 = `read write open close stat fstat lstat poll lseek mmap mprotect 
    seccomp getrandom memfd_create kexec_file_load bpf execveat userfaultfd membarrier mlock2
    copy_file_range preadv2 pwritev2 pkey_mprotect pkey_alloc pkey_free statx io_pgetevents rseq`;
 
-/** What is called mmap there takes its arguments from memory, where no filter can look. */
+/** x86's `mmap` is listed as `old_mmap`: its arguments are in memory, which filters cannot read. */
 const X86 = `restart_syscall exit fork read write open close waitpid creat link unlink execve chdir time
    mknod chmod lchown break oldstat lseek getpid mount umount setuid getuid stime ptrace alarm
    oldfstat pause utime stty gtty access nice ftime sync kill rename mkdir rmdir dup pipe times
@@ -143,16 +143,16 @@ function numbers(...lists: readonly string[]): ReadonlyMap<string, number> {
   return table;
 }
 
-/** Whose system calls a process may make: the machine's own, or a kind that its kernel takes as well. */
+/** The system calls of one ABI: the machine's native one, or another that its kernel supports. */
 export interface CallTable {
-  /** As the kernel tells it to filters; see linux/audit.h. */
+  /** The architecture value that filters see; see linux/audit.h. */
   readonly audit: number;
   readonly calls: ReadonlyMap<string, number>;
 }
 
 const X86_TABLE: CallTable = { audit: 0x4000_0003, calls: numbers(X86, SINCE_424) };
 
-/** By `process.arch`: its own table, and those of others by systemd's names for them. */
+/** By `process.arch`: the native table, and the other ABIs by their systemd names. */
 export const ARCHITECTURES: Readonly<
   Record<string, { readonly own: CallTable; readonly others: Readonly<Record<string, CallTable>> }>
 > = {

@@ -1,7 +1,9 @@
 import { ContainerError } from "../errors.js";
 import { type Instruction, type Program, RETURN, returns } from "./program.js";
 
-/** Of classic BPF: a value, or what scratch memory holds, into the accumulator; that into the memory; its end. */
+/**
+ * Classic BPF opcodes: load an immediate, load and store scratch memory, return the accumulator.
+ */
 const VALUE = 0x00;
 const RECALL = 0x60;
 const REMEMBER = 0x02;
@@ -18,9 +20,9 @@ const LOG = answer(returns("log"));
 const KILL = answer(returns("kill"));
 
 /**
- * One program for several, for who can load only one. As the kernel does with several filters (seccomp(2)), the
- * strictest answer counts, and of two errors that of the later program. Throws "invalid-argument" for programs that
- * are too long together.
+ * Combines programs, for runtimes that can load only one. As with several filters (seccomp(2)), the
+ * strictest action wins, and of two errors the later program's. Throws "invalid-argument" if the
+ * result is too long.
  */
 export function combine(programs: readonly Program[]): Program {
   const combined: Program = [
@@ -35,7 +37,9 @@ export function combine(programs: readonly Program[]): Program {
   throw new ContainerError("invalid-argument", message);
 }
 
-/** Goes on behind its end where it would return: to a step that remembers the answer. Nothing is stricter than KILL. */
+/**
+ * Rewrites each return to record its action and fall through. KILL, the strictest, still returns.
+ */
 function remembering(program: Program): Program {
   const isReturn = ([code, , , k]: Instruction): boolean => code === RETURN && k !== KILL;
   const answers = [...new Set(program.filter(isReturn).map(([, , , k]) => k))];
@@ -55,11 +59,11 @@ function remembering(program: Program): Program {
   ];
 }
 
-/** Its last instruction stands for the jump to the end. */
+/** Returns the code that records an action. Its last instruction is a placeholder jump. */
 function stepFor(k: number): Program {
   const leave: Instruction = [JUMP, 0, 0, 0];
   if (k === ALLOW) return [leave];
   const remember: Program = [[VALUE, 0, 0, k], [REMEMBER, 0, 0, 0], leave];
-  // Only what was allowed so far.
+  // LOG overrides only ALLOW.
   return k === LOG ? [[RECALL, 0, 0, 0], [IF_EQUAL, 0, 2, ALLOW], ...remember] : remember;
 }

@@ -2,17 +2,17 @@ import type { CallOutcome, SystemCallFilter, SystemCallRule } from "../runtime.j
 import { ARCHITECTURES, type CallTable } from "./call-numbers.js";
 import { load, type Program, returns, whenAtLeast, whenEqual, whenMatching } from "./program.js";
 
-/** Where the kernel puts what a filter looks at (`struct seccomp_data`). */
+/** Offsets in `struct seccomp_data`. */
 const NUMBER = 0;
 const ARCHITECTURE = 4;
 
-/** From this number on, calls of x86-64 are those of x32. */
+/** On x86-64, call numbers from this value on belong to the x32 ABI. */
 const X32 = 0x4000_0000;
 const ENOSYS = 38;
 
 /**
- * A filter as a program for the kernel (seccomp(2)). Calls of other architectures that have no table
- * here are refused as on a kernel without them: nobody gets round a filter by way of them.
+ * Compiles a filter to a BPF program (seccomp(2)). Calls of architectures without a table fail with
+ * ENOSYS, so that they cannot bypass the filter.
  */
 export function compileFilter(filter: SystemCallFilter, machine: string = process.arch): Program {
   const { own, others } = architecturesOf(machine);
@@ -31,7 +31,7 @@ export function compileFilter(filter: SystemCallFilter, machine: string = proces
   ];
 }
 
-/** Kills a process that makes system calls of another architecture than the machine's and those named. */
+/** Compiles a filter that kills on calls of any architecture but the native and named ones. */
 export function compileArchitectures(
   named: readonly string[],
   machine: string = process.arch,
@@ -47,7 +47,7 @@ export function compileArchitectures(
   ];
 }
 
-/** Whether a filter refuses what it does not name. */
+/** True if a filter denies the calls that it does not list. */
 export function isStrict(otherwise: CallOutcome): boolean {
   return otherwise === "kill" || typeof otherwise === "number";
 }
@@ -59,13 +59,13 @@ function architecturesOf(machine: string): (typeof ARCHITECTURES)[string] {
   return found;
 }
 
-/** Calls in a row with the same rules are one step of the search. */
+/** A range of consecutive calls with the same rules: one leaf of the binary search. */
 interface Run {
   readonly first: number;
   readonly rules: readonly SystemCallRule[] | undefined;
 }
 
-/** Decides by the call's number; expects it to be loaded. */
+/** Dispatches on the call number, which must already be loaded. */
 function callsOf({ calls }: CallTable, { rules, otherwise }: SystemCallFilter): Program {
   const byNumber = new Map<number, readonly SystemCallRule[]>();
   for (const number of calls.values()) byNumber.set(number, []);
@@ -98,7 +98,7 @@ function search(runs: readonly Run[], otherwise: CallOutcome): Program {
     ];
   }
   const rules = runs[0]?.rules;
-  // A call newer than the table: programs know what to do on a kernel without it.
+  // A call newer than the table. Programs handle ENOSYS, as on an older kernel.
   if (!rules) return returns(isStrict(otherwise) ? ENOSYS : otherwise);
   return [...rules.flatMap(decide), ...returns(otherwise)];
 }

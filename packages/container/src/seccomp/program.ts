@@ -3,7 +3,7 @@ import type { ArgumentTest, CallOutcome } from "../runtime.js";
 /** An instruction of classic BPF (`struct sock_filter`): code, jumps when true and false, operand. */
 export type Instruction = readonly [code: number, jt: number, jf: number, k: number];
 
-/** Instructions in a row. Jumps are relative and lead ahead, so that programs can be put together. */
+/** A sequence of instructions. Jumps are relative and forward, so programs can be concatenated. */
 export type Program = readonly Instruction[];
 
 const LOAD = 0x20;
@@ -29,7 +29,7 @@ export function returns(outcome: CallOutcome): Program {
   return [[RETURN, 0, 0, typeof outcome === "number" ? ERROR | outcome : value[outcome]]];
 }
 
-/** Runs the body when what is loaded is the value, else goes on behind it. */
+/** Runs the body if the accumulator equals the value, and otherwise skips it. */
 export function whenEqual(value: number, body: Program): Program {
   return when(IF_EQUAL, value, body);
 }
@@ -38,12 +38,12 @@ export function whenAtLeast(value: number, body: Program): Program {
   return when(IF_AT_LEAST, value, body);
 }
 
-/** Conditional jumps reach 255 instructions, the unconditional one all. */
+/** Skips with an unconditional jump, because conditional ones reach only 255 instructions. */
 function when(code: number, value: number, body: Program): Program {
   return [[code, 0, 1, value], [JUMP, 0, 0, 1], [JUMP, 0, 0, body.length], ...body];
 }
 
-/** Runs the body when an argument passes the test, else goes on behind it. */
+/** Runs the body if an argument passes the test, and otherwise skips it. */
 export function whenMatching(
   { argument, mask, values, not }: ArgumentTest,
   body: Program,
