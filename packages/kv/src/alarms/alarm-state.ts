@@ -18,8 +18,9 @@ export const ALARM_NAMES: Readonly<Record<AlarmType, string>> = {
 };
 
 /**
- * Alarms that members have raised: replicated like keys, deterministic, without a clock. While there
- * is one, no member takes what it is about: etcd's `applierV3Capped` and `applierV3Corrupt`.
+ * The active alarms. They are replicated like keys, so this class is deterministic and uses no
+ * clock. Every member rejects the commands that an alarm blocks, like etcd's `applierV3Capped` and
+ * `applierV3Corrupt`.
  */
 export class AlarmState {
   readonly #raised = new Map<string, RaisedAlarm>();
@@ -30,14 +31,14 @@ export class AlarmState {
     return this.list().some((alarm) => alarm.type === type);
   }
 
-  /** In order of members. */
+  /** Returns the alarms, sorted by member ID. */
   list(): readonly RaisedAlarm[] {
     return [...this.#raised.values()].sort(
       (a, b) => Number(a.member - b.member) || a.type.localeCompare(b.type),
     );
   }
 
-  /** Makes a change; returns the alarms that it has changed. */
+  /** Applies a change and returns the alarms that it changed. */
   apply({ action, member, alarm: type }: AlarmAction): readonly RaisedAlarm[] {
     const alarm = { member, type };
     const key = keyOf(alarm);
@@ -47,7 +48,7 @@ export class AlarmState {
     return [alarm];
   }
 
-  /** Throws KvError `no-space` or `corrupt` for a command that an alarm stands against. */
+  /** Throws KvError `no-space` or `corrupt` if an active alarm blocks the command. */
   check(command: PlainCommand): void {
     if (this.#raised.size === 0 || SETTINGS.has(command.type)) return;
     if (this.has("corrupt")) throw new KvError("corrupt");

@@ -28,7 +28,7 @@ export const KV_ERRORS = {
   "duplicate-key": ["InvalidArgument", "etcdserver: duplicate key given in txn request"],
   "request-too-large": ["InvalidArgument", "etcdserver: request is too large"],
   "invalid-sort-option": ["InvalidArgument", "etcdserver: invalid sort option"],
-  /** Tells clients to ask for the range in one piece. */
+  /** Tells clients to fall back to a unary Range call. */
   "unsupported-sort": ["Unimplemented", "RangeStream does not support custom sort orders"],
   compacted: ["OutOfRange", "etcdserver: mvcc: required revision has been compacted"],
   "future-revision": ["OutOfRange", "etcdserver: mvcc: required revision is a future revision"],

@@ -1,8 +1,8 @@
-/** Headers of calls beside etcd's messages. */
+/** Names of the gRPC metadata and HTTP headers that etcd uses. */
 
-/** "true" from callers that want to be refused while the member knows no leader. */
+/** If "true", the member rejects the call while it has no leader. */
 export const HAS_LEADER = "hasleader";
-/** Of a caller who has logged in. */
+/** The auth token of a logged-in client. */
 export const TOKEN = "token";
-/** Of every request and answer of etcd's plain HTTP on the peer port: the cluster's ID as a hexadecimal number. */
+/** The cluster ID in hexadecimal. Sent with every HTTP request and response on the peer port. */
 export const CLUSTER_ID = "x-etcd-cluster-id";

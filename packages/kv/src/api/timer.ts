@@ -1,2 +1,2 @@
-/** Milliseconds that Node's timers take at most, 24.8 days: a longer one would end at once. */
+/** Maximum delay of a Node timer (24.8 days). A timer with a longer delay fires immediately. */
 export const TIMER_MS_MAX: number = 2 ** 31 - 1;

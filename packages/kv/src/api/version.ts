@@ -4,7 +4,7 @@
  */
 export const API_VERSION = "3.5.21";
 
-/** What all members of a cluster can do, by the release of one: 3.5.0 for 3.5.21. */
+/** Returns the cluster version for a member's release: 3.5.0 for 3.5.21. */
 export function clusterVersion(release: string): string {
   return `${release.split(".").slice(0, 2).join(".")}.0`;
 }

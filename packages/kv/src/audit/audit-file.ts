@@ -4,9 +4,9 @@ import { KvError } from "../api/errors.js";
 import type { AuditEntry, AuditFileOptions } from "./types.js";
 
 /**
- * Entries as lines of a file. All of one turn of the event loop are written at once and at its end, so
- * that nothing waits in memory and a process that is killed has lost a turn at most. What the disk does
- * not take is counted, and told when it takes something again.
+ * Appends audit entries to a JSON Lines file. Entries are written in one batch at the end of each
+ * event loop turn, so no backlog builds up and a killed process loses at most one turn. Entries
+ * that cannot be written are counted, and the next successful write records the count.
  */
 export class AuditFile {
   readonly #options: Required<AuditFileOptions>;
@@ -15,7 +15,7 @@ export class AuditFile {
   #lines: string[] = [];
   #lost = 0;
 
-  /** Throws KvError `unavailable` where the file cannot be written. */
+  /** Throws KvError `unavailable` if the file cannot be opened for writing. */
   constructor(options: AuditFileOptions) {
     this.#options = { maxBytes: 64 * 1024 * 1024, keep: 4, ...options };
     try {
@@ -57,7 +57,7 @@ export class AuditFile {
 
   #rotate(): void {
     const { file, keep } = this.#options;
-    // What may fail comes first: nothing old is to be lost for a file that cannot be made or moved.
+    // Do the steps that may fail first, so that a failed rotation deletes no old file.
     const next = openSync(`${file}.next`, "a", 0o600);
     try {
       moveIfThere(file, `${file}.0`);

@@ -10,8 +10,8 @@ import { type AuditedRange, type AuditedRequest, describerOf, shownKeys } from "
 import type { AuditEntry, AuditOptions } from "./types.js";
 
 /**
- * Tells of what clients ask for, as it ends. Where there is none, requests do not know of it; what the
- * process itself does through `local` is not told.
+ * Records each client request when it completes. It wraps the RPC methods, so requests do no audit
+ * work if auditing is off. The process's own requests through `local` are not recorded.
  */
 export class AuditTrail {
   readonly #write: (entry: AuditEntry) => void;
@@ -19,7 +19,7 @@ export class AuditTrail {
   readonly #all: boolean;
   readonly #ranges: readonly KeyRange[] | null;
 
-  /** Throws KvError `unavailable` where the file cannot be written. */
+  /** Throws KvError `unavailable` if the file cannot be opened for writing. */
   constructor({ to, level = "changes", prefixes }: AuditOptions) {
     if (typeof to === "function") this.#write = to;
     else {
@@ -35,7 +35,7 @@ export class AuditTrail {
     this.#file?.close();
   }
 
-  /** The method, told of. Watches tell of themselves, by {@link watched}. */
+  /** Wraps a method so that its calls are recorded. Watches use {@link watched} instead. */
   audited(method: RpcMethod, guard: AuthGuard): RpcMethod {
     const describe = describerOf(method.path);
     if (describe === null || method.kind === "bidi") return method;
@@ -45,12 +45,12 @@ export class AuditTrail {
       try {
         request = describe(bytes);
       } catch {
-        // The method itself refuses what it cannot read.
+        // The method itself rejects a malformed request.
         request = { changes: true };
       }
       return (error) =>
         this.#tell(request, {
-          // A token that another member has just made is known by now.
+          // By now, this member has applied a token that another member had just issued.
           user: user || guard.nameOf(call),
           from: call.address,
           method: nameOf(method.path),
@@ -90,7 +90,7 @@ export class AuditTrail {
     };
   }
 
-  /** A watch was begun, or refused. */
+  /** Records that a watch was created or rejected. */
   watched(keys: AuditedRange, user: string, from: string, error: KvError | null): void {
     const entry = { user, from, method: "Watch.Watch", ...endingOf(error) };
     this.#tell({ changes: false, keys: [keys] }, entry);

@@ -13,13 +13,13 @@ import {
 import { gatewayRoutes } from "../server/gateway/routes.js";
 import type { AuditedKeys } from "./types.js";
 
-/** An interval as requests have it. */
+/** A key range in the form used by requests. */
 export interface AuditedRange {
   readonly key: Bytes;
   readonly rangeEnd?: Bytes | undefined;
 }
 
-/** What a request is about. */
+/** The parts of a request that are audited. */
 export interface AuditedRequest {
   readonly changes: boolean;
   readonly keys?: readonly AuditedRange[];
@@ -28,7 +28,7 @@ export interface AuditedRequest {
 
 type Describe = (bytes: Uint8Array) => AuditedRequest;
 
-/** Requests on the hot path, by their own codecs. */
+/** Requests on the hot path, decoded with the hand-written codecs. */
 const KEY_REQUESTS: Readonly<Record<string, Describe>> = {
   "/etcdserverpb.KV/Range": (bytes) => read(readRangeRequest(new Reader(bytes))),
   "/etcdserverpb.KV/RangeStream": (bytes) => read(readRangeRequest(new Reader(bytes))),
@@ -47,14 +47,14 @@ const KEY_REQUESTS: Readonly<Record<string, Describe>> = {
 const READS =
   /\/(\w*List|\w*Get|Status|AuthStatus|Hash|HashKV|Leader|Observe|LeaseLeases|LeaseTimeToLive)$/;
 
-/** Fields that are never told. */
+/** Fields that are never logged. */
 const SECRETS: ReadonlySet<string> = new Set(["password", "hashed_password", "value", "token"]);
 
 const METHODS: ReadonlyMap<string, DescMethod> = new Map(
   [...gatewayRoutes().values()].map(({ rpc, method }) => [rpc, method]),
 );
 
-/** How requests of a method are told; null for one that is not worth it. */
+/** Returns the function that describes a method's requests, or null if it is not audited. */
 export function describerOf(path: string): Describe | null {
   const known = KEY_REQUESTS[path];
   if (known !== undefined) return known;
@@ -103,7 +103,7 @@ function plain(value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }
 
-/** An interval for people to read. */
+/** Formats a key range as readable text. */
 export function shownKeys({ key, rangeEnd }: AuditedRange): AuditedKeys {
   const isSingle = rangeEnd === undefined || rangeEnd.length === 0;
   return isSingle ? { key: textOf(key) } : { key: textOf(key), rangeEnd: textOf(rangeEnd) };

@@ -15,23 +15,23 @@ import {
 } from "./authorize.js";
 import type { TokenProvider } from "./token-provider.js";
 
-/** What a call tells of who makes it. */
+/** The credentials presented with a call. */
 export interface Caller {
   /** The first value of a header. */
   metadata(name: string): string | undefined;
-  /** The common name of the caller's certificate, where that names a user. */
+  /** The common name of the client certificate, if it is used as the user name. */
   readonly commonName: string | undefined;
   /** The limits that the member's authorizer set for the connection; undefined for none. */
   readonly policy?: AccessPolicy | undefined;
 }
 
-/** What the guard needs of a member. */
+/** The member state that the guard reads. */
 export interface GuardedState {
   readonly auth: AuthState;
   readonly appliedIndex: number;
 }
 
-/** Finds out who calls, and refuses what they may not. Callers of the process itself are trusted. */
+/** Authenticates callers and checks their permissions. In-process callers are trusted. */
 export class AuthGuard {
   readonly #store: GuardedState;
   readonly #tokens: TokenProvider;
@@ -53,8 +53,8 @@ export class AuthGuard {
   }
 
   /**
-   * Who makes a call: by its token, else by its certificate. Rejects with KvError `invalid-auth-token`.
-   * A token that another member has just made is waited for.
+   * Identifies the caller by token, or else by certificate. If another member has just issued the
+   * token, waits until it is applied here. Rejects with KvError `invalid-auth-token`.
    */
   async author(caller: Caller | undefined, signal?: AbortSignal): Promise<Author> {
     if (caller === undefined) return TRUSTED;
@@ -76,7 +76,7 @@ export class AuthGuard {
     if (token !== undefined) await this.#tokens.verify?.(token);
   }
 
-  /** Who makes a call, as far as that is known here; empty for nobody. Lets nobody in. */
+  /** Returns the caller's user name if known here, or "". Do not use it to grant access. */
   nameOf(caller: Caller): string {
     const token = tokenOf(caller);
     if (token === undefined) return caller.commonName ?? "";
@@ -84,8 +84,8 @@ export class AuthGuard {
   }
 
   /**
-   * Resolves to who calls, who must be a user: what it takes to grant a lease or look at a member. Rejects
-   * with KvError `user-empty` for nobody.
+   * Identifies the caller and requires an existing user, as lease grants and member queries do.
+   * Rejects with KvError `user-empty` for an unauthenticated caller.
    */
   async user(caller: Caller | undefined, signal?: AbortSignal): Promise<Author> {
     const author = await this.author(caller, signal);
@@ -99,33 +99,33 @@ export class AuthGuard {
     checkAdmin(this.#store.auth, await this.author(caller));
   }
 
-  /** To be called right before what is read is read, with nothing in between. */
+  /** Checks read permission. Call it immediately before the read, with no `await` in between. */
   checkRead(author: Author, key: Bytes, rangeEnd?: Bytes): void {
     checkRead(this.#store.auth, author, key, rangeEnd);
   }
 
-  /** As {@link checkRead}, of a transaction that changes nothing. */
+  /** Like {@link checkRead}, for a read-only transaction. */
   checkReads(author: Author, request: TxnRequest): void {
     checkTxn(this.#store.auth, author, request, () => []);
   }
 
-  /** As {@link checkRead}, of what is to be changed. */
+  /** Like {@link checkRead}, for a write. */
   checkWrite(author: Author, key: Bytes): void {
     checkWrite(this.#store.auth, author, key, undefined);
   }
 
-  /** Spares who may everything a look at each key. */
+  /** Whether the author has full access, so that per-key checks can be skipped. */
   isAdmin({ trusted, user }: Author): boolean {
     return !this.enabled || trusted || this.#store.auth.isRoot(user);
   }
 
-  /** Another number whenever what somebody may do could be another: 0 while authentication is off. */
+  /** Changes whenever permissions may have changed. It is 0 while authentication is off. */
   get stamp(): number {
     const { enabled, revision } = this.#store.auth;
     return enabled ? revision : 0;
   }
 
-  /** Whether a user who was let in before may read this by the users and roles of now. */
+  /** Whether an already authenticated user may read the range under the current permissions. */
   mayRead(user: string, key: Bytes, rangeEnd?: Bytes): boolean {
     const { auth } = this.#store;
     if (!auth.enabled || auth.isRoot(user)) return true;
@@ -138,7 +138,7 @@ export class AuthGuard {
   }
 }
 
-/** HTTP's clients name the scheme before it (RFC 6750), those of gRPC do not. */
+/** Returns the token without the `Bearer` prefix that HTTP clients add (RFC 6750). */
 function tokenOf(caller: Caller): string | undefined {
   const token = caller.metadata(TOKEN) ?? caller.metadata("authorization");
   return token?.replace(/^Bearer /i, "");

@@ -3,8 +3,8 @@ import { encode, Reader, readAuthAction, writeAuthAction } from "../codec/index.
 import { AuthState } from "./auth-state.js";
 
 /**
- * Users and roles for a snapshot: first whether they count and their revision, then the changes that
- * make them from nothing. Empty when there never were any.
+ * Encodes users and roles for a snapshot: a header with the enabled flag and the revision, then the
+ * actions that rebuild the state. Returns no records if the state was never changed.
  */
 export function saveAuth(auth: AuthState): readonly Uint8Array[] {
   if (auth.isPristine) return [];
@@ -32,7 +32,7 @@ function actionsOf(auth: AuthState): AuthAction[] {
   return [...roles, ...users];
 }
 
-/** What {@link saveAuth} has saved. */
+/** Restores the state encoded by {@link saveAuth}. */
 export function loadAuth(records: readonly Uint8Array[]): AuthState {
   const auth = new AuthState();
   const [head, ...changes] = records;

@@ -2,35 +2,35 @@ import { KvError } from "../api/errors.js";
 import type { AuthAction, Bytes, Permission } from "../api/types.js";
 import { UserPermissions } from "./user-permissions.js";
 
-/** etcd's name of the user and of the role that may everything. */
+/** etcd's name for the user and the role with full access. */
 export const ROOT = "root";
 
 interface User {
-  /** Empty: no password opens it. */
+  /** If empty, the user cannot log in with a password. */
   readonly passwordHash: string;
-  /** In order. */
+  /** Sorted by name. */
   readonly roles: readonly string[];
 }
 
-/** A user as the service tells of it. */
+/** A user with its name, as the Auth service reports it. */
 export interface UserRecord extends User {
   readonly name: string;
 }
 
-/** A role with its permissions, by key. */
+/** A role with its permissions, sorted by key. */
 export interface RoleRecord {
   readonly name: string;
   readonly permissions: readonly Permission[];
 }
 
 /**
- * Users, roles and whether they count: replicated like keys, deterministic, without a clock. The rules
- * and errors are those of etcd's `auth/store.go`.
+ * Users, roles and whether authentication is enabled. They are replicated like keys, so this class
+ * is deterministic and uses no clock. Rules and errors follow etcd's `auth/store.go`.
  */
 export class AuthState {
   readonly #users = new Map<string, User>();
   readonly #roles = new Map<string, readonly Permission[]>();
-  /** What each user may do, until the next change. */
+  /** Cache of each user's permissions, cleared on every change. */
   readonly #permissions = new Map<string, UserPermissions>();
   #enabled = false;
   #revision = 1;
@@ -39,12 +39,12 @@ export class AuthState {
     return this.#enabled;
   }
 
-  /** Grows with every change: what was decided by an older one is decided again. */
+  /** Increases when users or roles change. Checks made at an older revision must be repeated. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Nothing was ever changed. */
+  /** True if the state was never changed. */
   get isPristine(): boolean {
     return this.#revision === 1 && !this.#enabled;
   }
@@ -59,7 +59,7 @@ export class AuthState {
     return permissions === undefined ? undefined : { name, permissions };
   }
 
-  /** In order of name. */
+  /** Returns all users, sorted by name. */
   users(): UserRecord[] {
     return [...this.#users.keys()].sort().map((name) => this.user(name) as UserRecord);
   }
@@ -82,13 +82,13 @@ export class AuthState {
     return permissions;
   }
 
-  /** Takes over what a snapshot tells beside users and roles, which come as actions. */
+  /** Restores a snapshot's enabled flag and revision. Users and roles are replayed as actions. */
   settle(enabled: boolean, revision: number): void {
     this.#enabled = enabled;
     this.#revision = revision;
   }
 
-  /** Makes a change. Throws KvError before anything changed. */
+  /** Applies a change. If it throws KvError, nothing has changed. */
   apply(change: AuthAction): void {
     switch (change.action) {
       case "enable":
@@ -164,7 +164,7 @@ export class AuthState {
     this.#users.set(name, { passwordHash, roles: [] });
   }
 
-  /** As etcd: who was added without a password stays without one. */
+  /** As in etcd, a user who was added without a password cannot be given one. */
   #changePassword(name: string, passwordHash: string): void {
     const user = this.#known(name);
     if (user.passwordHash !== "") this.#users.set(name, { ...user, passwordHash });
@@ -176,7 +176,7 @@ export class AuthState {
     this.#users.delete(name);
   }
 
-  /** False when the user has the role already, which is no change. */
+  /** Returns false, and changes nothing, if the user already has the role. */
   #grantRole(name: string, role: string): boolean {
     const user = this.#known(name);
     if (role !== ROOT) this.#knownRole(role);

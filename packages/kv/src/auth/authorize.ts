@@ -11,17 +11,17 @@ import type {
 } from "../api/types.js";
 import type { AuthState } from "./auth-state.js";
 
-/** Whoever has not told who they are. */
+/** An unauthenticated client. */
 export const NOBODY: Author = { user: "", revision: 0, trusted: false };
-/** The process that the store is embedded in. */
+/** The process that embeds the store. */
 export const TRUSTED: Author = { user: "", revision: 0, trusted: true };
 
-/** The keys that hang on a lease; none when there is no such lease. */
+/** Returns the keys attached to a lease, or none if the lease does not exist. */
 type KeysOfLease = (id: LeaseId) => readonly Bytes[];
 
 /**
- * Whether a command may run, by the state at its place in the log: what was permitted when it was
- * proposed counts for nothing. Throws KvError. Free while authentication is off.
+ * Throws KvError unless the command is permitted at its position in the log. Permissions at the
+ * time of the proposal are irrelevant. Does nothing while authentication is off.
  */
 export function authorize(auth: AuthState, command: Command, keysOf: KeysOfLease): void {
   if (!auth.enabled) return;
@@ -51,7 +51,7 @@ function authorizePlain(
       checkTxn(auth, author, command.request, keysOf);
       return;
     case "lease-revoke":
-      // One with a term is the leader's own: the lease has run out.
+      // A revoke with a term comes from the leader, for an expired lease.
       if (command.term === undefined) checkLease(auth, author, command.id, keysOf);
       return;
     case "limit":
@@ -61,13 +61,14 @@ function authorizePlain(
       if (command.change.action !== "authenticate") checkAdmin(auth, author);
       return;
     default:
-      // Who may grant leases, compact and raise alarms is decided before they are proposed, as in etcd: logs
-      // have such commands without an author, of members themselves and of before anybody was asked.
+      // As in etcd, lease grants, compactions and alarms are authorized before they are proposed.
+      // Logs contain such commands without an author: the members' own, and ones that predate this
+      // check.
       return;
   }
 }
 
-/** There must be such a user, whatever they may do. Throws KvError. */
+/** Throws KvError unless the user exists. Permissions are not checked. */
 export function checkUser(auth: AuthState, author: Author): void {
   if (!auth.enabled || author.trusted) return;
   if (author.user === "") throw new KvError("user-empty");
@@ -106,7 +107,7 @@ export function checkWrite(
   }
 }
 
-/** Throws for those who may nothing at all. */
+/** Whether the author has full access. Throws if the author is missing, outdated or unknown. */
 function mayEverything(auth: AuthState, author: Author): boolean {
   if (!auth.enabled || author.trusted) return true;
   if (author.revision === 0) throw new KvError("user-empty");
@@ -116,8 +117,8 @@ function mayEverything(auth: AuthState, author: Author): boolean {
 }
 
 /**
- * A lease whose keys the user may not write could not be revoked by them: they shall not hang
- * another key on it.
+ * Attaching a key to a lease requires write access to all its keys. Otherwise the user could attach
+ * keys to a lease that they may not revoke.
  */
 function checkPut(auth: AuthState, author: Author, request: PutRequest, keysOf: KeysOfLease): void {
   checkWrite(auth, author, request.key, undefined);
@@ -129,7 +130,7 @@ function checkLease(auth: AuthState, author: Author, id: LeaseId, keysOf: KeysOf
   for (const key of keysOf(id)) checkWrite(auth, author, key, undefined);
 }
 
-/** Conditions are reads; both branches count, whichever will run. Throws KvError. */
+/** Checks comparisons as reads, and both branches regardless of which runs. Throws KvError. */
 export function checkTxn(
   auth: AuthState,
   author: Author,

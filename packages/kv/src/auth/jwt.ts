@@ -26,7 +26,7 @@ export interface JwtOptions {
   readonly ttlSeconds?: number;
 }
 
-/** Signed tokens that need no state: any member with the public key knows whose they are. */
+/** Stateless signed tokens. Any member with the public key can verify them. */
 export class JwtTokens implements TokenProvider {
   readonly #method: string;
   readonly #signer: KeyObject | null;
@@ -52,7 +52,7 @@ export class JwtTokens implements TokenProvider {
     this.#library = libraryFor(this.#verifier);
   }
 
-  /** The log's entry needs none: whoever applies it signs nothing. */
+  /** The log entry needs no token, because applying it signs nothing. */
   prefix(): string {
     return "";
   }
@@ -82,7 +82,7 @@ export class JwtTokens implements TokenProvider {
   }
 
   changed(): void {
-    // A change makes the revision of every token old.
+    // Nothing to invalidate: a change makes the revision in every token outdated.
   }
 
   async #check(token: string): Promise<void> {

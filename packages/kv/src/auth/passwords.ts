@@ -4,20 +4,20 @@ import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
 import { KvError } from "../api/errors.js";
 
-/** Passwords that wait for their hash at a time; more are refused. */
+/** Maximum number of pending hash operations. Further ones are rejected. */
 const PENDING_MAX = 64;
-/** The thread ends when no password came for so long, in milliseconds. */
+/** The worker thread exits after this idle time. */
 const IDLE_MS = 30_000;
-/** bcrypt looks at no more: what is longer is refused, as by Go's. */
+/** bcrypt ignores further bytes. Longer passwords are rejected, as in Go's bcrypt. */
 const PASSWORD_BYTES_MAX = 72;
-/** Of a stored hash: version, cost and salt. */
+/** Length of the hash prefix that holds the version, cost and salt. */
 const SALT_LENGTH = 29;
 const HASH = /^\$2[aby]\$(?:0[4-9]|1[0-6])\$[./A-Za-z0-9]{53}$/;
 
-/** Hashes whose password is remembered at a time; the one unused for longest goes. */
+/** Capacity of the LRU cache of verified passwords. */
 const MATCHED_MAX = 1_000;
 
-/** bcrypt in JavaScript takes about 100 ms of a processor: off the thread that serves. */
+/** Worker source. bcrypt in JavaScript takes about 100 ms of CPU, too long for the main thread. */
 const THREAD = `
 const { parentPort, workerData } = require("node:worker_threads");
 const bcrypt = require(workerData);
@@ -34,18 +34,19 @@ interface Job {
 let pending = 0;
 let thread: Worker | null = null;
 let ending: NodeJS.Timeout | undefined;
-/** In the order in which they were given to the thread, which answers in that order. */
+/** Pending jobs in submission order, which is also the order of the worker's replies. */
 let jobs: Job[] = [];
 
-/** As etcd stores it (bcrypt), so that users move between the two. Rejects with KvError. */
+/** Hashes with bcrypt, as etcd does, so that users can be migrated. Rejects with KvError. */
 export async function hashPassword(password: string, cost: number): Promise<string> {
   if (Buffer.byteLength(password) > PASSWORD_BYTES_MAX) throw new KvError("password-too-long");
   return await hash(password, cost);
 }
 
 /**
- * By hash, what its password was when it last matched, under a key that only this process has: clients
- * that log in for each call, as etcdctl does, pay for bcrypt once. Who guesses pays each time.
+ * Maps a stored hash to an HMAC of the password that last matched it, under a per-process key.
+ * Clients that log in for each call, such as etcdctl, pay for bcrypt once. Wrong guesses pay every
+ * time.
  */
 const matched = new Map<string, Buffer>();
 const matchedKey = randomBytes(32);
@@ -66,14 +67,14 @@ export async function matchesPassword(password: string, stored: string): Promise
   return true;
 }
 
-/** A hash made elsewhere: bcrypt's, as it is or in base64 as in etcd's log. Throws KvError. */
+/** Validates a bcrypt hash, either plain or in base64 as in etcd's log. Throws KvError. */
 export function importedHash(text: string): string {
   const hash = text.startsWith("$") ? text : Buffer.from(text, "base64").toString("latin1");
   if (!HASH.test(hash)) throw new KvError("bad-password-hash");
   return hash;
 }
 
-/** `salt`: that of a hash, or the cost of a new one. */
+/** `salt` is the salt of an existing hash, or the cost for a new one. */
 async function hash(password: string, salt: number | string): Promise<string> {
   if (pending >= PENDING_MAX) throw new KvError("too-many-requests");
   pending++;
@@ -98,7 +99,7 @@ async function hashAt(worker: Worker, password: string, salt: number | string): 
   }
 }
 
-/** Null in a bundle without node_modules: there is no file that a thread could load. */
+/** Returns null in a bundle without node_modules, where a worker has no file to load. */
 function bcryptFile(): string | null {
   try {
     return createRequire(import.meta.url).resolve("bcryptjs");
@@ -107,7 +108,7 @@ function bcryptFile(): string | null {
   }
 }
 
-/** The thread; null where there can be none. */
+/** Returns the worker, starting it if needed, or null if no worker can be used. */
 function running(): Worker | null {
   clearTimeout(ending);
   if (thread === null) {
@@ -130,7 +131,7 @@ function running(): Worker | null {
   return thread;
 }
 
-/** Nobody waits: it holds the process no longer, and ends after a while. */
+/** Lets the process exit while the worker is idle, and stops the worker after `IDLE_MS`. */
 function rest(worker: Worker): void {
   worker.unref();
   clearTimeout(ending);

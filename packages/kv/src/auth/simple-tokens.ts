@@ -6,7 +6,7 @@ const PREFIX_LENGTH = 16;
 const LETTERS = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
 /** etcd's `--auth-token-ttl`. */
 export const SIMPLE_TOKEN_TTL_MS = 300_000;
-/** Tokens kept at most; the one unused for longest goes. */
+/** Maximum number of tokens. The least recently used one is evicted. */
 const TOKENS_MAX = 100_000;
 
 interface Token {
@@ -15,8 +15,8 @@ interface Token {
 }
 
 /**
- * Random tokens that every member learns from the log, and each forgets by its own clock when they
- * were not used there for their time.
+ * Random tokens that every member learns from the log. Each member expires a token by its own
+ * clock, once the token has not been used on that member for the TTL.
  */
 export class SimpleTokens implements TokenProvider {
   readonly #ttlMs: number;

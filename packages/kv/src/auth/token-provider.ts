@@ -1,29 +1,29 @@
 import type { AuthAction } from "../api/types.js";
 
-/** Who a token stands for. */
+/** The user that a token identifies. */
 export interface TokenOwner {
   readonly user: string;
-  /** Revision of users and roles by which the token holds. */
+  /** The auth revision for which the token is valid. */
   readonly revision: number;
 }
 
-/** Makes tokens and knows them again: etcd's `--auth-token`. */
+/** Issues and validates tokens (etcd's `--auth-token`). */
 export interface TokenProvider {
-  /** What an `authenticate` command carries through the log. */
+  /** Returns the token prefix to put in an `authenticate` command. */
   prefix(): string;
-  /** A change was applied at this place of the log: tokens begin, or those whom it concerns end. */
+  /** Called when an auth change is applied at log `index`, to create or invalidate tokens. */
   changed(change: AuthAction, index: number): void;
-  /** What a user who has authenticated gets; `token` is what the log made of the prefix. */
+  /** Returns the token for an authenticated user. `token` is the prefix plus the log index. */
   issue(user: string, token: string, revision: number): string | Promise<string>;
   /** Checks a signature, which {@link owner} needs first. Returns undefined if no check is needed. */
   verify?(token: string): Promise<void> | undefined;
-  /** Null for one that does not hold (any more). `revision` is the newest of users and roles. */
+  /** Returns null for an invalid or expired token. `revision` is the current auth revision. */
   owner(token: string, revision: number): TokenOwner | null;
-  /** The entry of the log that a token is of; 0 when it is of none. */
+  /** Returns the index of the log entry that created the token, or 0 if there is none. */
   indexOf(token: string): number;
 }
 
-/** The token that an `authenticate` command at `index` makes of its prefix. */
+/** Returns the token created by an `authenticate` command at `index`. */
 export function tokenAt(prefix: string, index: number): string {
   return `${prefix}.${index}`;
 }

@@ -24,7 +24,7 @@ export class UserPermissions {
   }
 }
 
-/** Intervals side by side count as one, whatever roles they are of. */
+/** Adjacent ranges are merged, even if they come from different roles. */
 function covers(granted: RangeSet, key: Bytes, rangeEnd: Bytes | undefined): boolean {
   return isSingle(rangeEnd) ? granted.has(toKey(key)) : granted.covers(toRange(key, rangeEnd));
 }

@@ -1,7 +1,7 @@
 import { KvError } from "../api/errors.js";
 import type { PrefixLimits } from "../api/types.js";
 
-/** Throws KvError `invalid-options` for what is no whole number from 0 on. Asked before anything is proposed. */
+/** Throws KvError `invalid-options` unless each limit is an integer ≥ 0. Call before proposing. */
 export function checkLimits(limits: PrefixLimits): void {
   for (const [name, limit] of Object.entries(limits)) {
     if (limit === undefined || (Number.isSafeInteger(limit) && limit >= 0)) continue;

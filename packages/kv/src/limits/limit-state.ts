@@ -6,42 +6,43 @@ import { isLive } from "../store/index/key-index-node.js";
 import { type Key, type KeyRange, keyBytes, toKey } from "../store/key-range.js";
 import type { Keyspace } from "../store/keyspace.js";
 
-/** Prefixes that can have limits at a time. */
+/** Maximum number of prefixes with limits. */
 const LIMITED_MAX = 10_000;
 
-/** A prefix as it is kept. */
+/** A prefix's key range and limits. */
 export interface Limited {
   readonly range: KeyRange;
   readonly limits: PrefixLimits;
 }
 
-/** What puts would add to a prefix. */
+/** The usage that a command's puts would add to a prefix. */
 interface Growth {
   bytes: number;
   keys: number;
 }
 
 /**
- * What the keys with certain prefixes may take: replicated like keys, deterministic, without a clock.
- * Where prefixes lie in one another all of them count.
+ * Per-prefix limits. They are replicated like keys, so this class is deterministic and uses no
+ * clock. If prefixes are nested, all their limits apply.
  */
 export class LimitState {
   readonly #limited = new Map<Key, Limited>();
-  /** Of the prefixes, each once. */
+  /** The distinct prefix lengths, in ascending order. */
   #lengths: readonly number[] = [];
 
   get size(): number {
     return this.#limited.size;
   }
 
-  /** In order of prefixes. */
+  /** Returns the limits, sorted by prefix. */
   list(): readonly Limited[] {
     return [...this.#limited.values()].sort((a, b) => (a.range.from < b.range.from ? -1 : 1));
   }
 
   /**
-   * Limits without any number take a prefix's away. Throws KvError before anything changed. The numbers are
-   * taken as the log has them: every member has to apply an old log alike, whatever was let into it.
+   * Sets a prefix's limits, or removes them if all are zero. If it throws KvError, nothing has
+   * changed. The numbers are not validated here, because every member must apply an old log
+   * identically, whatever it contains.
    */
   set({ prefix, limits }: LimitChange): void {
     const { bytes = 0, keys = 0, requestsPerSecond = 0, watches = 0 } = limits;
@@ -52,7 +53,7 @@ export class LimitState {
         throw new KvError("too-many-limits");
       }
       const end = toKey(prefixEnd(Buffer.from(prefix)));
-      // Of the empty prefix, and of one of nothing but 0xff: everything behind it.
+      // An empty or all-0xff prefix has no upper bound.
       const range = { from, to: end === "\0" ? null : end };
       this.#limited.set(from, { range, limits });
     }
@@ -61,7 +62,7 @@ export class LimitState {
     );
   }
 
-  /** Those whose prefix all keys of an interval have. */
+  /** Returns the limited prefixes that contain the whole range. */
   over(range: KeyRange): readonly Limited[] {
     const found: Limited[] = [];
     for (const length of this.#lengths) {
@@ -75,8 +76,8 @@ export class LimitState {
   }
 
   /**
-   * Throws KvError `prefix-quota` when puts of one command would take a prefix beyond its limits. What
-   * the same transaction deletes is not counted in their favour; what does not grow always passes.
+   * Throws KvError `prefix-quota` if a command's puts would exceed a prefix's limits. Deletes in
+   * the same transaction are not credited. Puts that do not increase usage always pass.
    */
   checkPuts(keyspace: Keyspace, puts: readonly PutRequest[]): void {
     if (this.size === 0) return;
@@ -111,11 +112,11 @@ export class LimitState {
   }
 }
 
-/** A prefix with what it takes now. */
+/** Returns a prefix's limits and current usage. */
 export function usageOf({ index }: Keyspace, { range, limits }: Limited): PrefixUsage {
   const prefix = keyBytes(range.from);
   return { prefix, limits, bytes: index.liveBytes(range), keys: index.countLive(range) };
 }
 
-/** The interval of one key or several, as requests have it. */
+/** A key or key range in the form used by requests. */
 export type RequestedKeys = { readonly key: Bytes; readonly rangeEnd?: Bytes | undefined };

@@ -2,7 +2,7 @@ import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import type { PrefixLimits } from "../api/types.js";
 import type * as pb from "../gen/limitspb/limits_pb.js";
 
-/** The message that limits are. */
+/** Converts limits to their protobuf message. */
 export function wireLimits({
   bytes = 0,
   keys = 0,
@@ -17,7 +17,7 @@ export function wireLimits({
   };
 }
 
-/** The limits that a message is; those of 0 are none. */
+/** Converts a protobuf message to limits, omitting those that are 0. */
 export function limitsOf(
   message: MessageShape<typeof pb.PrefixLimitsSchema> | undefined,
 ): PrefixLimits {

@@ -3,25 +3,25 @@ import type { TxnRequest } from "../api/types.js";
 import { toRange } from "../store/key-range.js";
 import type { Limited, LimitState, RequestedKeys } from "./limit-state.js";
 
-/** What one member's clients have done under a prefix lately. */
+/** A prefix's token bucket and watch count on this member. */
 interface Traffic {
-  /** Requests that may come at once; up to a second's. */
+  /** Available tokens, up to one second's worth. */
   left: number;
-  /** When that was so. */
+  /** Time of the last refill. */
   at: number;
   watches: number;
 }
 
 /**
- * Holds the clients of one member to the rates and numbers of watches that prefixes are limited to. It
- * counts what concerns nothing but a prefix's keys: whoever reads more than that is not that tenant.
+ * Enforces per-prefix request rates and watch counts on one member. A request counts only if its
+ * range lies entirely within the prefix: a wider one is not that tenant's.
  */
 export class RequestGate {
   readonly #limits: () => LimitState;
   readonly #now: () => number;
   readonly #traffic = new Map<string, Traffic>();
 
-  /** `now` in milliseconds that never go back. */
+  /** `now` returns monotonic milliseconds. */
   constructor(limits: () => LimitState, now: () => number = () => performance.now()) {
     this.#limits = limits;
     this.#now = now;
@@ -34,13 +34,13 @@ export class RequestGate {
     this.#take(limits.over(toRange(key, rangeEnd)));
   }
 
-  /** A transaction is one request to each prefix that one of its operations is under. */
+  /** Counts a transaction as one request for each prefix that contains one of its operations. */
   admitTxn(request: TxnRequest): void {
     const limits = this.#limits();
     if (limits.size > 0) this.#take([...new Set(limitedOf(limits, request))]);
   }
 
-  /** Counts a watch until what it returns is called. Throws KvError `too-many-requests`. */
+  /** Counts a watch until the returned function is called. Throws KvError `too-many-requests`. */
   openWatch(keys: RequestedKeys): () => void {
     const limits = this.#limits();
     if (limits.size === 0) return nothing;
@@ -80,7 +80,7 @@ export class RequestGate {
     return traffic;
   }
 
-  /** Prefixes that have no limits any more. */
+  /** Drops the state of prefixes that no longer have limits. */
   #forgetOld(): void {
     const known = new Set(
       this.#limits()

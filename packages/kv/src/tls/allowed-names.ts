@@ -1,13 +1,13 @@
 import { checkServerIdentity, type PeerCertificate } from "node:tls";
 
-/** Names that callers' certificates are held to; without any, all that are signed are let in. */
+/** The names allowed in client certificates. If both lists are empty, any trusted one passes. */
 export interface AllowedNames {
   readonly commonNames: readonly string[];
-  /** Of the subject's alternative names. */
+  /** Matched against the subject alternative names. */
   readonly hostnames: readonly string[];
 }
 
-/** Why a certificate is not let in; null for one that is. As etcd, common names come first. */
+/** Returns why a certificate is rejected, or null. As in etcd, common names are checked first. */
 export function refusalOf(certificate: PeerCertificate, allowed: AllowedNames): string | null {
   const { commonNames, hostnames } = allowed;
   const { CN } = certificate.subject ?? {};

@@ -13,9 +13,9 @@ import { loadX509 } from "./x509.js";
 
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const YEAR_MS = 365 * 86_400_000;
-/** Longer than any member goes on: what it signs says how long that holds. */
+/** The CA outlives any member. The certificates that it signs have their own validity. */
 const AUTHORITY_YEARS = 100;
-/** For clocks that are late. */
+/** Certificates are backdated by a day, to tolerate clock skew. */
 const EARLY_MS = 86_400_000;
 
 /** A certificate with its private key, both as PEM. */
@@ -24,7 +24,7 @@ export interface CertificatePair {
   readonly key: string;
 }
 
-/** An authority: its certificate and the key that signs in its name. */
+/** A certificate authority with its signing key. */
 export interface Authority {
   readonly cert: string;
   readonly name: string;
@@ -59,12 +59,12 @@ export async function signedBy(
 }
 
 /**
- * The authority that a shared word stands for: whoever knows the word has the same key. It keeps
- * out those who only pass by, and nobody who knows the word.
+ * Derives a CA deterministically from a shared secret. Anyone who knows `word` has the same key, so
+ * this excludes only those who do not know it.
  */
 export async function authorityOf(word: string): Promise<Authority> {
   const ecdh = createECDH("prime256v1");
-  // A hash that is no valid key of the curve has a chance of 2⁻³²; the next one then is taken.
+  // A hash is an invalid key for the curve with probability 2⁻³². Then try the next round.
   for (let round = 0; ; round++) {
     const secret = createHash("sha256").update(`flotilla peer authority ${round} ${word}`).digest();
     try {
@@ -95,9 +95,9 @@ interface Body {
   readonly subject: string;
   readonly issuer: string;
   readonly publicKey: KeyObject;
-  /** Null: an authority. */
+  /** Null for a CA certificate. */
   readonly hosts: readonly string[] | null;
-  /** etcd's `--self-signed-cert-validity`; 1. */
+  /** etcd's `--self-signed-cert-validity`; 1 by default. */
   readonly validYears?: number;
 }
 

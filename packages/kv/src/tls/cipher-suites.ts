@@ -1,12 +1,12 @@
 import { getCiphers } from "node:tls";
 import { KvError } from "../api/errors.js";
 
-/** etcd's older names of two suites, as Go had them. */
+/** Go's older names for two cipher suites, which etcd accepts. */
 const OLD_NAMES = /^(TLS_ECDHE_(?:RSA|ECDSA)_WITH_CHACHA20_POLY1305)$/;
 
 /**
- * OpenSSL's list of the suites with these IANA names. TLS 1.3's own suites stay as they are: etcd does
- * not let them be chosen either. Throws KvError `invalid-options` for one that Node does not have.
+ * Converts IANA cipher suite names to an OpenSSL cipher list. As in etcd, the TLS 1.3 suites are
+ * not configurable. Throws KvError `invalid-options` for a suite that Node does not support.
  */
 export function cipherList(names: readonly string[]): string {
   const known = new Set(getCiphers());

@@ -3,7 +3,7 @@ import { type Agent, type IncomingMessage, request as requestHttp } from "node:h
 import { request as requestHttps } from "node:https";
 import { dialAddress, isSecureUrl } from "../api/urls.js";
 
-/** How an `https` URL is asked; PEM texts. */
+/** TLS options for an `https` request. Certificates and keys are PEM. */
 export interface HttpTls {
   readonly ca?: Buffer;
   readonly cert?: Buffer;
@@ -15,19 +15,19 @@ export interface HttpTls {
 
 export interface HttpAskOptions {
   readonly tls: HttpTls;
-  /** Also ends an answer that takes longer. */
+  /** Covers reading the response body too. */
   readonly timeoutMs: number;
-  /** GET by default; nothing has a body. */
+  /** GET by default. Requests have no body. */
   readonly method?: "GET" | "POST";
   readonly headers?: Readonly<Record<string, string>>;
-  /** Keeps connections, of the URL's scheme; by default each request has its own. */
+  /** A connection pool for the URL's scheme. By default, each request opens a connection. */
   readonly agent?: Agent;
   readonly signal?: AbortSignal;
 }
 
 /**
- * The answer of a member, at one of its URLs (`http(s)://host:port`, `unix(s)://path`). Rejects when there
- * is none within the time.
+ * Sends an HTTP request to a member's URL (`http(s)://host:port` or `unix(s)://path`). Rejects on
+ * timeout.
  */
 export async function httpAsk(
   url: string,

@@ -4,7 +4,7 @@ import { authorityOf, signedBy } from "./certificate.js";
 import { ServerIdentity } from "./server-identity.js";
 import type { PeerTls } from "./types.js";
 
-/** What decides a member's certificate where it has no files. */
+/** The inputs for a generated peer certificate. */
 export interface PeerNames {
   readonly token: string;
   readonly listenPeer: readonly { readonly host: string }[];
@@ -13,9 +13,9 @@ export interface PeerNames {
 }
 
 /**
- * What a member shows the others and asks of them. With "auto" the cluster's token stands for the
- * authority, so that members need no files: it encrypts, and whoever knows the token is let in, as
- * etcd's `--peer-auto-tls` lets in everybody.
+ * Returns a member's peer TLS identity. With "auto", the CA is derived from the cluster token, so
+ * no files are needed. Traffic is then encrypted, and anyone who knows the token is admitted.
+ * etcd's `--peer-auto-tls` admits everyone.
  */
 export async function peerIdentity(tls: PeerTls, member: PeerNames): Promise<ServerIdentity> {
   if (tls !== "auto") {
@@ -40,9 +40,9 @@ export async function peerIdentity(tls: PeerTls, member: PeerNames): Promise<Ser
   return await ServerIdentity.open({ files: null, fixed, tellsWhy: true });
 }
 
-/** How a member dials the others: asked for each connection, the same object until files change. */
+/** Returns a getter for the TLS dial options. Its result is the same object until files change. */
 export function peerDialling(identity: ServerIdentity, tls: PeerTls): () => TlsOptions {
-  // A member may have moved since its certificate was made, and the token tells who is one, as with etcd.
+  // As in etcd, skip the host check: a member may have moved, and the token proves membership.
   const anyHost = tls === "auto";
   let from: ServerIdentity["options"] | null = null;
   let dialling: TlsOptions = { ca: "", cert: "", key: "" };
@@ -56,7 +56,7 @@ export function peerDialling(identity: ServerIdentity, tls: PeerTls): () => TlsO
   };
 }
 
-/** One PEM, as this package's own options always have it. */
+/** Returns a single PEM value. This package's options never use a list. */
 function pemOf(pem: unknown): Buffer {
   return typeof pem === "string" || pem instanceof Uint8Array ? Buffer.from(pem) : Buffer.alloc(0);
 }

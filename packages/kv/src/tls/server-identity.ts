@@ -13,19 +13,24 @@ import { revokedSerials } from "./revocation.js";
 import type { ClientTls, ClientTlsFiles } from "./types.js";
 import { loadX509, type X509 } from "./x509.js";
 
-/** Between two looks at the files, milliseconds: connections within it share one. */
+/** Minimum interval between checks of the files for changes. */
 const LOOK_MS = 1000;
 
-/** Where an identity has its parts from: files, or what was made once. */
+/** The source of an identity: files, or fixed options that were generated once. */
 export interface IdentityParts {
   readonly files: ClientTlsFiles | null;
   readonly fixed: TlsOptions;
   readonly commonNames?: readonly string[];
-  /** Who shows no certificate that is trusted gets a connection on which {@link ServerIdentity.refuses} says why. */
+  /**
+   * Completes the handshake with untrusted clients, so {@link ServerIdentity.refuses} can explain.
+   */
   readonly tellsWhy?: boolean;
 }
 
-/** Of the port for clients; "auto" makes a certificate for `hosts`. Throws as {@link ServerIdentity}. */
+/**
+ * Returns the client port's identity. "auto" generates a certificate for `hosts`. Throws like
+ * {@link ServerIdentity.open}.
+ */
 export async function clientIdentity(
   tls: ClientTls,
   hosts: readonly string[],
@@ -36,9 +41,9 @@ export async function clientIdentity(
 }
 
 /**
- * What a port shows and asks of those who connect. Files are looked at again as connections come, so that
- * a renewed certificate or authority holds without a restart; one that cannot be read leaves what was
- * there before.
+ * A listener's certificate and its rules for client certificates. Files are rechecked as
+ * connections arrive, so a renewed certificate or CA applies without a restart. If a file cannot be
+ * read, the previous settings stay in use.
  */
 export class ServerIdentity {
   readonly #files: ClientTlsFiles | null;
@@ -51,7 +56,7 @@ export class ServerIdentity {
   #stamp = "";
   #looked = performance.now();
 
-  /** Throws KvError `invalid-options` when a file cannot be read or does not hold what it should. */
+  /** Throws KvError `invalid-options` if a file is unreadable or invalid. */
   static async open(parts: IdentityParts): Promise<ServerIdentity> {
     return new ServerIdentity(parts, parts.files?.crlFile === undefined ? null : await loadX509());
   }
@@ -70,21 +75,21 @@ export class ServerIdentity {
     this.#stamp = stampOf(files);
   }
 
-  /** The common name of a client's certificate is its user. */
+  /** Whether a client certificate's common name identifies the user. */
   get namesUsers(): boolean {
     return this.#files?.clientCertAuth === true;
   }
 
-  /** As the files are now; the same object as long as they do not change. */
+  /** The current TLS options. The object is the same until the files change. */
   get options(): TlsOptions {
     this.#look();
     return this.#options;
   }
 
-  /** Why the caller with this certificate is not let in; null for one that is. */
+  /** Returns why the client's certificate is rejected, or null if it is accepted. */
   refuses(socket: TLSSocket): string | null {
     if (this.#tellsWhy) {
-      // Node takes a resumed session without a certificate for an authorized one.
+      // Node reports a resumed session without a certificate as authorized.
       if (socket.getPeerX509Certificate() === undefined) return "no certificate was presented";
       if (!socket.authorized) return inWords(socket.authorizationError);
     }
@@ -111,12 +116,12 @@ export class ServerIdentity {
       this.#revoked = revoked;
       this.#stamp = stamp;
     } catch {
-      // Written half, or gone for a moment: the next look finds it.
+      // A file is briefly missing or partly written. The next check retries.
     }
   }
 }
 
-/** Node's error of a socket is OpenSSL's code, as CERT_HAS_EXPIRED. */
+/** Converts an OpenSSL error code, such as CERT_HAS_EXPIRED, to words. */
 function inWords(error: unknown): string {
   return String(error).toLowerCase().replaceAll("_", " ");
 }
@@ -132,7 +137,7 @@ function stampOf({ certFile, keyFile, trustedCaFile, crlFile }: ClientTlsFiles):
 }
 
 function readOptions(files: ClientTlsFiles): TlsOptions {
-  // etcd's rule: an authority that is named is asked of everybody.
+  // As in etcd, configuring a trusted CA makes client certificates mandatory.
   const asks = files.clientCertAuth === true || files.trustedCaFile !== undefined;
   const { trustedCaFile, cipherSuites, minVersion = "TLSv1.2", maxVersion } = files;
   const options = {
@@ -149,7 +154,7 @@ function readOptions(files: ClientTlsFiles): TlsOptions {
   return options;
 }
 
-/** Throws KvError `invalid-options` for PEM that cannot be used, as a certificate that its key does not fit. */
+/** Throws KvError `invalid-options` for unusable PEM, such as a key that does not match. */
 export function checkPem(options: SecureContextOptions, certFile: string | undefined): void {
   try {
     createSecureContext(options);
