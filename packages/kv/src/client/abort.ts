@@ -2,23 +2,23 @@ import { setMaxListeners } from "node:events";
 import { KvError } from "../api/errors.js";
 import type { CallFailure } from "./call-failure.js";
 
-/** How a call fails whose signal has aborted; `before` is why it had not come about until then. */
+/** Returns the failure for an aborted call. `before` is the error of the previous attempt. */
 export function aborted(signal: AbortSignal | undefined, before?: KvError): CallFailure {
   const why = before === undefined ? "" : `: ${before.message}`;
   const error = new KvError("cancelled", `the call was aborted${why}`, { cause: signal?.reason });
   return { error, unexecuted: false, endpointDown: false, permanent: true };
 }
 
-/** One signal may end any number of calls and watches: that is no leak to warn of. */
+/** Disables Node's listener leak warning: any number of calls and watches may share a signal. */
 export function letManyListen(signal: AbortSignal): void {
   try {
     setMaxListeners(0, signal);
   } catch {
-    // Not Node's own, as in tests with a document: such a one does not warn.
+    // The signal is not Node's own, as in tests with a DOM. Such signals do not warn.
   }
 }
 
-/** Settles as `shared` does, which others may wait for too, or rejects as {@link aborted} once the signal aborts. */
+/** Waits for a shared promise, but rejects with {@link aborted} if the signal aborts first. */
 export async function unlessAborted<T>(
   shared: Promise<T>,
   signal: AbortSignal | undefined,
@@ -39,8 +39,8 @@ export async function unlessAborted<T>(
 }
 
 /**
- * Does something with a signal that aborts with the first of these. Not AbortSignal.any: in Node 20 each
- * leaves something behind in a signal that lives on.
+ * Runs `act` with a signal that aborts when any of `signals` does. It avoids AbortSignal.any, which
+ * in Node 20 leaks memory in long-lived signals.
  */
 export async function untilAny<T>(
   signals: readonly (AbortSignal | undefined)[],

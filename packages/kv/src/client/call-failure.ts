@@ -4,11 +4,11 @@ import { KV_ERRORS, KvError, type KvErrorCode } from "../api/errors.js";
 /** A call that failed, and whether it certainly had no effect. */
 export interface CallFailure {
   readonly error: KvError;
-  /** The server never saw the call, or refused it before it did anything. */
+  /** The server never received the call, or rejected it before executing anything. */
   readonly unexecuted: boolean;
-  /** The endpoint itself is at fault: it did not answer, or cannot serve now. */
+  /** The endpoint did not respond, or cannot serve requests now. */
   readonly endpointDown: boolean;
-  /** Asking again, anyone, is in vain. */
+  /** A retry cannot succeed on any endpoint. */
   readonly permanent: boolean;
 }
 
@@ -16,15 +16,15 @@ const CODE_OF_MESSAGE: ReadonlyMap<string, KvErrorCode> = new Map(
   Object.entries(KV_ERRORS).map(([code, [, message]]) => [message, code as KvErrorCode]),
 );
 
-/** Errors that a server gives before it has done anything with the request. */
+/** Errors that a server returns before executing the request. */
 const UNEXECUTED: ReadonlySet<KvErrorCode> = new Set([
   "no-leader",
   "not-capable",
   "too-many-requests",
-  // Of changes of membership, checked before they are proposed.
+  // Membership changes are checked for this before they are proposed.
   "unhealthy-cluster",
 ]);
-/** Errors after which another member may do better. */
+/** Errors after which another member may succeed. */
 const ENDPOINT_DOWN: ReadonlySet<KvErrorCode> = new Set([
   "no-leader",
   "stopped",
@@ -44,21 +44,21 @@ const PERMANENT: ReadonlySet<status | undefined> = new Set([
 ]);
 
 /**
- * What grpc-js says of calls that never left, and of those that came to a server which was about to stop
- * (REFUSED_STREAM: nothing was done with them). Of one that did leave it tells as well how long its name
- * resolution took.
+ * Matches grpc-js's messages for calls that were never sent, or that a stopping server refused
+ * unprocessed (REFUSED_STREAM). Messages for sent calls can mention name resolution too, to report
+ * how long it took.
  */
 const NEVER_SENT =
   /^(no connection established|name resolution failed|channel closed before call started|stream refused by server)|waiting for (name resolution|metadata filters|lb pick)/i;
 
-/** What a failed call of grpc-js tells. */
+/** Classifies a grpc-js error. */
 export function grpcFailure(failure: unknown, address: string): CallFailure {
   const { code, details: told = "" } = (failure ?? {}) as Partial<ServiceError>;
-  // Of OpenSSL's error the words, without its source files and numbers.
+  // Keep only the reason from an OpenSSL error, without source files and codes.
   const details = told
     .replace(/\.?\s*Resolution note:\s*$/, "")
     .replace(/\w+:error:\w+:SSL routines:[^:]*:([^:]+):[^\n]*\n/, "$1");
-  // A watch's reason to cancel names the status too.
+  // A watch's cancel reason has the gRPC status as a prefix.
   const message = details.replace(/^rpc error: code = \w+ desc = /, "");
   // An authorizer adds its reason to etcd's message.
   const isDenied = message.startsWith(`${KV_ERRORS["permission-denied"][1]}: `);
@@ -72,18 +72,18 @@ export function grpcFailure(failure: unknown, address: string): CallFailure {
     };
   }
   if (code === status.RESOURCE_EXHAUSTED && /larger than max/i.test(details)) {
-    // Far beyond the limit a server's gRPC library refuses the request before the server sees it.
+    // The server's gRPC library rejects a request far above the limit before the handler runs.
     const error = new KvError("request-too-large", undefined, { cause: failure });
     return { error, unexecuted: true, endpointDown: false, permanent: true };
   }
   const neverSent = NEVER_SENT.test(details);
   const cause = { cause: failure };
-  // etcd waits for its leader as long as the call may take, and may be the first to say so.
+  // etcd waits for a leader until the call's deadline, and may report the timeout first.
   if (code === status.DEADLINE_EXCEEDED || details === "context deadline exceeded") {
     const error = new KvError("timeout", `${address} did not respond in time`, cause);
     return { error, unexecuted: neverSent, endpointDown: true, permanent: false };
   }
-  // What grpc-js makes of a server that hangs up on a client which does too much (ENHANCE_YOUR_CALM).
+  // grpc-js reports ENHANCE_YOUR_CALM (disconnected for overload) as "Bandwidth exhausted".
   if (code === status.UNAVAILABLE || /^Bandwidth exhausted/.test(details)) {
     const error = new KvError("unavailable", `${address}: ${details}`, cause);
     return { error, unexecuted: neverSent, endpointDown: true, permanent: false };
@@ -93,7 +93,7 @@ export function grpcFailure(failure: unknown, address: string): CallFailure {
   return { error, unexecuted: false, endpointDown: false, permanent: PERMANENT.has(code) };
 }
 
-/** A failure of this side for whatever else was thrown. */
+/** Returns a CallFailure unchanged, and wraps any other error as a permanent local failure. */
 export function asCallFailure(thrown: unknown): CallFailure {
   if (typeof thrown === "object" && thrown !== null && "endpointDown" in thrown) {
     return thrown as CallFailure;

@@ -14,47 +14,50 @@ import { type Credentials, isStaleLogin, Login } from "./login.js";
 /** A server that has answered within this many milliseconds is taken to be alive. */
 const FRESH_MS = 500;
 const PROBE_TIMEOUT_MS = 700;
-/** Between two rounds over all endpoints, doubling, with jitter. */
+/** Backoff between rounds over all endpoints. It doubles, with jitter. */
 const BACKOFF_MS_MIN = 25;
 const BACKOFF_MS_MAX = 500;
-/** The least time that an attempt gets before the next server is asked. */
+/** Minimum time for an attempt before the next server is tried. */
 const ATTEMPT_MS_MIN = 1000;
 
-/** Asks next to nothing, of the server alone: who answers it is alive, but for one that is cut off from its leader. */
+/**
+ * A minimal serializable read, used as a health check. Any response shows that the server is alive,
+ * except a "no leader" error.
+ */
 const PROBE = encode(writeRangeRequest, {
   key: Uint8Array.of(0),
   countOnly: true,
   serializable: true,
 });
 
-/** How a call may be repeated. */
+/** The retry policy of a call. */
 export interface Repeat {
-  /** True: on any failure of the server. False: only when it certainly was not executed. */
+  /** If true, retry on any server failure. If false, only if it certainly was not executed. */
   readonly idempotent: boolean;
   /**
-   * How long a server may take before the next one is asked, milliseconds, and twice as long each time that
-   * all were asked. 40 % of what is left, and a second at least, by default.
+   * Timeout per attempt in milliseconds, doubled after each round over all servers. The default is
+   * 40% of the remaining time, and at least one second.
    */
   readonly attemptMs?: number | undefined;
 }
 
-/** What all calls of a client have in common. */
+/** Settings shared by all calls of a client. */
 export interface CallerOptions {
   /** Deadline of a call with all its attempts, in milliseconds. */
   readonly timeoutMs: number;
   readonly tls?: ConnectionTls | undefined;
   readonly auth?: Credentials | undefined;
-  /** In place of a login: a token that somebody else has had. */
+  /** An existing token to use instead of logging in. */
   readonly token?: string | null;
-  /** Calls are refused by a member that knows no leader. */
+  /** If true, a member without a leader rejects calls. */
   readonly requireLeader: boolean;
 }
 
 /**
- * Makes calls on whichever server is well, by etcd's rules: what can be repeated is tried on
- * the next one until the deadline; a write is repeated only when it certainly was not executed.
- * Since a write to a server that hangs cannot be, one that has not answered anything for half a second
- * is asked for a sign of life first.
+ * Sends calls to healthy servers, with etcd's retry rules. An idempotent call is retried on the
+ * next server until the deadline. A write is retried only if it certainly was not executed. A write
+ * to a hung server therefore cannot be retried, so a server that has been silent for half a second
+ * is probed first.
  */
 export class Caller {
   readonly endpoints: Endpoints;
@@ -64,7 +67,7 @@ export class Caller {
   readonly #requireLeader: boolean;
   readonly #isBorrowing: boolean;
 
-  /** Of these URLs, or through the connections of another caller, which stay that one's. */
+  /** Connects to the URLs, or borrows another caller's endpoints without owning them. */
   constructor(urls: readonly string[] | Endpoints, options: CallerOptions) {
     const { tls, auth, token = null, timeoutMs, requireLeader } = options;
     this.#isBorrowing = urls instanceof Endpoints;
@@ -76,11 +79,11 @@ export class Caller {
     else this.#login = token === null ? null : { token: async () => token, forget: () => {} };
     this.timeoutMs = timeoutMs;
     this.#requireLeader = requireLeader;
-    // Every watch listens.
+    // Every watch adds a listener.
     letManyListen(this.#closing.signal);
   }
 
-  /** Over the same connections, in the name of who has this token. */
+  /** Returns a caller that shares these connections and authenticates with `token`. */
   withToken(token: string | null): Caller {
     const { timeoutMs } = this;
     return new Caller(this.endpoints, { timeoutMs, token, requireLeader: this.#requireLeader });
@@ -132,8 +135,8 @@ export class Caller {
   }
 
   /**
-   * Where the next call goes. No call is spent on finding out whether a server that failed is well again:
-   * a lost machine would hold it up each time.
+   * Picks the endpoint for the next call. Failed endpoints are probed in the background, because
+   * testing them with real calls would delay a call each time a machine is still down.
    */
   next(tried: ReadonlySet<Endpoint> = new Set()): Endpoint {
     const chosen = this.endpoints.next(tried);
@@ -168,8 +171,9 @@ export class Caller {
   }
 
   /**
-   * A write cannot be repeated once it was sent: it asks whoever has been silent for a while. A read asks
-   * only who has never answered, so that a machine that is not there costs it no more.
+   * Probes before an attempt. A write cannot be retried once sent, so it probes any server that has
+   * been silent recently. A read probes only a server that has not yet responded, so that an
+   * unreachable machine costs it only the probe timeout.
    */
   async #checkAlive(
     endpoint: Endpoint,
@@ -182,8 +186,8 @@ export class Caller {
   }
 
   /**
-   * One call with what it has to carry. A token that is refused is replaced once: what was refused for
-   * it was not executed. Rejects with a {@link CallFailure}.
+   * Makes one call with its metadata. If the token is rejected, the call was not executed, so it is
+   * retried once with a new token. Rejects with a {@link CallFailure}.
    */
   async authorized<T>(
     endpoint: Endpoint,
@@ -191,7 +195,7 @@ export class Caller {
     call: (channel: GrpcChannel, settings: CallSettings) => Promise<T>,
   ): Promise<T> {
     const { signal } = settings;
-    // A login takes its time, and others may wait for the same one.
+    // A login is slow, and other calls may be waiting for the same one.
     const loginMs = Math.max(settings.timeoutMs, ATTEMPT_MS_MIN);
     const token = await unlessAborted(this.token(endpoint, loginMs), signal);
     try {
@@ -204,7 +208,7 @@ export class Caller {
     }
   }
 
-  /** Of the user that the client is; null where it is nobody, or there is no auth. */
+  /** Returns the client's token, or null if it has no credentials or authentication is off. */
   async token(endpoint: Endpoint, timeoutMs: number = this.timeoutMs): Promise<string | null> {
     return this.#login === null ? null : await this.#login.token(endpoint.channel, timeoutMs);
   }
@@ -213,7 +217,7 @@ export class Caller {
     return this.#login !== null;
   }
 
-  /** A token that was refused: the next call gets another. */
+  /** Discards a rejected token, so that the next call logs in again. */
   forget(token: string | null): void {
     this.#login?.forget(token);
   }
@@ -226,7 +230,7 @@ export class Caller {
     };
   }
 
-  /** Resolves when the server is alive; rejects with a {@link CallFailure} of a call that was not made. */
+  /** Resolves if the server is alive. Rejects with a {@link CallFailure} marked as unexecuted. */
   async probe(endpoint: Endpoint): Promise<void> {
     if (performance.now() - endpoint.answeredAt < FRESH_MS) return;
     endpoint.probing ??= this.#probe(endpoint).finally(() => {
@@ -245,7 +249,7 @@ export class Caller {
     this.endpoints.answered(endpoint);
   }
 
-  /** For any answer at all. Rejects with a {@link CallFailure}. */
+  /** Sends the probe and accepts any response. Rejects with a {@link CallFailure}. */
   async #ask(endpoint: Endpoint, settings: CallSettings): Promise<void> {
     try {
       await endpoint.channel.unary("/etcdserverpb.KV/Range", PROBE, settings);
@@ -255,7 +259,7 @@ export class Caller {
     }
   }
 
-  /** A stream of a single server's: it may take long, but one that gives no sign of life is not waited for. */
+  /** Streams from one server. The stream has no deadline, so the server is probed first. */
   async *streamAt(
     url: string,
     path: string,
@@ -284,7 +288,7 @@ export class Caller {
     }
   }
 
-  /** Of a single server, without repetition. */
+  /** Calls one server, without failover. */
   async at(url: string, path: string, request: Buffer, signal?: AbortSignal): Promise<Buffer> {
     const endpoint = this.#known(url);
     try {
@@ -318,14 +322,14 @@ export class Caller {
     if (this.closed) throw closed();
   }
 
-  /** A connection that is closed under a call looks like one that was lost. */
+  /** Closing the client during a call looks like a lost connection. Report it as a close. */
   #reason({ error, endpointDown }: CallFailure): KvError {
     return this.closed && endpointDown ? closed() : error;
   }
 
   async #pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
     const jittered = ms * (0.5 + Math.random());
-    // An abort ends it early, and is told of by who goes on.
+    // An abort ends the pause early. The retry loop then reports it.
     await sleep(jittered, undefined, signal === undefined ? {} : { signal }).catch(() => {});
   }
 }

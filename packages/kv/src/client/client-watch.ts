@@ -21,7 +21,7 @@ import { toInterval } from "./keys.js";
 import { isStaleLogin } from "./login.js";
 import { WatchQueue } from "./watch-queue.js";
 
-/** Between two looks at whether a silent server still lives, in milliseconds. */
+/** Interval between health probes of a silent server. */
 const CHECK_MS = 2000;
 const BACKOFF_MS_MIN = 50;
 const BACKOFF_MS_MAX = 2000;
@@ -29,9 +29,9 @@ const BACKOFF_MS_MAX = 2000;
 const PATH = "/etcdserverpb.Watch/Watch";
 
 /**
- * A watch over the network as an async iterator. When its server goes away, hangs or loses its
- * leader, it goes on at another one from the revision after the last that was delivered. Where the store
- * has begun anew meanwhile there is no such place, and it ends with `compacted`.
+ * A remote watch, as an async iterator. If its server disconnects, hangs or loses its leader, the
+ * watch resumes on another one after the last delivered revision. If the store was reset or
+ * restored in the meantime, the watch fails with `compacted`.
  */
 export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
   readonly #caller: Caller;
@@ -42,17 +42,17 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
   readonly #signal: AbortSignal | undefined;
   readonly #abort = (): void => this.#finish(null);
   readonly #queue = new WatchQueue(() => this.#stream?.resume());
-  /** First revision that was not delivered; 0 until the first server has told where "now" is. */
+  /** The next revision to deliver. It is 0 until a server reports the current revision. */
   #next: number;
-  /** The store has been at the revision before `#next`: that is none of the future, asked for by the user. */
+  /** True if the store has reached `#next - 1`, so `#next` is not a requested future revision. */
   #reached = false;
-  /** 0 until a server has told it; a proxy may not know it. */
+  /** 0 until a server reports it. A proxy may not know it. */
   #clusterId = 0n;
   #fragments: WatchEvent[] = [];
   #stream: ClientDuplexStream<Buffer, Buffer> | null = null;
   #endpoint: Endpoint | null = null;
   #token: string | null = null;
-  /** Another token was asked for since the watch last stood: a second refusal is meant. */
+  /** True if the token was renewed since the watch was last created. A second denial is final. */
   #reauthorized = false;
   #timer: NodeJS.Timeout | undefined;
   #backoffMs = BACKOFF_MS_MIN;
@@ -66,7 +66,8 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     const filters = options.filters ?? [];
     this.#request = {
       ...toInterval(key, options),
-      // Asked for in any case: after a long silence another server may have compacted what was never missed.
+      // Always requested. Otherwise an idle watch could resume from a compacted revision, although
+      // it missed no events.
       progressNotify: true,
       prevKv: options.prevKv === true,
       noPut: filters.includes("no-put"),
@@ -109,7 +110,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     );
   }
 
-  /** A server that hangs would hold up the login until its deadline: a sign of life is had first. */
+  /** Probes first, because a hung server would block the login until its deadline. */
   async #login(endpoint: Endpoint): Promise<string | null> {
     if (this.#caller.hasLogin) await this.#caller.probe(endpoint);
     return await this.#caller.token(endpoint);
@@ -135,10 +136,10 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     this.#timer.unref();
   }
 
-  /** A server that was stopped keeps its connections: only asking it shows that it is gone. */
+  /** A suspended server keeps its connections open, so only a probe detects it. */
   #check(stream: ClientDuplexStream<Buffer, Buffer>, endpoint: Endpoint): void {
     this.#caller.probe(endpoint).catch((failure: CallFailure) => {
-      // Where there is no leader for longer than an election the server ends the stream itself.
+      // The server ends the stream itself if it has no leader for longer than an election.
       if (stream === this.#stream && failure.error.code !== "no-leader") this.#lost(failure);
     });
   }
@@ -160,7 +161,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     } else this.#events(response);
   }
 
-  /** A watch can go on only in the store that it was in. */
+  /** Checks that a resumed watch is still on the same store. */
   #created({ clusterId, revision }: ResponseHeader): void {
     if (this.#wasLost && !this.#resume) {
       const message =
@@ -180,12 +181,12 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     else if (this.#reached) void this.#checkReached(this.#next - 1);
   }
 
-  /** The server may merely be behind the others: what it says once it has asked them counts. */
+  /** Tells a lagging server from a reset store, using a linearizable read. */
   async #checkReached(reached: number): Promise<void> {
     const stream = this.#stream;
     const endpoint = this.#endpoint as Endpoint;
     const { key } = this.#request;
-    // Of a key that is watched: others the user may not be allowed to read.
+    // Read a watched key, because the user may not be allowed to read others.
     const range = { key: key.length === 0 ? Uint8Array.of(0) : key, countOnly: true };
     const request = encode(writeRangeRequest, range);
     try {
@@ -205,7 +206,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     if (response.fragment) return;
     const events = this.#fragments;
     this.#fragments = [];
-    // The header may tell of a newer revision than a watcher that catches up was given yet.
+    // While a watcher catches up, the header's revision may be ahead of the delivered events.
     const revision = events.at(-1)?.kv.modRevision ?? response.header.revision;
     if (events.length === 0 && revision < this.#next) return;
     this.#next = Math.max(this.#next, revision + 1);
@@ -239,7 +240,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     this.#backoffMs = Math.min(BACKOFF_MS_MAX, this.#backoffMs * 2);
   }
 
-  /** etcd 3.4 tells of a token that is no more as of a permission that is not there. */
+  /** etcd 3.4 reports an expired token as `permission-denied`. */
   #renewsLogin(failure: CallFailure): boolean {
     if (this.#reauthorized || !this.#caller.hasLogin) return false;
     return isStaleLogin(failure) || failure.error.code === "permission-denied";
@@ -263,11 +264,11 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
   }
 }
 
-/** Reasons of a cancellation that another server, or the same one later, does not give. */
+/** Cancel reasons that are temporary, so the watch can be retried. */
 const LEADER_GONE = /no leader|lost leader|leader changed|server stopped/i;
 
 function begunAnew(reached: number): KvError {
   const message = `the store was reset or restored after revision ${reached}; list the keys again and watch from the new revision`;
-  // Its history is whole: nobody has compacted it yet.
+  // The new store's history has not been compacted yet.
   return new KvError("compacted", message, { compactRevision: 1 });
 }

@@ -95,7 +95,7 @@ const LEASES = rpcOf("etcdserverpb.Lease")(
 
 type WithRevision<T> = T & { readonly revision: number };
 
-/** A member that hangs may not cost a lease of a few seconds: the next one is asked so soon, milliseconds. */
+/** Timeout per renewal attempt. It is short so that a hung member cannot expire a short lease. */
 const KEEP_ALIVE_MS = 400;
 
 /**

@@ -2,7 +2,7 @@ import { statSync } from "node:fs";
 import { checkPem, readPem } from "../tls/server-identity.js";
 import type { ChannelTls } from "./grpc-channel.js";
 
-/** Between two looks at the files, milliseconds. */
+/** Minimum interval between checks of the files for changes. */
 const LOOK_MS = 1000;
 
 /** Client TLS settings. Files are PEM. Changes to them apply to new connections. */
@@ -18,7 +18,7 @@ export interface ConnectionTls {
   readonly insecureSkipVerify?: boolean;
 }
 
-/** What the files of a {@link ConnectionTls} hold now. */
+/** The current contents of the {@link ConnectionTls} files. */
 export class TlsSource {
   readonly #files: ConnectionTls;
   #current: ChannelTls;
@@ -32,7 +32,7 @@ export class TlsSource {
     this.#current = read(files);
   }
 
-  /** Another object once a file has changed. */
+  /** Returns a new object after a file has changed. */
   get current(): ChannelTls {
     const now = performance.now();
     if (now - this.#looked < LOOK_MS) return this.#current;
@@ -44,7 +44,7 @@ export class TlsSource {
         this.#stamp = stamp;
       }
     } catch {
-      // Gone for a moment, or written half: the next look finds it.
+      // A file is briefly missing or partly written. The next check retries.
     }
     return this.#current;
   }

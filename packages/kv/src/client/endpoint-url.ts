@@ -1,10 +1,10 @@
 import { KvError } from "../api/errors.js";
 
-/** Where an endpoint is. */
+/** A parsed endpoint URL. */
 export interface EndpointAddress {
-  /** As gRPC dials it: `host:port`, or `unix:path`. */
+  /** The gRPC target: `host:port` or `unix:path`. */
   readonly address: string;
-  /** By its scheme; null without one: as the client's options are. */
+  /** Whether the scheme requires TLS. If null, the client's options decide. */
   readonly secure: boolean | null;
 }
 

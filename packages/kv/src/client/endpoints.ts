@@ -8,12 +8,15 @@ const EJECT_MS_MAX = 10_000;
 /** One server and what is known of its health. */
 export class Endpoint {
   readonly url: string;
-  /** Not asked for a sign of life before, nor used unless all others are down too; 0 while it is well. */
+  /**
+   * 0 while healthy. Otherwise the time of the next probe; the endpoint is used only if all others
+   * are down too.
+   */
   downUntil: number;
   ejectMs: number;
-  /** When it last answered anything, in milliseconds of `performance.now()`; 0 for never. */
+  /** Time of the last response, from `performance.now()`. 0 if none, or after a failure. */
   answeredAt: number;
-  /** The probe under way; all who want one share it. */
+  /** The probe in progress, shared by concurrent calls. */
   probing: Promise<void> | null;
   readonly #address: string;
   readonly #tls: TlsSource | null;
@@ -34,7 +37,7 @@ export class Endpoint {
     this.#channel = new GrpcChannel(address, this.#channelTls);
   }
 
-  /** Made anew when the files of its TLS change; calls that run on the old one go on. */
+  /** The channel is recreated when the TLS files change. Calls on the old one continue. */
   get channel(): GrpcChannel {
     const tls = this.#tls?.current;
     if (tls !== undefined && tls !== this.#channelTls) {
@@ -50,7 +53,7 @@ export class Endpoint {
   }
 }
 
-/** The servers of a client, taken in turn; one that failed is passed over until it gives a sign of life. */
+/** A client's servers, used round-robin. A failed one is skipped until it responds again. */
 export class Endpoints {
   readonly #tls: TlsSource | null;
   #all: readonly Endpoint[];
@@ -59,7 +62,7 @@ export class Endpoints {
   constructor(urls: readonly string[], tls: TlsSource | null = null) {
     this.#tls = tls;
     this.#all = urls.map((url) => new Endpoint(url, tls));
-    // Many clients that start together spread over the servers.
+    // A random start spreads clients that start together across the servers.
     this.#turn = Math.floor(Math.random() * urls.length);
   }
 
@@ -67,7 +70,7 @@ export class Endpoints {
     return this.#all;
   }
 
-  /** These from now on; what is known of one that stays is kept. Calls under way go on where they are. */
+  /** Replaces the list. Remaining endpoints keep their state, and calls in progress continue. */
   replace(urls: readonly string[]): void {
     const before = this.#all;
     this.#all = urls.map((url) => {
@@ -76,7 +79,7 @@ export class Endpoints {
     for (const endpoint of before) if (!this.#all.includes(endpoint)) endpoint.close();
   }
 
-  /** The next that is well and not among `tried`; else the one that is down the shortest. */
+  /** Returns the next healthy endpoint not in `tried`, or else the one due for a probe first. */
   next(tried: ReadonlySet<Endpoint>): Endpoint {
     let best: Endpoint | undefined;
     for (let i = 0; i < this.all.length; i++) {
@@ -91,7 +94,7 @@ export class Endpoints {
     return best as Endpoint;
   }
 
-  /** Those that have been passed over for long enough to be asked whether they are well again. */
+  /** Returns the failed endpoints that are due for a probe. */
   due(): readonly Endpoint[] {
     const now = performance.now();
     return this.#all.filter(({ downUntil }) => downUntil > 0 && downUntil <= now);
@@ -103,11 +106,11 @@ export class Endpoints {
     endpoint.ejectMs = EJECT_MS_MIN;
   }
 
-  /** Passed over for half a second, and twice as long each time up to ten seconds. */
+  /** Ejects the endpoint for 0.5 s, doubling with each failure up to 10 s. */
   failed(endpoint: Endpoint): void {
     endpoint.answeredAt = 0;
     const now = performance.now();
-    // Calls that fail together have met one failure.
+    // Concurrent failures count as one.
     if (endpoint.downUntil > now) return;
     endpoint.downUntil = now + endpoint.ejectMs;
     endpoint.ejectMs = Math.min(EJECT_MS_MAX, endpoint.ejectMs * 2);

@@ -5,7 +5,7 @@ import { KvError } from "../api/errors.js";
 import { aborted } from "./abort.js";
 import { type CallFailure, grpcFailure } from "./call-failure.js";
 
-/** How to make one call. */
+/** Settings for one call. */
 export interface CallSettings {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
@@ -13,8 +13,8 @@ export interface CallSettings {
 }
 
 /**
- * Silence on a connection that is in use before it is pinged, in milliseconds: etcd hangs up on who
- * pings more often than every 5 s.
+ * Idle time before an active connection is pinged. etcd disconnects clients that ping more often
+ * than every 5 s.
  */
 const KEEPALIVE_MS = 6000;
 const KEEPALIVE_TIMEOUT_MS = 2000;
@@ -23,15 +23,15 @@ const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])(:\d+)?$|^unix:/;
 
 const identity = (bytes: Buffer): Buffer => bytes;
 
-/** PEM: what the server's certificate must be signed by, and what is shown to a server that asks. */
+/** TLS settings in PEM: the CA that verifies the server, and an optional client certificate. */
 export interface ChannelTls {
-  /** The authorities that the system trusts, by default. */
+  /** The system's CAs by default. */
   readonly ca?: Buffer;
   readonly cert?: Buffer;
   readonly key?: Buffer;
-  /** Looked for in the server's certificate in place of the host. */
+  /** The name to expect in the server's certificate, instead of the host. */
   readonly serverName?: string;
-  /** Take any certificate: encryption without knowing who is there. */
+  /** Accepts any certificate. Traffic is encrypted, but the server is not authenticated. */
   readonly insecureSkipVerify?: boolean;
 }
 
@@ -47,7 +47,7 @@ export class GrpcChannel {
   readonly #client: Client;
   #isClosed = false;
 
-  /** In plain text without `tls`. */
+  /** Uses plaintext if `tls` is null. */
   constructor(address: string, tls: ChannelTls | null = null) {
     this.address = address;
     this.#client = new Client(address, channelCredentials(tls), {
@@ -57,9 +57,9 @@ export class GrpcChannel {
       "grpc.max_reconnect_backoff_ms": 2000,
       "grpc.max_receive_message_length": -1,
       "grpc.max_send_message_length": -1,
-      // Retries are this client's own: it knows which calls may be repeated.
+      // `Caller` handles retries, because it knows which calls are idempotent.
       "grpc.enable_retries": 0,
-      // As in Go no proxy is asked for this machine itself.
+      // As in Go, loopback connections bypass the HTTP proxy.
       ...(LOOPBACK.test(address) ? { "grpc.enable_http_proxy": 0 } : {}),
       // Clients of two stores in one process share nothing.
       "grpc.use_local_subchannel_pool": 1,
@@ -67,7 +67,7 @@ export class GrpcChannel {
     });
   }
 
-  /** Other endpoints or certificates may have taken its place while a call waited for its turn. */
+  /** Throws if the endpoint or its certificates were replaced while the call was waiting. */
   get #open(): Client {
     if (!this.#isClosed) return this.#client;
     const error = new KvError("unavailable", `the connection to ${this.address} was closed`);
@@ -110,7 +110,7 @@ export class GrpcChannel {
     return this.#open.makeBidiStreamRequest(path, identity, identity, toMetadata(metadata), {});
   }
 
-  /** Messages of a stream from the server. Throws a {@link CallFailure}; without a deadline. */
+  /** Yields the messages of a server stream, without a deadline. Throws a {@link CallFailure}. */
   async *receive(
     path: string,
     request: Buffer,
@@ -133,7 +133,7 @@ export class GrpcChannel {
     }
   }
 
-  /** Calls that were sent go on. */
+  /** Calls that were already sent continue. */
   close(): void {
     this.#isClosed = true;
     this.#client.close();

@@ -7,7 +7,10 @@ import type { CallSettings, GrpcChannel } from "./grpc-channel.js";
 
 const PATH = "/etcdserverpb.Lease/LeaseKeepAlive";
 
-/** One keep-alive over a stream of its own. Resolves to the seconds; rejects with a {@link CallFailure}. */
+/**
+ * Renews a lease once on a new stream and returns its TTL in seconds. Rejects with a
+ * {@link CallFailure}.
+ */
 export function leaseKeepAliveOnce(
   channel: GrpcChannel,
   id: LeaseId,
@@ -19,7 +22,7 @@ export function leaseKeepAliveOnce(
     const settle = (act: () => void, isAnswered = false): void => {
       clearTimeout(timer);
       signal?.removeEventListener("abort", abort);
-      // Servers hang up on who breaks off many calls.
+      // End the stream cleanly if possible: servers disconnect clients that cancel many calls.
       if (isAnswered) stream.end();
       else stream.cancel();
       act();

@@ -3,17 +3,17 @@ import { KvError } from "../api/errors.js";
 import type { Bytes } from "../api/types.js";
 import type { BytesLike, KeySelector } from "./key-value.js";
 
-/** The bytes that a key or value stands for. Throws KvError where it is neither text nor bytes. */
+/** Converts a key or value to bytes. Throws KvError if it is neither a string nor bytes. */
 export function toBytes(value: BytesLike): Bytes {
   if (typeof value === "string") return Buffer.from(value, "utf8");
-  // Not instanceof: in tests' contexts of their own there are other classes of the same name.
+  // `instanceof` fails across realms, such as the VM contexts that tests run in.
   if (ArrayBuffer.isView(value)) return value;
   const given = value === null ? "null" : typeof value;
   const message = `a key or value must be a string or a Uint8Array, not ${given}; encode it first`;
   throw new KvError("invalid-options", message);
 }
 
-/** As a range's end: every key from its start on. */
+/** As a range end, this means no upper bound. */
 const ALL: Bytes = Uint8Array.of(0);
 
 /**
@@ -37,14 +37,14 @@ export function prefixEnd(prefix: BytesLike): Bytes {
   return ALL;
 }
 
-/** Key and end of what is selected, as requests have them. */
+/** Converts a key and selector to a request's `key` and `rangeEnd`. */
 export function toInterval(
   key: BytesLike,
   selector: KeySelector | undefined,
 ): { readonly key: Bytes; readonly rangeEnd?: Bytes } {
   const bytes = toBytes(key);
   if (selector?.prefix === true) {
-    // An empty prefix is every key; the smallest key there can be is one zero byte.
+    // An empty prefix selects all keys. The smallest possible key is one zero byte.
     return { key: bytes.length === 0 ? ALL : bytes, rangeEnd: prefixEnd(bytes) };
   }
   if (selector?.rangeEnd === undefined) return { key: bytes };

@@ -11,11 +11,11 @@ export interface Credentials {
   readonly password: string;
 }
 
-/** Of calls that were refused, before anything was done, because of their token. */
+/** Errors that reject a call because of its token, before it is executed. */
 const STALE: ReadonlySet<KvErrorCode> = new Set([
-  // It ended, or the member has started anew and knows none.
+  // The token expired, or the member restarted and lost its tokens.
   "invalid-auth-token",
-  // Users or roles have changed since.
+  // Users or roles have changed since the login.
   "auth-old-revision",
   // Auth was off when this client logged in.
   "user-empty",
@@ -26,12 +26,12 @@ export function isStaleLogin({ error }: CallFailure): boolean {
   return STALE.has(error.code);
 }
 
-/** A token, had once and shared by all calls until it is refused. */
+/** Obtains a token once and shares it between calls until it is rejected. */
 export class Login {
   readonly #request: Buffer;
-  /** Undefined: not asked yet; null: the store has no auth. */
+  /** Undefined before the login. Null if authentication is off. */
   #token: string | null | undefined;
-  /** One login at a time with each server: one that hangs holds up nobody at the others. */
+  /** One pending login per server, so that a hung server does not block logins on others. */
   readonly #pending = new Map<GrpcChannel, Promise<string | null>>();
 
   constructor({ username, password }: Credentials) {
@@ -39,7 +39,7 @@ export class Login {
     this.#request = Buffer.from(toBinary(pb.AuthenticateRequestSchema, request));
   }
 
-  /** Rejects with a {@link CallFailure}; whatever was to be called then was not. */
+  /** Rejects with a {@link CallFailure} marked as unexecuted. */
   async token(channel: GrpcChannel, timeoutMs: number): Promise<string | null> {
     if (this.#token !== undefined) return this.#token;
     let pending = this.#pending.get(channel);
@@ -50,7 +50,7 @@ export class Login {
     return await pending;
   }
 
-  /** This one was refused: the next call gets another. */
+  /** Discards a rejected token, so that the next call logs in again. */
   forget(token: string | null): void {
     if (this.#token === token) this.#token = undefined;
   }

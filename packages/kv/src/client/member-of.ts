@@ -1,7 +1,7 @@
 import type { StoreMemberInfo } from "../api/types.js";
 import type * as pb from "../gen/etcdserverpb/rpc_pb.js";
 
-/** A member as the wire has it. */
+/** Converts a protobuf member to a {@link StoreMemberInfo}. */
 export function memberOf(member: pb.Member): StoreMemberInfo {
   return {
     id: member.ID,

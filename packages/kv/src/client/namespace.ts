@@ -54,7 +54,7 @@ export function withPrefix(kv: KeyValue, prefix: BytesLike): KeyValue {
   };
 }
 
-/** Keys on their way in and out. */
+/** Adds a prefix to the keys of requests and removes it from those of responses. */
 export class Namespace {
   readonly #prefix: Bytes;
 
@@ -62,14 +62,17 @@ export class Namespace {
     this.#prefix = toBytes(prefix);
   }
 
-  /** Throws KvError `empty-key`, as a store does: the prefix itself is no key here, and is never shown. */
+  /**
+   * Adds the prefix. Throws KvError `empty-key` for an empty key, as a store does, because the
+   * prefix itself is not a key of the namespace.
+   */
   inner(key: BytesLike): Bytes {
     const bytes = toBytes(key);
     if (bytes.length === 0) throw new KvError("empty-key");
     return Buffer.concat([this.#prefix, bytes]);
   }
 
-  /** A key and its options with the interval that they select here. */
+  /** Maps a key and its selector options to the prefixed range. */
   selected<T extends KeySelector>(key: BytesLike, options: T): [Bytes, Omit<T, "prefix">] {
     const { prefix: _prefix, ...rest } = options;
     return this.#interval(toInterval(key, options), rest as Omit<T, "prefix">);
@@ -102,7 +105,7 @@ export class Namespace {
     }
   }
 
-  /** A request for one key or an interval. */
+  /** Prefixes a request for a key or range. */
   request<T extends { readonly key: Bytes; readonly rangeEnd?: Bytes }>(request: T): T {
     const [key, rest] = this.#interval(request, request);
     return { ...rest, key };
@@ -117,7 +120,7 @@ export class Namespace {
       return { ...one, kv: this.outer(one.kv), prevKv: this.outerOrNull(one.prevKv) };
     };
     return {
-      // Like what it wraps, a watch begins when its iterator is made.
+      // Like the wrapped watch, this one starts when its iterator is created.
       [Symbol.asyncIterator]: () => {
         const iterator = batches[Symbol.asyncIterator]();
         return {
@@ -157,7 +160,7 @@ export class Namespace {
     rest: T,
   ): [Bytes, T] {
     if (rangeEnd === undefined || rangeEnd.length === 0) return [this.inner(key), rest];
-    // One zero byte: to the end, which here is that of the prefix.
+    // One zero byte means no upper bound, which here is the end of the prefix.
     const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
     const end = isOpen ? prefixEnd(this.#prefix) : this.inner(rangeEnd);
     return [this.inner(key), { ...rest, rangeEnd: end }];

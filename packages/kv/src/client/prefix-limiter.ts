@@ -34,7 +34,7 @@ export interface PrefixLimiter {
   list(options?: CallOptions): Promise<readonly PrefixUsage[]>;
 }
 
-/** Over the network. Use {@link KeyValueClient.limits}. */
+/** The network implementation. Use {@link KeyValueClient.limits}. */
 export class RemoteLimiter implements PrefixLimiter {
   readonly #caller: ProtobufCaller;
 

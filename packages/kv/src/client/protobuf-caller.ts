@@ -4,7 +4,7 @@ import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import type { Caller } from "./caller.js";
 import type { CallOptions } from "./key-value.js";
 
-/** A unary RPC: its path and the messages both ways. */
+/** A unary RPC: its path, and its request and response schemas. */
 export interface Rpc<Request extends DescMessage, Response extends DescMessage> {
   readonly path: string;
   readonly request: Request;
@@ -22,7 +22,7 @@ export function rpcOf(
   return (method, request, response) => ({ path: `/${service}/${method}`, request, response });
 }
 
-/** A {@link Caller} for what is called seldom, with generated messages. */
+/** Wraps a {@link Caller} for infrequent RPCs, which use the generated protobuf messages. */
 export class ProtobufCaller {
   readonly #caller: Caller;
 
@@ -30,7 +30,7 @@ export class ProtobufCaller {
     this.#caller = caller;
   }
 
-  /** May be repeated on any failure. */
+  /** Makes an idempotent call, which may be retried after any failure. */
   async read<Q extends DescMessage, R extends DescMessage>(
     rpc: Rpc<Q, R>,
     request: MessageInitShape<Q>,
@@ -39,7 +39,7 @@ export class ProtobufCaller {
     return await this.#unary(rpc, request, true, options);
   }
 
-  /** Is repeated only when it certainly was not executed. */
+  /** Makes a call that is retried only if it certainly was not executed. */
   async write<Q extends DescMessage, R extends DescMessage>(
     rpc: Rpc<Q, R>,
     request: MessageInitShape<Q>,
@@ -48,7 +48,7 @@ export class ProtobufCaller {
     return await this.#unary(rpc, request, false, options);
   }
 
-  /** Of a single endpoint, without repetition. */
+  /** Calls one endpoint, without failover. */
   async at<Q extends DescMessage, R extends DescMessage>(
     endpoint: string,
     { path, request, response }: Rpc<Q, R>,

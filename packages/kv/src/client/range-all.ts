@@ -3,7 +3,7 @@ import type { KeyValuePair } from "../api/types.js";
 import type { BytesLike, KeyValue, RangeOptions } from "./key-value.js";
 import { toBytes, toInterval } from "./keys.js";
 
-/** Keys of one page, by default. */
+/** Default page size. */
 const PAGE_KEYS = 1000;
 const ZERO = Uint8Array.of(0);
 
@@ -38,7 +38,7 @@ export async function* rangeAll(
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;
     if (revision <= 0) revision = page.revision;
-    // The least key after it.
+    // The smallest key after the last one.
     from = Buffer.concat([toBytes(last.key), ZERO]);
   }
 }

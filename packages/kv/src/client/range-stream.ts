@@ -17,7 +17,7 @@ import type { CallSettings, GrpcChannel } from "./grpc-channel.js";
 import type { RangeOptions } from "./key-value.js";
 
 const PATH = "/etcdserverpb.KV/RangeStream";
-/** Keys of one page where the server has no streams. */
+/** Page size for servers without RangeStream. */
 const PAGE_KEYS = 1000;
 
 /** Range options, without those that need all keys at once. */
@@ -40,8 +40,8 @@ export interface RangePart {
 type Part = WithHeader<RangeResult>;
 
 /**
- * Reads a range part by part. Servers are tried as for any read until the first part is there; a
- * server that is lost after that ends the stream with its error.
+ * Reads a range in parts. Until the first part arrives, the call fails over like any read. After
+ * that, losing the server ends the stream with an error.
  */
 export async function* rangeStream(
   caller: Caller,
@@ -70,7 +70,7 @@ export async function* rangeStream(
   }
 }
 
-/** A stream whose first part is there. */
+/** A stream whose first part has arrived. */
 interface Opened {
   readonly first: Part;
   /** The next part; null at the end. */
@@ -97,7 +97,7 @@ async function open(
     if (isLate) return grpcFailure({ code: status.DEADLINE_EXCEEDED }, channel.address);
     return signal?.aborted === true ? aborted(signal) : grpcFailure(error, channel.address);
   };
-  // Who waits for a part is told; after that it is nobody's event.
+  // Errors reach the reader through the iterator. Ignore those emitted when there is no reader.
   stream.on("error", () => {});
   const timer = setTimeout(() => {
     isLate = true;
@@ -140,7 +140,7 @@ function isUnimplemented(error: unknown): boolean {
   return /unknown method RangeStream/.test(error.message);
 }
 
-/** The same of a server that knows no streams: pages, all at the revision of the first. */
+/** Fallback for servers without RangeStream: reads pages at the revision of the first. */
 async function* pages(
   caller: Caller,
   request: RangeRequest,

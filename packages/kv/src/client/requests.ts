@@ -18,7 +18,7 @@ import type {
 } from "./key-value.js";
 import { toBytes, toInterval } from "./keys.js";
 
-/** The request that a `range` of the {@link KeyValue} port stands for. */
+/** Builds the request for {@link KeyValue.range}. */
 export function rangeRequest(key: BytesLike, options: RangeOptions = {}): RangeRequest {
   const { signal: _signal, prefix: _prefix, rangeEnd: _rangeEnd, ...rest } = options;
   return { ...rest, ...toInterval(key, options) };
@@ -45,7 +45,7 @@ export function leaseGrantRequest(
   { id = 0n, exact = false }: LeaseGrantOptions = {},
 ): LeaseGrantRequest {
   const ttl = exact ? Math.round(ttlSeconds * 1000) / 1000 : Math.ceil(ttlSeconds);
-  // As nothing it would be written, and granted as the least that there is.
+  // A non-finite TTL would be encoded as 0 and granted as the minimum.
   if (!Number.isFinite(ttl)) {
     throw new KvError(
       "invalid-options",
@@ -69,7 +69,7 @@ function opInBytes(op: RequestOp): RequestOp {
   return { ...op, request: inBytes(op.request) } as RequestOp;
 }
 
-/** Programs without types give text, which would be written as nothing. */
+/** Converts strings from untyped callers to bytes. They would otherwise be encoded as zeros. */
 function inBytes<T extends { readonly key: Bytes }>(given: T): T {
   const changed: Record<string, unknown> = { ...given };
   for (const name of ["key", "value", "rangeEnd"]) {

@@ -8,7 +8,7 @@ import * as pb from "../gen/etcdserverpb/rpc_pb.js";
 import type { Caller } from "./caller.js";
 
 const PATH = "/etcdserverpb.Maintenance/Snapshot";
-/** The SHA-256 of all before it, at the end. */
+/** Length of the SHA-256 digest at the end of the file. */
 const DIGEST_BYTES = 32;
 
 /** Describes a saved snapshot. */
@@ -20,7 +20,7 @@ export interface SavedSnapshot {
   readonly version: string;
 }
 
-/** Streams a snapshot to `file.part`, which takes its name once it is verified and synced. */
+/** Streams a snapshot to `file.part`, and renames it once it is verified and synced. */
 export async function saveSnapshot(
   caller: Caller,
   endpoint: string,
@@ -49,7 +49,7 @@ async function receive(
   const hash = createHash("sha256");
   let bytes = 0;
   let version = "";
-  // What may be the digest is not hashed until more has come.
+  // The last bytes may be the digest, so they are not hashed until more data arrives.
   let tail = Buffer.alloc(0);
   for await (const message of messages) {
     const { blob, version: told } = fromBinary(pb.SnapshotResponseSchema, message);

@@ -1,7 +1,7 @@
 import type { KvError } from "../api/errors.js";
 import type { WatchBatch } from "./key-value.js";
 
-/** Batches that wait for a slow reader before no more are taken. */
+/** Number of queued batches at which backpressure starts. */
 const QUEUED_MAX = 64;
 
 interface Waiter {
@@ -9,17 +9,17 @@ interface Waiter {
   readonly reject: (error: unknown) => void;
 }
 
-/** A watch's batches between what brings them and the one who reads them. */
+/** Buffers a watch's batches between the producer and the reader. */
 export class WatchQueue {
   readonly #batches: WatchBatch[] = [];
   readonly #resume: () => void;
-  /** Those who ask before there is anything: each gets a batch, in their order. */
+  /** Pending `next` calls. Each gets one batch, in order. */
   readonly #waiters: Waiter[] = [];
   #full = false;
   #done = false;
   #error: KvError | null = null;
 
-  /** `resume`: called when there is room again after a `give` that was false. */
+  /** `resume` is called when there is room again after `give` returned false. */
   constructor(resume: () => void) {
     this.#resume = resume;
   }
@@ -28,7 +28,7 @@ export class WatchQueue {
     return this.#done;
   }
 
-  /** False when no more should come for now. */
+  /** Delivers or queues a batch. Returns false if the producer should pause. */
   give(batch: WatchBatch): boolean {
     const waiter = this.#waiters.shift();
     if (waiter !== undefined) {
@@ -40,7 +40,7 @@ export class WatchQueue {
     return !this.#full;
   }
 
-  /** What waits comes first, then the error that it ended with, then the end. */
+  /** Returns the queued batches first, then throws the final error if any, then reports `done`. */
   async next(): Promise<IteratorResult<WatchBatch, undefined>> {
     const batch = this.#batches.shift();
     if (batch !== undefined) {
@@ -64,7 +64,7 @@ export class WatchQueue {
   end(error: KvError | null): void {
     this.#done = true;
     const waiters = this.#waiters.splice(0);
-    // It is told once; after it there is the end.
+    // Only one `next` call gets the error. The others see `done`.
     if (error !== null) {
       const first = waiters.shift();
       if (first === undefined) this.#error = error;
@@ -73,7 +73,7 @@ export class WatchQueue {
     for (const waiter of waiters) waiter.resolve({ value: undefined, done: true });
   }
 
-  /** Forgets what waits. */
+  /** Discards the queued batches. */
   clear(): void {
     this.#batches.length = 0;
   }

@@ -3,7 +3,7 @@ import type { AuthAction, Bytes, PermissionType } from "../api/types.js";
 import type { Reader } from "./reader.js";
 import type { Writer } from "./writer.js";
 
-/** By their number on the log: only ever added to. */
+/** The index is the action's number in the log, so only append to this list. */
 const ACTIONS: readonly AuthAction["action"][] = [
   "enable",
   "disable",
@@ -20,7 +20,7 @@ const ACTIONS: readonly AuthAction["action"][] = [
 ];
 const PERMISSIONS: readonly PermissionType[] = ["read", "write", "readwrite"];
 
-/** Everything that one action or another has. */
+/** The union of all actions' fields. */
 interface Fields {
   action: number;
   user: string;
@@ -32,7 +32,7 @@ interface Fields {
   rangeEnd: Bytes;
 }
 
-/** A change of users and roles; not etcd's message, for the log is the store's own. */
+/** Encodes an auth change. The log format is this store's own, not an etcd message. */
 export function writeAuthAction(writer: Writer, change: AuthAction): void {
   if (change.action === "role-grant") {
     const { type, key, rangeEnd } = change.permission;

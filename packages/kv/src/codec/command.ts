@@ -13,7 +13,7 @@ import { readTxnRequest, writeTxnRequest } from "./txn.js";
 import type { Writer } from "./writer.js";
 import { encode } from "./writer.js";
 
-/** Written in front of every command; a member refuses what a newer version has written. */
+/** The first byte of every command. A member rejects commands of a newer version. */
 const VERSION = 1;
 const TYPES = [
   "put",
@@ -148,9 +148,8 @@ function readCommand(bytes: Uint8Array): Command {
 }
 
 /**
- * Commands on the log: a version byte, a type byte, then the request as etcd's protobuf has it,
- * so that fields added later are skipped by members that do not know them. Decoded bytes are
- * views of the entry.
+ * Encodes log commands as a version byte, a type byte and the request in etcd's protobuf format.
+ * Members therefore skip fields that were added later. Decoded byte fields are views of the entry.
  */
 export const commandCodec: Codec<Command> = {
   encode: (command: Command): Uint8Array => encode(writeCommand, command),

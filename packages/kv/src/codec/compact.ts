@@ -5,7 +5,7 @@ import type { Writer } from "./writer.js";
 
 export interface CompactionRequest {
   readonly revision: number;
-  /** Answer only once the history is gone. */
+  /** Respond only after the history has been removed. */
   readonly physical: boolean;
 }
 
@@ -25,7 +25,7 @@ export function readCompactionRequest(reader: Reader): CompactionRequest {
   return { revision, physical };
 }
 
-/** A response that is nothing but its header: of a compaction, a lease's end, a defragmentation. */
+/** Writes a response with only a header, as for Compact, LeaseRevoke and Defragment. */
 export function writeHeaderOnly(writer: Writer, header: ResponseHeader): void {
   writeHeader(writer, 1, header);
 }

@@ -2,7 +2,7 @@ import type { LeaseCheckpoint, LeaseId } from "../api/types.js";
 import type { Reader } from "./reader.js";
 import type { Writer } from "./writer.js";
 
-/** On the log only: times in whole milliseconds, and rounded up, so that no lease ends early. */
+/** Encodes a checkpoint for the log. TTLs round up to milliseconds, so no lease expires early. */
 export function writeLeaseCheckpoint(writer: Writer, { term, leases }: LeaseCheckpoint): void {
   for (const { id, remaining } of leases) {
     const mark = writer.mark;
@@ -21,7 +21,7 @@ export function readLeaseCheckpoint(reader: Reader): LeaseCheckpoint {
     else if (reader.field === 2) leases.push(readOne(reader));
     else reader.skip();
   }
-  // They were written from the last on.
+  // The writer works back to front, which reverses the order.
   return { term, leases: leases.reverse() };
 }
 

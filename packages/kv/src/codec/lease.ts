@@ -7,17 +7,17 @@ export interface LeaseGrantRequest {
   readonly ttl: number;
   /** 0n: the server chooses. */
   readonly id: LeaseId;
-  /** The TTL is meant to the millisecond: not to be raised, nor rounded. */
+  /** Use the TTL with millisecond precision, without raising or rounding it. */
   readonly exact?: boolean;
 }
 
 /**
- * Our own field beside etcd's, which its servers pass over: the TTL in milliseconds. In a response it
- * is there for a TTL that is not of whole seconds.
+ * Extension field for the TTL in milliseconds, which etcd ignores. A response has it only if the
+ * TTL is not a whole number of seconds.
  */
 const TTL_MS_FIELD = 1001;
 
-/** TTLs in seconds are told to the next whole one, and what they are to the millisecond beside it. */
+/** Writes the TTL rounded up to seconds and, if `exact`, also in milliseconds. */
 function writeTtl(
   writer: Writer,
   field: number,
@@ -46,7 +46,7 @@ export function readLeaseGrantRequest(reader: Reader): LeaseGrantRequest {
   return ttlMs > 0 ? { ttl: ttlMs / 1000, id, exact: true } : { ttl, id };
 }
 
-/** The answer of a grant and of a keep-alive: the same fields. */
+/** The response to a grant or a keep-alive, which have the same fields. */
 export interface LeaseTtlResponse {
   readonly header: ResponseHeader;
   readonly id: LeaseId;
@@ -74,7 +74,7 @@ export function readLeaseTtlResponse(reader: Reader): LeaseTtlResponse {
   return { header, id, ttl: ttlMs > 0 ? ttlMs / 1000 : ttl };
 }
 
-/** A request that is nothing but a lease's ID in field 1: revoke and keep-alive. */
+/** Writes a revoke or keep-alive request, which has only the lease ID in field 1. */
 export function writeLeaseId(writer: Writer, id: LeaseId): void {
   writer.bigint(1, id);
 }

@@ -4,7 +4,9 @@ import type { Writer } from "./writer.js";
 
 const NO_BYTES = new Uint8Array(0);
 
-/** The IDs that were written last, and their bytes: a member's are the same in all that it answers. */
+/**
+ * Caches the encoding of the last IDs written. They are the same in all of a member's responses.
+ */
 let ids: { readonly clusterId: bigint; readonly memberId: bigint; readonly bytes: Uint8Array } = {
   clusterId: 0n,
   memberId: 0n,
@@ -58,7 +60,7 @@ export function writePair(writer: Writer, field: number, kv: KeyValuePair): void
   writer.close(field, mark);
 }
 
-/** A pair that is a message by itself, as etcd stores it. */
+/** Writes a pair as a top-level message, as etcd stores it. */
 export function writePairFields(writer: Writer, kv: KeyValuePair): void {
   if (kv.lease !== 0n) writer.bigint(6, kv.lease);
   writer.bytes(5, kv.value);
@@ -75,7 +77,7 @@ export function readPair(reader: Reader): KeyValuePair {
   return pair;
 }
 
-/** What {@link writePairFields} writes. */
+/** Reads a pair written by {@link writePairFields}. */
 export function readPairFields(reader: Reader): KeyValuePair {
   let key = NO_BYTES;
   let value = NO_BYTES;

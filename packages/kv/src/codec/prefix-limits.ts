@@ -4,7 +4,7 @@ import type { Writer } from "./writer.js";
 
 const FIELDS = ["bytes", "keys", "requestsPerSecond", "watches"] as const;
 
-/** The limits of a prefix, as the log and snapshots have them. */
+/** Encodes a prefix's limits for the log and for snapshots. */
 export function writeLimitChange(writer: Writer, { prefix, limits }: LimitChange): void {
   for (const [at, name] of FIELDS.entries()) writer.int(at + 2, limits[name] ?? 0);
   writer.bytes(1, prefix);

@@ -4,13 +4,13 @@ import { readRangeResponse, type WithHeader, writeRangeResponse } from "./range.
 import type { Reader } from "./reader.js";
 import type { Writer } from "./writer.js";
 
-/** What comes with the last part of a range's stream. */
+/** The fields sent only with the last part of a range stream. */
 export interface RangeStreamEnd {
   readonly header: ResponseHeader;
   readonly end: Omit<RangeResult, "kvs">;
 }
 
-/** One part; `last` is null for all but the last. */
+/** Writes one part. `last` is null except for the last part. */
 export function writeRangeStreamResponse(
   writer: Writer,
   kvs: readonly KeyValuePair[],
@@ -22,7 +22,7 @@ export function writeRangeStreamResponse(
   writer.close(1, mark);
 }
 
-/** A part; its header is empty where it had none. */
+/** Reads one part. Its header is empty if none was sent. */
 export function readRangeStreamResponse(reader: Reader): WithHeader<RangeResult> {
   let part: WithHeader<RangeResult> | null = null;
   while (reader.next()) {
@@ -34,6 +34,6 @@ export function readRangeStreamResponse(reader: Reader): WithHeader<RangeResult>
     part = readRangeResponse(reader);
     reader.leave(outer);
   }
-  // An empty message is a part without anything.
+  // An empty message decodes as an empty part.
   return part ?? readRangeResponse(reader);
 }

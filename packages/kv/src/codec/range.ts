@@ -90,7 +90,7 @@ export function readRangeRequest(reader: Reader): RangeRequest {
   return request;
 }
 
-/** `header` is null inside a transaction's response of a server that leaves it out there. */
+/** A null `header` is omitted, as some servers do inside a transaction response. */
 export function writeRangeResponse(
   writer: Writer,
   header: ResponseHeader | null,

@@ -4,20 +4,21 @@ import { WIRE } from "./writer.js";
 
 const TWO_32 = 0x1_0000_0000;
 const INT64_END = 2 ** 63;
-/** The largest double before it: what is read goes on through the log, where 2^63 would be negative. */
+/**
+ * The largest double below 2^63. Values are re-encoded for the log, where 2^63 would be negative.
+ */
 const INT64_MAX: number = INT64_END - 1024;
-/** As deep as protobuf's own libraries let messages nest. */
+/** Maximum message nesting, the same as in the standard protobuf libraries. */
 export const DEPTH_MAX = 100;
 
-/** The error of bytes that are no such message; gRPC's own status for it is Internal. */
+/** Returns the error for a malformed message. As in gRPC, its status is Internal. */
 export function malformed(what: string): KvError {
   return new KvError("internal", `grpc: error unmarshalling message: ${what}`);
 }
 
 /**
- * Reads protobuf from a buffer. Bytes fields are views of the input, not copies: who keeps them
- * beyond the call copies them. Every way in which the input can be wrong throws
- * {@link malformed}'s error.
+ * Reads protobuf from a buffer. Byte fields are views of the input, so copy them to keep them
+ * beyond the call. Any invalid input throws the error from {@link malformed}.
  */
 export class Reader {
   readonly #buffer: Uint8Array;
@@ -77,7 +78,7 @@ export class Reader {
     }
   }
 
-  /** An int64 as a number: exact within ±2^53, beyond the nearest double that is one, too. */
+  /** Reads an int64 as a number. Beyond ±2^53, it rounds to the nearest double in int64 range. */
   int(): number {
     this.#expect(WIRE.varint);
     this.#varint();
@@ -138,7 +139,10 @@ export class Reader {
     return Buffer.from(view.buffer, view.byteOffset, view.length).toString("utf8");
   }
 
-  /** Enters a nested message: reads go on within it until `next` is false; {@link Reader.leave} with the result. */
+  /**
+   * Enters a nested message. Read until `next` returns false, then pass the returned value to
+   * {@link Reader.leave}.
+   */
   enter(): number {
     this.#expect(WIRE.bytes);
     if (++this.#depth > DEPTH_MAX) throw malformed("message nested too deeply");
@@ -173,7 +177,7 @@ export class Reader {
     this.leave(outer);
   }
 
-  /** Passes over a field that is not known. */
+  /** Skips an unknown field. */
   skip(): void {
     switch (this.#wire) {
       case WIRE.varint:

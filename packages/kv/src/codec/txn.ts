@@ -48,8 +48,8 @@ function writeCompare(writer: Writer, field: number, compare: Compare): void {
 }
 
 /**
- * The operand counts only when it is the target's own, else the target's zero value is compared:
- * that is what etcd does with an operand left out or of another kind.
+ * As in etcd, an operand that is missing or does not match the target counts as the target's zero
+ * value.
  */
 function readCompare(reader: Reader): Compare {
   let key: Uint8Array = NO_BYTES;
@@ -121,7 +121,7 @@ function readRequestOp(reader: Reader, maxOps: number): RequestOp {
     reader.leave(inner);
   }
   reader.leave(outer);
-  // etcd's answer to an operation that is none.
+  // etcd returns this error for an empty operation.
   if (op === undefined) throw new KvError("key-not-found");
   return op;
 }
@@ -138,7 +138,7 @@ export function writeTxnRequest(writer: Writer, request: TxnRequest): void {
   }
 }
 
-/** Of more than `maxOps` operations no more are read: the rest would only cost time. */
+/** Throws `too-many-ops` as soon as a list exceeds `maxOps`, without decoding the rest. */
 export function readTxnRequest(
   reader: Reader,
   maxOps: number = Number.POSITIVE_INFINITY,
@@ -202,10 +202,7 @@ function readResponseOp(reader: Reader): ResponseOp {
   return op;
 }
 
-/**
- * Inside, each operation's response carries a header too: etcd sends one with the revision alone
- * there.
- */
+/** As in etcd, each operation's response has its own header, with only the revision set. */
 export function writeTxnResponse(
   writer: Writer,
   header: ResponseHeader | null,

@@ -25,7 +25,7 @@ export type WatchRequest =
   | { readonly type: "create"; readonly request: WatchCreateRequest }
   | { readonly type: "cancel"; readonly watchId: number }
   | { readonly type: "progress" }
-  /** A request of a kind that is not known: ignored, as etcd does. */
+  /** An unknown request type, which is ignored as in etcd. */
   | { readonly type: "none" };
 
 function writeCreate(writer: Writer, request: WatchCreateRequest): void {
@@ -129,7 +129,7 @@ function readWatchId(reader: Reader): number {
   return watchId;
 }
 
-/** A watch response but for its events, which are encoded apart and shared. */
+/** A watch response without its events, which are encoded separately and shared. */
 export interface WatchResponseHead {
   readonly header: ResponseHeader;
   readonly watchId: number;
@@ -140,7 +140,7 @@ export interface WatchResponseHead {
   readonly fragment?: boolean;
 }
 
-/** Events as the fields of a response that they will be: made once for all watchers that get the same. */
+/** Encodes events as response fields, once for all watchers that receive the same events. */
 export function encodeEvents(events: readonly WatchEvent[], withPrevKv: boolean): Buffer {
   return encode((writer: Writer) => {
     for (let i = events.length - 1; i >= 0; i--) {

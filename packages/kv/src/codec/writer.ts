@@ -2,11 +2,11 @@ import { Buffer } from "node:buffer";
 import { KvError } from "../api/errors.js";
 
 const INITIAL_BYTES = 16 * 1024;
-/** A scratch that one big message has blown up beyond this is dropped after use. */
+/** A scratch buffer that has grown beyond this size is released after use. */
 const KEPT_BYTES_MAX = 1024 * 1024;
 const TWO_32 = 0x1_0000_0000;
 
-/** Protobuf's wire types, as far as proto3 has them. */
+/** The protobuf wire types that proto3 uses. */
 export const WIRE = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
 /**
@@ -18,7 +18,7 @@ export const WIRE = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
  */
 export class Writer {
   #buffer: Buffer = Buffer.allocUnsafe(INITIAL_BYTES);
-  /** Everything from here to the end is written. */
+  /** Start of the written data, which extends to the end of the buffer. */
   #at = INITIAL_BYTES;
 
   /** Bytes written so far; hand it to {@link Writer.close} to end a nested message. */
@@ -91,7 +91,9 @@ export class Writer {
     this.#tag(field, WIRE.varint);
   }
 
-  /** An int64 or uint64 field given as a bigint. Throws KvError for a number: its last digits may be lost already. */
+  /**
+   * Writes an int64 or uint64 field. Throws KvError for a number, which may have lost precision.
+   */
   bigint(field: number, value: bigint): void {
     if (value === 0n) return;
     if (typeof value === "number") {
@@ -122,7 +124,7 @@ export class Writer {
     this.bytes(field, Buffer.from(value, "utf8"), always);
   }
 
-  /** Bytes that are fields already. */
+  /** Writes fields that are already encoded. */
   raw(value: Uint8Array): void {
     this.#reserve(value.length);
     this.#at -= value.length;
@@ -134,14 +136,14 @@ export class Writer {
     this.#buffer[--this.#at] = value;
   }
 
-  /** Ends a nested message that began (at its end) at `mark`. */
+  /** Completes a nested message from everything written since `mark`. */
   close(field: number, mark: number): void {
     this.#reserve(10);
     this.#varint32(this.mark - mark);
     this.#tag(field, WIRE.bytes);
   }
 
-  /** A copy of what was written; the writer is empty again. */
+  /** Returns a copy of the written bytes and resets the writer. */
   finish(): Buffer {
     const out = Buffer.allocUnsafe(this.mark);
     this.#buffer.copy(out, 0, this.#at);
@@ -150,13 +152,13 @@ export class Writer {
     return out;
   }
 
-  /** Forgets what an encoder that threw has left behind. */
+  /** Discards partial output left by an encoder that threw. */
   reset(): void {
     this.#at = this.#buffer.length;
   }
 }
 
-/** An enum's number. Throws KvError for a name that it has not: what is written with it could not be read. */
+/** Returns an enum's number. Throws KvError for an unknown name, which could not be decoded. */
 export function numberOf<Name extends string>(names: readonly Name[], name: Name): number {
   const number = names.indexOf(name);
   if (number >= 0) return number;
@@ -166,8 +168,8 @@ export function numberOf<Name extends string>(names: readonly Name[], name: Name
 const scratch = new Writer();
 
 /**
- * Runs an encoder on the one scratch writer of this thread and returns its bytes as a buffer of
- * their own. Encoders are synchronous and do not nest calls of this.
+ * Runs an encoder on this thread's shared writer and returns a copy of the bytes. Encoders must be
+ * synchronous and must not call `encode` themselves.
  */
 export function encode<A extends readonly unknown[]>(
   write: (writer: Writer, ...args: A) => void,

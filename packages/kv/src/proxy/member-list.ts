@@ -8,7 +8,7 @@ import type { ProxyOptions } from "./types.js";
 
 type WireMember = MessageInitShape<typeof pb.MemberSchema>;
 
-/** Answers who is to be asked with proxies, so that clients that follow the members stay with them. */
+/** Answers MemberList with the proxies, so that clients that sync endpoints keep using them. */
 export function memberListMethod(
   options: ProxyOptions & { readonly advertiseClientUrl: string },
   kv: KeyValue,
@@ -27,7 +27,7 @@ export function memberListMethod(
   );
 }
 
-/** etcd's record of an address (clientv3's naming), as {@link recordOf} writes it. */
+/** Parses an endpoint record in clientv3's naming format, as written by {@link recordOf}. */
 function memberOf(record: string): WireMember {
   const { Addr: address, Metadata: metadata } = JSON.parse(record) as Record<string, unknown>;
   const about: unknown = typeof metadata === "string" ? JSON.parse(metadata) : metadata;
@@ -35,7 +35,7 @@ function memberOf(record: string): WireMember {
   return { name, clientURLs: [String(address)] };
 }
 
-/** What a proxy registers of itself. */
+/** Returns the endpoint record that a proxy registers. */
 export function recordOf(address: string): string {
   return JSON.stringify({ Op: 0, Addr: address, Metadata: JSON.stringify({ name: hostname() }) });
 }

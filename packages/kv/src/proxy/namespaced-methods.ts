@@ -28,7 +28,7 @@ import type { Writer } from "../codec/writer.js";
 import type { RpcMethod, UnaryMethod } from "../server/rpc/rpc.js";
 import type { Upstream } from "./upstream.js";
 
-/** How a message is written, read, and changed on its way. */
+/** The codecs and key mapping of one method. */
 interface Way<Request, Response> {
   readonly read: (reader: Reader) => Request;
   readonly write: (writer: Writer, request: Request) => void;
@@ -38,7 +38,7 @@ interface Way<Request, Response> {
   readonly outer: (response: Response) => Response;
 }
 
-/** The methods whose keys are of the namespace, in place of those that pass bytes on. */
+/** Returns the methods that map keys to the namespace. They replace the pass-through ones. */
 export function namespacedMethods(upstream: Upstream, space: Namespace): readonly RpcMethod[] {
   const method = <Q, A>(name: string, way: Way<Q, A>): UnaryMethod => {
     const path = `/etcdserverpb.KV/${name}`;
@@ -95,7 +95,7 @@ export function namespacedMethods(upstream: Upstream, space: Namespace): readonl
   ];
 }
 
-/** A lease's keys, as far as they are of the namespace. */
+/** LeaseTimeToLive, returning only the lease's keys that are in the namespace. */
 function leaseMethod(upstream: Upstream, space: Namespace): UnaryMethod {
   const path = "/etcdserverpb.Lease/LeaseTimeToLive";
   return {

@@ -11,12 +11,12 @@ import { copied, type WatchBackend, WatchStream } from "../server/watch/watch-st
 import type { WatchSink } from "../watch/types.js";
 import { SharedWatches } from "./shared-watches.js";
 
-/** Logins whose watches are kept apart; the oldest without any goes. */
+/** Number of tokens with their own watch groups. Beyond it, the oldest idle group is evicted. */
 const SHARED_MAX = 1000;
-/** Requests of one stream that wait for the cluster at most; then it is not read. */
+/** Maximum pending requests per stream. Reading pauses at this limit. */
 const WAITING_MAX = 1000;
 
-/** The Watch service of a proxy. Watches are shared by those who have the same login, or none. */
+/** The proxy's Watch service. Clients share watches if they have the same token, or none. */
 export class ProxyWatches {
   readonly method: BidiMethod = {
     kind: "bidi",
@@ -27,7 +27,7 @@ export class ProxyWatches {
   readonly #caller: Caller;
   readonly #namespace: string;
   readonly #shared = new Map<string, SharedWatches>();
-  /** What clients are told with each event of where it is from. */
+  /** The IDs sent in response headers. */
   cluster: Pick<ResponseHeader, "clusterId" | "memberId"> = { clusterId: 0n, memberId: 0n };
 
   constructor(caller: Caller, namespace: string, limits: Limits) {
@@ -37,7 +37,7 @@ export class ProxyWatches {
     void this.#learnCluster();
   }
 
-  /** Watches of the cluster that are open. */
+  /** Number of open upstream watches. */
   get size(): number {
     let size = 0;
     for (const shared of this.#shared.values()) size += shared.size;
@@ -75,7 +75,7 @@ export class ProxyWatches {
       const { clusterId, memberId } = await new KeyValueClient(this.#caller).status(url.url);
       this.cluster = { clusterId, memberId };
     } catch {
-      // The cluster is not there yet; its IDs are for people to read.
+      // The cluster is not reachable yet. The IDs are only informational.
     }
   }
 }
@@ -84,7 +84,7 @@ function tokenOf(stream: RpcStream): string | null {
   return stream.metadata(TOKEN) ?? stream.metadata("authorization") ?? null;
 }
 
-/** The cluster checks the watches that it is asked for. */
+/** Allows everything, because the cluster authorizes the upstream watches. */
 const OPEN: WatchBackend["guard"] = {
   enabled: false,
   stamp: 0,
@@ -94,8 +94,8 @@ const OPEN: WatchBackend["guard"] = {
 };
 
 /**
- * A client's stream of watches. Those from "now" on begin at a revision that the cluster has told, and tell
- * it to their client: it resumes from there, whatever becomes of the proxy. Requests stay in their order.
+ * A client's watch stream. A watch from "now" starts at a revision fetched from the cluster and
+ * reports it to the client, which can resume there if the proxy fails. Requests stay in order.
  */
 class ProxyWatchStream implements RpcStreamHandler {
   readonly #stream: RpcStream;
@@ -153,7 +153,7 @@ class ProxyWatchStream implements RpcStreamHandler {
   }
 
   halfClosed(): void {
-    // The watchers go on: etcd ends them only with the stream.
+    // The watchers continue. etcd ends them only when the stream closes.
   }
 
   closed(): void {
@@ -161,7 +161,7 @@ class ProxyWatchStream implements RpcStreamHandler {
     this.#watches.close();
   }
 
-  /** Progress of the whole stream is that of the watch that is furthest behind. */
+  /** Wraps a sink so that the stream's progress is that of its slowest watch. */
   #heard(sink: WatchSink): WatchSink {
     return {
       deliver: (batch) => {
@@ -174,13 +174,13 @@ class ProxyWatchStream implements RpcStreamHandler {
 
   async #fromRevision(message: CreateMessage): Promise<CreateMessage> {
     const { request } = message;
-    // As etcd: an empty key is the first that there can be.
+    // As in etcd, an empty key means the smallest possible key.
     const key = request.key.length === 0 ? Uint8Array.of(0) : request.key;
     try {
       const revision = await this.#shared.now({ ...request, key });
       return { ...message, request: { ...request, startRevision: revision + 1 } };
     } catch {
-      // The watch itself is told why.
+      // The watch itself then fails with the cause.
       return message;
     }
   }

@@ -5,7 +5,7 @@ import { recordOf } from "./member-list.js";
 
 const RETRY_MS = 1000;
 
-/** Keeps a proxy's address below a prefix for as long as it runs, whatever becomes of the lease. */
+/** Keeps the proxy's address registered under a prefix, and registers again after lease loss. */
 export class Registration {
   readonly #closing = new AbortController();
   readonly #done: Promise<void>;
@@ -17,7 +17,7 @@ export class Registration {
     this.#done = this.#run(kv, place);
   }
 
-  /** Takes it back. */
+  /** Removes the registration. */
   async close(): Promise<void> {
     this.#closing.abort();
     await this.#done;
@@ -35,7 +35,7 @@ export class Registration {
         await kv.put(`${place.prefix}/${place.address}`, record, { lease: session.lease, signal });
         await aborted(AbortSignal.any([signal, session.lost]));
       } catch {
-        // The cluster is not there: it is tried again until it is.
+        // The cluster is unreachable. Keep retrying.
         await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
       }
     }

@@ -8,19 +8,20 @@ import type { WatchEnd, Watcher, WatchRequest, WatchSink } from "../watch/types.
 interface Reader {
   readonly request: WatchRequest;
   readonly sink: WatchSink;
-  /** First revision that it has not seen; 0 until that is known. */
+  /** The next revision to deliver; 0 until it is known. */
   next: number;
   feed: Feed | null;
   wantsProgress: boolean;
 }
 
 /**
- * Watches of one client, or of all who are nobody, through few of the cluster: those of the same keys
- * share one. Who begins in the past, or falls behind, has one of its own until it has caught up.
+ * Coalesces the watches of one token, or of all unauthenticated clients. Watchers of the same range
+ * share one upstream watch. A watcher that starts in the past or falls behind gets its own until it
+ * has caught up.
  */
 export class SharedWatches {
   readonly #kv: KeyValue;
-  /** By interval, the one that is furthest. */
+  /** The most advanced feed of each key range. */
   readonly #live = new Map<string, Feed>();
   readonly #feeds = new Set<Feed>();
 
@@ -28,12 +29,12 @@ export class SharedWatches {
     this.#kv = kv;
   }
 
-  /** Watches of the cluster that are open. */
+  /** Number of open upstream watches. */
   get size(): number {
     return this.#feeds.size;
   }
 
-  /** As `WatchHub.watch`. */
+  /** Starts a watcher, like `WatchHub.watch`. */
   watch(request: WatchRequest, sink: WatchSink): Watcher {
     const startRevision = Math.max(0, request.startRevision ?? 0);
     let isOver = false;
@@ -71,7 +72,7 @@ export class SharedWatches {
     for (const feed of this.#feeds) feed.end({ reason: "closed" });
   }
 
-  /** The cluster's revision, for who wants to see what is newer; refused to who may not read the keys. */
+  /** Returns the cluster's current revision. Rejects if the client may not read the keys. */
   async now({ key, rangeEnd }: Pick<WatchRequest, "key" | "rangeEnd">): Promise<number> {
     const interval = rangeEnd === undefined ? {} : { rangeEnd };
     return (await this.#kv.range(key, { ...interval, countOnly: true })).revision;
@@ -98,7 +99,7 @@ export class SharedWatches {
     feed?.remove(reader);
   }
 
-  /** One that has caught up with the live one gives its readers to that. */
+  /** Merges a feed into the live one once it has caught up. */
   #merge(interval: string, feed: Feed): void {
     const live = this.#live.get(interval);
     if (live === undefined) this.#live.set(interval, feed);
@@ -112,14 +113,14 @@ export class SharedWatches {
 }
 
 interface FeedEvents {
-  /** It has handed on another batch. */
+  /** Called after the feed has delivered a batch. */
   readonly moved: (feed: Feed) => void;
   readonly over: (feed: Feed) => void;
 }
 
-/** One watch of the cluster, and who is given what it tells. */
+/** One upstream watch and the readers that receive its events. */
 class Feed {
-  /** Everything up to it was handed on. */
+  /** All events up to this revision have been delivered. */
   revision: number;
   readonly #readers = new Set<Reader>();
   readonly #events: FeedEvents;
@@ -164,7 +165,7 @@ class Feed {
 
   tellProgress(reader: Reader): void {
     reader.wantsProgress = false;
-    // It may have come from a feed that was further.
+    // The reader may have come from a feed that was further ahead.
     this.#give(reader, { revision: Math.max(this.revision, reader.next - 1), events: [] });
   }
 
@@ -190,11 +191,11 @@ class Feed {
 
   #handOn(batch: WatchBatch): void {
     this.revision = Math.max(this.revision, batch.revision);
-    /** Who wants the same gets the same object, which is encoded once. */
+    /** Readers with the same selection share one batch object, so that it is encoded once. */
     const variants = new Map<string, WatchBatch>();
     const first = batch.events[0]?.kv.modRevision ?? 0;
     for (const reader of [...this.#readers]) {
-      // Its stream has ended meanwhile.
+      // The reader's stream has ended in the meantime.
       if (reader.feed !== this) continue;
       if (batch.events.length === 0) {
         if (reader.request.progress === true || reader.wantsProgress) this.tellProgress(reader);
@@ -211,7 +212,9 @@ class Feed {
     }
   }
 
-  /** A reader that is full holds nothing up: it begins anew, where it stopped, when it has room. */
+  /**
+   * Delivers a batch. A full reader is detached, and resumes from its position when it has room.
+   */
   #give(reader: Reader, batch: WatchBatch): void {
     reader.next = Math.max(reader.next, batch.revision + 1);
     if (reader.sink.deliver(batch) || reader.feed !== this) return;

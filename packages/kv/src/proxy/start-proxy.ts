@@ -35,7 +35,7 @@ const SERVICES: readonly DescService[] = [
   lock.Lock,
   election.Election,
 ];
-/** How long a call may take with all its attempts, in milliseconds; its caller's deadline ends it too. */
+/** Timeout for a call including retries. The client's own deadline also applies. */
 const TIMEOUT_MS = 10_000;
 
 /**
@@ -98,7 +98,7 @@ export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
     const registration =
       resolver === undefined ? null : new Registration(kv, { ...resolver, address });
     const { syncMembersMs } = options;
-    // Where nobody answers, those of before are kept.
+    // If no member responds, the current endpoints are kept.
     const sync = (): void => void kv.syncMembers().catch(() => {});
     const syncing =
       syncMembersMs === undefined
@@ -121,14 +121,14 @@ export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
   }
 }
 
-/** All that the cluster is asked, by path; what comes later takes the place of what passes bytes on. */
+/** Returns the proxied methods. A later entry replaces a pass-through one with the same path. */
 function methodsOf(
   upstream: Upstream,
   kv: KeyValueClient,
   options: ProxyOptions,
 ): readonly RpcMethod[] {
   const { namespace = "", advertiseClientUrl } = options;
-  // The limits of prefixes are for who has the whole store, not for who sees a part of it.
+  // Prefix limits concern the whole store, so a namespaced proxy does not expose them.
   const services = namespace === "" ? [...SERVICES, Limits] : SERVICES;
   const passed = services.flatMap((service) =>
     service.methods

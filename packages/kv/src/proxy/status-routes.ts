@@ -13,14 +13,14 @@ import { rpcMetrics } from "../server/metrics/rpc.js";
 import type { RpcCounts } from "../server/metrics/rpc-counts.js";
 import { type HttpTls, httpAsk } from "../tls/http-ask.js";
 
-/** How long a member may take to tell its metrics, milliseconds. */
+/** Timeout for fetching a member's metrics. */
 const METRICS_MS = 5_000;
-/** etcd's two: of the cluster, and of the proxy, which is well when it reaches that. */
+/** etcd's paths for cluster and proxy health. The proxy is healthy if it reaches the cluster. */
 const HEALTH_PATHS: ReadonlySet<string> = new Set(["/health", "/proxy/health"]);
 
 /**
- * What a proxy tells without gRPC, as etcd's: `/health` of the cluster, `/metrics` of one of its members, and
- * `/proxy/metrics` of its own.
+ * The proxy's HTTP routes, as in etcd: `/health` for the cluster, `/metrics` from one member, and
+ * `/proxy/metrics` for the proxy itself.
  */
 export function proxyStatusRoutes(
   kv: KeyValueClient,
@@ -40,17 +40,17 @@ export function proxyStatusRoutes(
   };
 }
 
-/** Whether the cluster answers, as a member's `/health` tells. */
+/** Reports whether the cluster responds, in the format of a member's `/health`. */
 async function clusterHealth(kv: KeyValueClient): Promise<PlainResponse> {
   const isHealthy = await kv.range("health", { countOnly: true }).then(
     () => true,
-    // Whoever is refused has been answered by a leader.
+    // A rejection such as permission denied still shows that there is a leader.
     (error: unknown) => KvError.is(error) && error.status !== "Unavailable",
   );
   return jsonResponse(isHealthy ? 200 : 503, { health: String(isHealthy) });
 }
 
-/** Those of the first member that answers. */
+/** Returns the metrics of the first member that responds. */
 async function memberMetrics(urls: readonly string[], tls: HttpTls): Promise<PlainResponse> {
   const whys: string[] = [];
   for (const url of urls) {

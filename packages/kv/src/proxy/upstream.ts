@@ -5,16 +5,16 @@ import type { Caller } from "../client/caller.js";
 import type { GrpcChannel } from "../client/grpc-channel.js";
 import type { RpcCall, RpcStream, RpcStreamHandler } from "../server/rpc/rpc.js";
 
-/** Headers that are the caller's own business with the cluster. */
+/** Client metadata that is forwarded to the cluster. */
 const CARRIED = [TOKEN, "authorization", HAS_LEADER];
 
-/** Methods that may be asked again of another member. */
+/** Idempotent methods, which may be retried on another member. */
 const READS =
   /\/(Range|\w*List|\w*Get|Status|AuthStatus|Leader|LeaseLeases|LeaseTimeToLive|Authenticate)$/;
-/** Methods that take as long as they take. */
+/** Long-running methods, which get no timeout. */
 const WAITS = /\/(Lock|Campaign|Compact|Defragment|Hash|HashKV)$/;
 
-/** The cluster behind the proxy, asked in the name of whoever asks the proxy. Rejects with KvError. */
+/** Forwards calls to the cluster with each client's credentials. Rejects with KvError. */
 export class Upstream {
   readonly #caller: Caller;
 
@@ -22,7 +22,7 @@ export class Upstream {
     this.#caller = caller;
   }
 
-  /** Ends with the call itself, whose deadline the proxy keeps. */
+  /** Forwards a unary call. It is aborted with the client's call, including at its deadline. */
   async unary(path: string, request: Uint8Array, call: RpcCall): Promise<Buffer> {
     const metadata = carriedBy(call);
     const { signal } = call;
@@ -47,7 +47,7 @@ export class Upstream {
     }
   }
 
-  /** Messages both ways, as they come; whoever reads slowly is waited for. */
+  /** Relays a bidirectional stream, with backpressure in both directions. */
   relay(path: string, stream: RpcStream): RpcStreamHandler {
     const relayed = this.#channel().bidi(path, carriedBy(stream));
     let isOver = false;

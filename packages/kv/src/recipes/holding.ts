@@ -5,16 +5,16 @@ import { leave, type Place, standInLine, stands, untilFirst } from "./queue.js";
 import { openSession, type Session, type SessionOptions } from "./session.js";
 
 /**
- * What only one can have at a time, had by this one. A lease alone cannot keep out a holder that
- * stood still and goes on (Jepsen, etcd 3.4.3): so whatever is done under it carries its proof. In
- * the same store that is `guard()` in every transaction; elsewhere it is `token`, which only grows:
- * what is protected refuses a token lower than the highest that it has seen.
+ * Exclusive ownership of a lock or of leadership. A lease alone cannot exclude a holder that stalls
+ * and then resumes (Jepsen, etcd 3.4.3), so protected work must be fenced. In the same store, add
+ * `guard()` to every transaction. Elsewhere, pass `token`, and have the resource reject any token
+ * lower than the highest it has seen.
  */
 export abstract class Holding {
   readonly name: string;
-  /** The fencing token: higher than that of every holder before. */
+  /** The fencing token, which is higher than that of every previous holder. */
   readonly token: number;
-  /** Aborts once it is or may be lost. */
+  /** Aborts once ownership is or may be lost. */
   readonly lost: AbortSignal;
   protected readonly kv: KeyValue;
   protected readonly place: Place;
@@ -30,7 +30,7 @@ export abstract class Holding {
     this.session = session;
   }
 
-  /** Holds exactly while this one has it. */
+  /** Returns a comparison that is true only while this is the holder. */
   guard(): Compare {
     return stands(this.place);
   }
@@ -39,7 +39,7 @@ export abstract class Holding {
     try {
       if (!this.lost.aborted) await leave(this.kv, this.place);
     } finally {
-      // Who could not be told that the place is free learns it by the end of the lease.
+      // If the key could not be deleted, the end of the lease releases it.
       await this.session.close();
     }
   }
@@ -52,7 +52,7 @@ export interface HoldingParts {
   readonly session: Session;
 }
 
-/** Waits in line until first. Whatever ends the wait, nothing is left behind. */
+/** Joins the queue and waits to be first. On failure or abort, closes the session. */
 export async function obtain(
   kv: KeyValue,
   name: string,
@@ -67,7 +67,7 @@ export async function obtain(
       signal.throwIfAborted();
       return { kv, name, place, session };
     } catch (error) {
-      // The lease ends by itself where the store cannot be told.
+      // If the store is unreachable, the lease expires by itself.
       await session.close().catch(() => {});
       throw signal.aborted ? signal.reason : error;
     }

@@ -5,25 +5,25 @@ import { toBytes } from "../client/keys.js";
 import { condition } from "./transaction.js";
 
 /**
- * A place in the queue of those who want one thing: a key under the thing's name and the lease's
- * ID. Whose key is the oldest is first. The keys are those of etcd's `concurrency` package, so
- * that `etcdctl lock` and `etcdctl elect` stand in the same queue.
+ * An entry in a lock or election queue: the key `NAME/LEASE-ID`. The oldest key is first. The
+ * layout is that of etcd's `concurrency` package, so `etcdctl lock` and `etcdctl elect` share the
+ * queue.
  */
 export interface Place {
   readonly key: string;
-  /** Revision at which the key was made: grows from holder to holder. */
+  /** The key's create revision, which increases with each holder. */
   readonly revision: number;
 }
 
-/** `NAME/` holds the queue. */
+/** Returns the key prefix of a queue. */
 export const queueOf = (name: string): string => `${name}/`;
 
-/** Holds while the key of this place stands, whatever was put into it since. */
+/** Returns a comparison that is true while the entry exists, even if its value has changed. */
 export function stands({ key, revision }: Place): Compare {
   return condition(key).createdAt(revision);
 }
 
-/** Takes a place; with the same lease it is the same place, with its value as it was. */
+/** Joins the queue. If the lease already has an entry, returns that one and keeps its value. */
 export async function standInLine(
   kv: KeyValue,
   name: string,
@@ -48,8 +48,8 @@ export async function standInLine(
 }
 
 /**
- * Resolves once nobody is before this place. Waits for the one just ahead, not for all. Rejects with
- * `session-expired` when the place is gone, as after its lease.
+ * Resolves once the entry is first. It watches only its predecessor. Rejects with `session-expired`
+ * if the entry is gone, for example because its lease expired.
  */
 export async function untilFirst(
   kv: KeyValue,
@@ -89,8 +89,8 @@ async function untilDeleted(
 }
 
 /**
- * A watch's batches. Where the history that would tell of more is gone, as it may be after a long silence and
- * another server, null is the last: what is watched has to be read again.
+ * Yields a watch's batches. If the watch fails with `compacted`, as it may after a long idle period
+ * and a failover, yields a final null. The caller must then read the keys again.
  */
 export async function* untilCompacted(
   watch: AsyncIterable<WatchBatch>,
@@ -103,7 +103,7 @@ export async function* untilCompacted(
   }
 }
 
-/** Who is first, or null. */
+/** Returns the first entry of the queue, or null. */
 export async function firstOf(
   kv: KeyValue,
   name: string,
@@ -119,7 +119,7 @@ export async function firstOf(
   return { first: kvs[0] ?? null, revision };
 }
 
-/** Gives the place up. */
+/** Leaves the queue. */
 export async function leave(kv: KeyValue, place: Place): Promise<void> {
   const request = { key: toBytes(place.key) };
   await kv.txn({ compare: [stands(place)], success: [{ type: "delete", request }] });

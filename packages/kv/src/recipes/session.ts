@@ -3,7 +3,7 @@ import { TIMER_MS_MAX } from "../api/timer.js";
 import type { LeaseId } from "../api/types.js";
 import type { CallOptions, KeyValue } from "../client/key-value.js";
 
-/** Renewals in the time of one TTL: two may fail before the lease is in danger. */
+/** With three renewals per TTL, two may fail before the lease is at risk. */
 const RENEWALS_PER_TTL = 3;
 /** Shortest pause between attempts, milliseconds. */
 const MIN_PAUSE_MS = 100;
@@ -70,7 +70,7 @@ export class Session implements AsyncDisposable {
     await this.close();
   }
 
-  /** Counts the lease's time anew from `sentAt`. */
+  /** Restarts the TTL from `sentAt`. */
   #renewed(sentAt: number): void {
     clearTimeout(this.#deadline);
     this.#expireAt(sentAt + this.#ttlMs);
@@ -88,7 +88,7 @@ export class Session implements AsyncDisposable {
 
   #renewAfter(ms: number): void {
     if (this.#closed.signal.aborted) return;
-    // Who holds something goes on until it is given up, though nothing else is to be done.
+    // The timer is not unref'd: an open session keeps the process alive.
     this.#renewal = setTimeout(
       () => {
         this.#renewing = this.#renew();
@@ -108,7 +108,7 @@ export class Session implements AsyncDisposable {
       if (isGone(error)) this.#lose("no longer exists");
       else {
         this.#renewAfter(this.#ttlMs / (RENEWALS_PER_TTL * 5));
-        // Whose store was closed waits for nothing any more.
+        // Once the store is closed, let the process exit.
         if (isClosed(error)) this.#renewal?.unref();
       }
     }

@@ -214,7 +214,7 @@ export class TransactionBuilder<
       options,
     );
     const results = responses.map(({ result }) => result);
-    // The store answers each operation of the branch that ran, in order, with its own kind.
+    // The store returns one result of the matching type per operation, in order.
     return { succeeded, revision, results } as unknown as Outcome<Then, Else>;
   }
 }
