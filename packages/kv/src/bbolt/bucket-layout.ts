@@ -1,42 +1,42 @@
 import type { Ahead } from "../store/turns.js";
 import { ELEMENT_BYTES, PAGE_BYTES, PAGE_HEADER_BYTES } from "./format.js";
 
-/** Elements that one step of the layout looks at: well under a millisecond. */
+/** Elements processed per layout step, which takes well under a millisecond. */
 const ELEMENTS_PER_STEP = 2000;
 
-/** A bucket's entries, in order of their keys, that do not change while they are laid out and written. */
+/** A bucket's entries, sorted by key. They must not change during layout and writing. */
 export interface SortedEntries {
   readonly size: number;
   keyLength(at: number): number;
   valueLength(at: number): number;
   key(at: number): Uint8Array;
   value(at: number): Uint8Array;
-  /** What keys and values of [from, to) have to be waited for, where they may lie on a disk. */
+  /** Returns a prefetch to await before reading entries [from, to), if they may be on disk. */
   ahead?(from: number, to: number): Ahead | undefined;
 }
 
-/** Pages of one depth of a bucket's tree: the first element of each, and its number. */
+/** One level of a bucket's B+tree: each page's first element and page ID. */
 export interface PageLevel {
   readonly firsts: readonly number[];
   readonly ids: readonly number[];
-  /** Elements on all of them. */
+  /** Total number of elements on this level. */
   readonly size: number;
 }
 
-/** Where a bucket's pages go. */
+/** The page layout of a bucket. */
 export interface BucketLayout {
   readonly name: string;
   readonly entries: SortedEntries;
   /** Leaves first; each further level's elements are the pages of the one before. */
   readonly levels: readonly PageLevel[];
   readonly root: number;
-  /** The number of the page after the last. */
+  /** The first page ID after this bucket. */
   readonly end: number;
 }
 
 /**
- * Decides which entries go on which pages, from their lengths alone, in steps: a file can be written
- * forward once all is laid out, for its first pages tell where the others are.
+ * Assigns entries to pages in steps, using only their lengths. The first pages of a file point to
+ * the others, so the layout must be complete before the file can be written sequentially.
  */
 export function* layOutBucket(
   name: string,
@@ -46,7 +46,7 @@ export function* layOutBucket(
   const length = (at: number): number => entries.keyLength(at) + entries.valueLength(at);
   let { level, end } = yield* packPages(entries.size, length, firstPage);
   const levels = [level];
-  // The key of a page is that of the first entry under it: its place among the entries.
+  // A page's key is that of the first entry below it. `starts` holds those entries' indexes.
   let starts: readonly number[] = level.firsts;
   while (level.ids.length > 1) {
     const under = starts;
@@ -58,7 +58,7 @@ export function* layOutBucket(
   return { name, entries, levels, root: level.ids[0]!, end };
 }
 
-/** Fills pages one after the other; an element longer than a page has one, with more behind it, alone. */
+/** Fills pages in order. An oversized element gets its own page, with overflow pages. */
 function* packPages(
   size: number,
   length: (at: number) => number,

@@ -13,13 +13,13 @@ import {
 } from "./format.js";
 import type { PageSource } from "./page-source.js";
 
-/** Branches above a leaf: far more than a file of any size has. */
+/** Maximum tree depth, far more than any valid file has. */
 const DEPTH_MAX = 64;
 
-/** A bucket that a file holds. */
+/** A bucket in a bbolt file. */
 export interface BoltBucket {
   readonly name: string;
-  /** In order of their keys; each a view that is not to be changed. */
+  /** Yields entries in key order. The buffers are views and must not be modified. */
   entries(): AsyncGenerator<readonly [key: Buffer, value: Buffer], void, undefined>;
 }
 
@@ -28,19 +28,19 @@ interface Leaf {
   readonly key: Buffer;
   readonly value: Buffer;
   readonly isBucket: boolean;
-  /** Where the value is in the file. */
+  /** File offset of the value. */
   readonly offset: number;
 }
 
-/** A page, or what stands for one within a bucket's element. */
+/** A page, or the inline page inside a bucket's element. */
 interface Page {
   readonly bytes: Buffer;
   readonly offset: number;
 }
 
 /**
- * Reads the buckets of a bbolt file, checking everything that it follows: sums of the meta pages,
- * numbers, kinds and bounds of pages, order of keys. Throws KvError `corrupt` naming file and offset.
+ * Reads the buckets of a bbolt file. It validates meta page checksums, page IDs, types and bounds,
+ * and key order. Throws KvError `corrupt` with the file and offset.
  */
 export class BoltReader {
   readonly #source: PageSource;
@@ -66,7 +66,7 @@ export class BoltReader {
     return new BoltReader(source, newest);
   }
 
-  /** Bytes of all pages. */
+  /** Total size of all pages. */
   get bytes(): number {
     return this.#meta.pages * this.#meta.pageBytes;
   }
@@ -97,7 +97,7 @@ export class BoltReader {
     }
   }
 
-  /** All leaf elements under a page, whose keys rise from first to last. */
+  /** Yields all leaf elements under a page, and checks that their keys ascend. */
   async *#leaves(open: () => Promise<Page>): AsyncGenerator<Leaf, void, undefined> {
     const above: AsyncIterator<Leaf | number>[] = [this.#elements(await open())];
     let visited = 0;
@@ -116,14 +116,14 @@ export class BoltReader {
         if (last !== null && Buffer.compare(last, value.key) >= 0) {
           throw damaged(this.#source.path, value.offset, "keys are out of order");
         }
-        // A copy: the block that it views is let go of.
+        // Copy the key, so that the cached block it points into can be released.
         last = Buffer.from(value.key);
         yield value;
       }
     }
   }
 
-  /** A leaf page's elements, or the numbers of a branch's pages. */
+  /** Yields a leaf page's elements, or a branch page's child page IDs. */
   async *#elements({ bytes, offset }: Page): AsyncGenerator<Leaf | number, void, undefined> {
     const { path } = this.#source;
     if (bytes.length < PAGE_HEADER_BYTES) throw damaged(path, offset, "truncated page");
@@ -177,7 +177,7 @@ async function metaAt(source: PageSource, pageBytes: number): Promise<Meta | nul
   return isSize ? decodeMeta(await source.read(pageBytes, PAGE_BYTES_MIN)) : null;
 }
 
-/** Without the first meta page nobody tells how long pages are. */
+/** Finds the second meta page by trying each page size, for when the first is damaged. */
 async function findSecond(source: PageSource): Promise<Meta | null> {
   for (let size = PAGE_BYTES_MIN; size <= PAGE_BYTES_MAX; size *= 2) {
     const meta = await metaAt(source, size);

@@ -14,9 +14,9 @@ import {
   writePageHeader,
 } from "./format.js";
 
-/** Bytes gathered before they are given on; one long page may be more by itself. */
+/** Bytes buffered before a chunk is yielded. A single large page may exceed this. */
 const CHUNK_BYTES = 65_536;
-/** Entries, and bytes of them, that are waited for at a time; one may be more by itself. */
+/** Maximum entries and bytes per prefetch. A single entry may exceed the byte limit. */
 const AHEAD_ENTRIES = 64;
 const AHEAD_BYTES = 4 * 1024 * 1024;
 const FREELIST_PAGE = 2;
@@ -29,10 +29,9 @@ export interface BucketContent {
 }
 
 /**
- * A bbolt file of these buckets, forward and chunk by chunk; an empty chunk ends a step in which there
- * was only counting to do. Every page is in use, so that the list of free ones is empty.
- *
- * - `buckets`: few enough, with names short enough, for one page
+ * Yields a bbolt file sequentially, in chunks. An empty chunk marks a step that only computed the
+ * layout. Every page is in use, so the freelist is empty. The list of `buckets`, with their names,
+ * must fit on one page.
  */
 export function* writeBoltFile(buckets: readonly BucketContent[]): SnapshotChunks {
   const layouts: BucketLayout[] = [];
@@ -59,7 +58,7 @@ export function* writeBoltFile(buckets: readonly BucketContent[]): SnapshotChunk
 
 const NOTHING = new Uint8Array(0);
 
-/** Steps in which no bytes are made, as empty chunks. */
+/** Yields an empty chunk for each step that produces no output. */
 export function* withoutBytes<T>(
   steps: Generator<void, T, undefined>,
 ): Generator<Uint8Array, T, undefined> {
@@ -70,7 +69,7 @@ export function* withoutBytes<T>(
   }
 }
 
-/** Both meta pages, the free pages' and the one that names the buckets. */
+/** Builds both meta pages, the freelist page and the root page that lists the buckets. */
 function headPages(layouts: readonly BucketLayout[], pages: number): Buffer {
   const meta = (id: number): Buffer => {
     const page = Buffer.alloc(PAGE_BYTES);
@@ -86,11 +85,11 @@ function headPages(layouts: readonly BucketLayout[], pages: number): Buffer {
   return Buffer.concat([meta(0), meta(1), freelist, root]);
 }
 
-/** An element of a page, as it comes. */
+/** A page element to write. */
 interface Element {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  /** Of a bucket's: {@link BUCKET_ELEMENT}. Of a branch's: the page below. */
+  /** In a leaf: the flags, {@link BUCKET_ELEMENT} for a bucket. In a branch: the child page ID. */
   readonly mark: number;
 }
 

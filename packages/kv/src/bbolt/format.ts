@@ -22,7 +22,7 @@ export const ELEMENT_BYTES = 16;
 export const BUCKET_ELEMENT = 1;
 export const BUCKET_HEADER_BYTES = 16;
 
-/** What is written; any power of two is read. */
+/** The page size for writing. The reader accepts any power of two. */
 export const PAGE_BYTES = 4096;
 export const PAGE_BYTES_MIN = 512;
 export const PAGE_BYTES_MAX = 65_536;
@@ -32,18 +32,18 @@ const VERSION = 2;
 const SUMMED_BYTES = 56;
 const META_BYTES = SUMMED_BYTES + 8;
 
-/** Where everything is. */
+/** The contents of a meta page. */
 export interface Meta {
   readonly pageBytes: number;
-  /** Page of the bucket that holds the others. */
+  /** Page ID of the root bucket. */
   readonly root: number;
   readonly freelist: number;
-  /** Pages from this number on are not the file's. */
+  /** Number of pages in the file (the high-water mark). */
   readonly pages: number;
   readonly transaction: number;
 }
 
-/** A meta page's content, with its sum (FNV-1a of 64 bits). */
+/** Encodes a meta page's contents with its checksum (64-bit FNV-1a). */
 export function encodeMeta(meta: Meta): Buffer {
   const bytes = Buffer.alloc(META_BYTES);
   bytes.writeUInt32LE(MAGIC, 0);
@@ -57,7 +57,7 @@ export function encodeMeta(meta: Meta): Buffer {
   return bytes;
 }
 
-/** Null for what is no meta page, or a damaged one. */
+/** Returns null if the page is not a valid meta page. */
 export function decodeMeta(page: Buffer): Meta | null {
   const bytes = page.subarray(PAGE_HEADER_BYTES);
   if (bytes.length < META_BYTES) return null;

@@ -3,17 +3,17 @@ import type { FileHandle } from "node:fs/promises";
 import { open } from "node:fs/promises";
 import { KvError } from "../api/errors.js";
 
-/** Read at once, for pages lie mostly side by side. */
+/** Size of each read. Pages are mostly read in sequence. */
 const BLOCK_BYTES = 262_144;
 /** Blocks kept: 4 MiB in all. */
 const BLOCKS_MAX = 16;
 
-/** A file that is read here and there, through a small cache. */
+/** Random access to a file through a small block cache. */
 export class PageSource implements AsyncDisposable {
   readonly path: string;
   readonly size: number;
   readonly #file: FileHandle;
-  /** The longest unused first. */
+  /** Least recently used first. */
   readonly #blocks = new Map<number, Buffer>();
 
   private constructor(path: string, file: FileHandle, size: number) {
@@ -34,7 +34,7 @@ export class PageSource implements AsyncDisposable {
     }
   }
 
-  /** Bytes from `offset` on, fewer only at the end of the file; not to be changed. */
+  /** Reads `length` bytes, or fewer at the end of the file. The result must not be modified. */
   async read(offset: number, length: number): Promise<Buffer> {
     const block = Math.floor(offset / BLOCK_BYTES);
     const start = offset - block * BLOCK_BYTES;

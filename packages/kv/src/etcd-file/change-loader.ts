@@ -4,17 +4,17 @@ import type { Keyspace } from "../store/keyspace.js";
 import { NO_ROW } from "../store/versions/version-table.js";
 import type { RevisionKey } from "./revision-key.js";
 
-/** Changes freed in one turn. */
+/** Changes scrubbed per event loop turn. */
 const CHANGES_PER_TURN = 2000;
 
 /**
- * Puts a file's changes, in order of revisions, into an empty keyspace. What compaction leaves in
- * doubt is made as this store has it: what was given up is not loaded, whether etcd had come to free
- * it or not, and where a revision has no change it counts as compacted.
+ * Loads a file's changes, in revision order, into an empty keyspace. It normalizes compaction:
+ * compacted versions are dropped even if etcd had not freed them yet, and a revision without
+ * changes counts as compacted.
  */
 export class ChangeLoader {
   readonly #keyspace: Keyspace;
-  /** Reads before it fail. */
+  /** Reads before this revision fail. */
   #compacted: number;
   #main = 1;
   #nextSub = 0;
@@ -25,13 +25,13 @@ export class ChangeLoader {
     keyspace.compactRevision = compactRevision;
   }
 
-  /** A revision without a change. */
+  /** Advances to a revision that has no changes. */
   raise(revision: number): void {
     this.#compacted = Math.max(this.#compacted, revision);
     this.#next(revision);
   }
 
-  /** False when changes before it are missing that compaction does not explain. */
+  /** Loads one change. Returns false if earlier changes are missing and were not compacted. */
   load(at: RevisionKey, pair: KeyValuePair): boolean {
     const keyspace = this.#keyspace;
     const given = keyspace.compactRevision;
@@ -41,7 +41,7 @@ export class ChangeLoader {
       }
       this.#next(at.main);
     }
-    // Of the compacted revision and those before it etcd keeps what is still to be seen.
+    // Up to the compacted revision, etcd keeps only visible versions, so gaps are normal there.
     if (at.main > given && at.sub !== this.#nextSub) return false;
     const sub = this.#nextSub++;
     const { isTombstone } = at;
@@ -59,7 +59,7 @@ export class ChangeLoader {
     return true;
   }
 
-  /** Ends the loading: the newest revision is that of the last change, or the compacted one. */
+  /** Completes loading. The current revision is the last change's or the compacted one. */
   async finish(): Promise<void> {
     const keyspace = this.#keyspace;
     keyspace.revision = Math.max(this.#main, this.#compacted);

@@ -8,8 +8,8 @@ import { encodeRevision, REVISION_BYTES, TOMBSTONE_BYTES } from "./revision-key.
 const NOTHING = new Uint8Array(0);
 
 /**
- * The bucket `key`: each change under its revision. A revision that left no change (restoring has
- * raised it) is the last entry, with nothing in it, as etcd's own tools write it.
+ * The entries of etcd's `key` bucket: each change, keyed by revision. If a restore raised the
+ * revision past the last change, an empty entry for it comes last, as etcd's tools write it.
  */
 export class KeyEntries implements SortedEntries {
   readonly size: number;
@@ -63,7 +63,7 @@ export class KeyEntries implements SortedEntries {
   value(at: number): Uint8Array {
     if (at === this.#rows) return NOTHING;
     const pair = this.#table.pair(this.#row(at));
-    // Of a deletion etcd stores the key alone.
+    // For a deletion, etcd stores only the key.
     const stored =
       pair.version === 0 ? { ...pair, createRevision: 0, modRevision: 0, lease: 0n } : pair;
     return encode(writePairFields, stored);
@@ -82,7 +82,7 @@ export class KeyEntries implements SortedEntries {
   }
 }
 
-/** Bytes of a field of bytes, with its tag and length; none when it is empty. */
+/** Encoded size of a bytes field, including tag and length. An empty field is omitted. */
 function bytesField(length: number): number {
   return length === 0 ? 0 : 1 + varintBytes(length) + length;
 }

@@ -11,24 +11,24 @@ import { ChangeLoader } from "./change-loader.js";
 import { decodeLease, decodeRole, decodeUser } from "./records.js";
 import { decodeRevision } from "./revision-key.js";
 
-/** Where this store's files have what prefixes may take. */
+/** The bucket in which this store saves prefix limits. */
 export const LIMITS_BUCKET = "flotilla_limits";
 
-/** A state read from a file of etcd's. */
+/** The state read from an etcd database file. */
 export interface EtcdState {
   readonly keyspace: Keyspace;
   readonly auth: AuthState;
-  /** Of this store's own files: record by record. */
+  /** Encoded prefix limits. Only this store's own files have them. */
   readonly limits: readonly Uint8Array[];
 }
 
-/** Entries read before others have their turn. */
+/** Entries read before yielding to the event loop. */
 const ENTRIES_PER_TURN = 500;
 
 /**
- * Reads all keys, history, leases, users and roles of a database of etcd 3.4 or 3.5. Members and
- * alarms are left: they are of the cluster that it comes from. Throws KvError `corrupt`, naming file
- * and place.
+ * Reads all keys, history, leases, users and roles from an etcd 3.4 or 3.5 database. Members and
+ * alarms are skipped, because they belong to the old cluster. Throws KvError `corrupt` with the
+ * file and offset.
  */
 export async function readEtcdFile(source: PageSource): Promise<EtcdState> {
   const reader = await BoltReader.open(source);
@@ -53,7 +53,7 @@ export async function readEtcdFile(source: PageSource): Promise<EtcdState> {
     for await (const [, limit] of from(LIMITS_BUCKET)()) limits.push(Uint8Array.from(limit));
     return { keyspace, auth: await readAuth(from), limits };
   } catch (error) {
-    // A message that cannot be read: its bucket was, so the file is not as it was written.
+    // An undecodable message in a readable bucket means that the file is damaged.
     if (KvError.is(error) && error.code === "internal")
       throw damaged(source.path, 0, error.message);
     throw error;
@@ -64,7 +64,7 @@ type Entries = () => AsyncGenerator<readonly [key: Buffer, value: Buffer], void,
 
 async function* noEntries(): AsyncGenerator<readonly [Buffer, Buffer], void, undefined> {}
 
-/** What was asked to be compacted last, finished or not: all the same to those who read. */
+/** Returns the last requested compaction revision. To readers, it applies even if unfinished. */
 async function readCompacted(meta: Entries): Promise<number> {
   let compacted = 0;
   for await (const [key, value] of meta()) {
@@ -125,7 +125,7 @@ async function readAuth(from: (bucket: string) => Entries): Promise<AuthState> {
     auth.apply({ action: "user-add", user: name, passwordHash });
     for (const role of roles) auth.apply({ action: "user-grant", user: name, role });
   }
-  // 0 in a database in which nobody ever made users.
+  // The revision is 0 in a database that never had users.
   auth.settle(enabled, Math.max(1, revision));
   return auth;
 }

@@ -34,7 +34,7 @@ export function decodeLease(bytes: Uint8Array): StoredLease {
   return { id, ttl };
 }
 
-/** Passwords' hashes go as they are: both make bcrypt's. */
+/** Password hashes are copied unchanged, because both stores use bcrypt. */
 export function encodeUser({ name, passwordHash, roles }: UserRecord): Buffer {
   return encode((writer: Writer) => {
     if (passwordHash === "") {

@@ -1,12 +1,15 @@
 import { Buffer } from "node:buffer";
 
-/** `main_sub` of eight bytes each, and a `t` behind a deletion's: etcd's `mvcc/revision.go`. */
+/**
+ * A revision key is `main_sub`, eight bytes each, plus `t` for a tombstone. See etcd's
+ * `mvcc/revision.go`.
+ */
 export const REVISION_BYTES = 17;
 export const TOMBSTONE_BYTES: number = REVISION_BYTES + 1;
 const SEPARATOR = 0x5f;
 const TOMBSTONE = 0x74;
 
-/** A change's place: the revision, and the place among the changes of it. */
+/** A change's position: its revision, and its index within that revision. */
 export interface RevisionKey {
   readonly main: number;
   readonly sub: number;
@@ -22,7 +25,7 @@ export function encodeRevision({ main, sub, isTombstone }: RevisionKey): Buffer 
   return bytes;
 }
 
-/** Null for bytes that are no revision. */
+/** Returns null if the bytes are not a revision key. */
 export function decodeRevision(bytes: Buffer): RevisionKey | null {
   const isTombstone = bytes.length === TOMBSTONE_BYTES && bytes[REVISION_BYTES] === TOMBSTONE;
   if ((bytes.length !== REVISION_BYTES && !isTombstone) || bytes[8] !== SEPARATOR) return null;
@@ -33,7 +36,7 @@ export function decodeRevision(bytes: Buffer): RevisionKey | null {
     : null;
 }
 
-/** In halves, for BigInt takes several times as long. */
+/** Writes two 32-bit halves, because BigInt is several times slower. */
 function writeUint64(bytes: Buffer, value: number, at: number): void {
   bytes.writeUInt32BE(Math.floor(value / 0x1_0000_0000), at);
   bytes.writeUInt32BE(value >>> 0, at + 4);

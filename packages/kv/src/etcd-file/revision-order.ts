@@ -4,13 +4,13 @@ import type { VersionTable } from "../store/versions/version-table.js";
 import { NO_ROW } from "../store/versions/version-table.js";
 import { RowList } from "./row-list.js";
 
-/** Keys or changes looked at in one step. */
+/** Keys or changes visited per step. */
 const PER_STEP = 2000;
-/** Rows sorted in one step, and moved in one. */
+/** Rows sorted per step, and rows merged per step. */
 const RUN_ROWS = 1024;
 const MOVES_PER_STEP = 8192;
 
-/** What is kept of a store at a moment. */
+/** The revisions that bound the history at one point in time. */
 interface Moment {
   readonly revision: number;
   readonly compactRevision: number;
@@ -19,9 +19,10 @@ interface Moment {
 type Steps<T> = Generator<void, T, undefined>;
 
 /**
- * All versions that a moment keeps, in order of revisions, as etcd stores them; in steps of about a
- * millisecond. The log has those since the compacted revision in this order already; of older ones
- * each key has one at most. Writes may go on between the steps; the caller holds back scrubbing.
+ * Collects all versions retained at `moment` in revision order, as etcd stores them, in steps of
+ * about a millisecond. The log already has those since the compacted revision in order. Each key
+ * has at most one older version. Writes may continue between steps, but the caller must suspend
+ * scrubbing.
  */
 export function* rowsByRevision(keyspace: Keyspace, moment: Moment): Steps<readonly Int32Array[]> {
   const older = new RowList();
@@ -31,7 +32,7 @@ export function* rowsByRevision(keyspace: Keyspace, moment: Moment): Steps<reado
   return [yield* sortedByRevision(keyspace.table, older.rows), logged.rows];
 }
 
-/** Changes since the compacted revision, and what the first one of each key has replaced. */
+/** Collects the changes since the compacted revision, and the older versions they replaced. */
 function* readLog(
   { log, table }: Keyspace,
   { revision, compactRevision }: Moment,
@@ -51,7 +52,7 @@ function* readLog(
   }
 }
 
-/** Keys that nothing has changed since. */
+/** Collects the keys that have not changed since the compacted revision. */
 function* readIndex(
   { index, table }: Keyspace,
   { revision, compactRevision }: Moment,
@@ -67,7 +68,7 @@ function* readIndex(
         return false;
       }
       let row = rowOf(entry);
-      // Written after the moment, while this is going on.
+      // Skip versions written after `moment`, during this scan.
       while (row !== NO_ROW && table.mod(row) > revision) {
         row = table.previous(row);
         left--;
@@ -81,7 +82,7 @@ function* readIndex(
   }
 }
 
-/** Runs that are sorted at once, then merged two by two. */
+/** Incremental merge sort: sorts fixed-size runs, then merges them pairwise. */
 function* sortedByRevision(table: VersionTable, rows: Int32Array<ArrayBuffer>): Steps<Int32Array> {
   const compare = (a: number, b: number): number =>
     table.mod(a) - table.mod(b) || table.sub(a) - table.sub(b);

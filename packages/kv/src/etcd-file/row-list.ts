@@ -2,7 +2,7 @@ import type { Row } from "../store/versions/version-table.js";
 
 const INITIAL = 4096;
 
-/** Rows of the version table, four bytes each. */
+/** A growable list of version table rows, four bytes each. */
 export class RowList {
   #rows = new Int32Array(INITIAL);
   #size = 0;
@@ -16,7 +16,7 @@ export class RowList {
     this.#rows[this.#size++] = row;
   }
 
-  /** A view of all. */
+  /** A view of all rows. */
   get rows(): Int32Array<ArrayBuffer> {
     return this.#rows.subarray(0, this.#size);
   }

@@ -12,10 +12,10 @@ import { encodeLease, encodeRole, encodeUser } from "./records.js";
 import { encodeRevision } from "./revision-key.js";
 import { rowsByRevision } from "./revision-order.js";
 
-/** What a file shows beside keys, leases, users and roles. */
+/** Cluster information that is written along with keys, leases, users and roles. */
 export interface ClusterView {
   readonly members: readonly StoreMemberInfo[];
-  /** What the cluster can do, as 3.5.0. */
+  /** The cluster version, such as 3.5.0. */
   readonly version: string;
 }
 
@@ -23,8 +23,8 @@ const NOTHING = new Uint8Array(0);
 const LEASES_PER_STEP = 2000;
 
 /**
- * The state of a moment as etcd 3.4 and 3.5 store theirs, chunk by chunk. Nothing is held in memory but four bytes a version and what tells the
- * pages. Scrubbing must be held back meanwhile.
+ * Yields the state at `moment` as an etcd 3.4/3.5 database file, in chunks. It holds only four
+ * bytes per version and the page layout in memory. The caller must suspend scrubbing meanwhile.
  */
 export function* writeEtcdFile(
   keyspace: Keyspace,
@@ -61,12 +61,12 @@ function bucket(name: string, entries: readonly Entry[]): BucketContent {
 function* leaseEntries({ leases }: SnapshotMoment): Generator<void, SortedEntries, undefined> {
   const ttls = new Map<bigint, number>();
   for (const { id, ttl } of leases) {
-    // etcd has whole seconds: none ends early.
+    // etcd stores whole seconds. Round up, so that no lease expires early.
     ttls.set(id, Math.ceil(ttl));
     if (ttls.size % LEASES_PER_STEP === 0) yield;
   }
   const ids = BigInt64Array.from(ttls.keys());
-  // By their bytes, in which negative ones come last.
+  // Sort by bytes, which puts negative IDs last.
   const order = new BigUint64Array(ids.buffer).sort();
   const idAt = (at: number): bigint => BigInt.asIntN(64, order[at]!);
   const value = (at: number): Uint8Array => {
@@ -114,7 +114,7 @@ function clusterBuckets(
       members.map((member) => [Buffer.from(member.id.toString(16)), memberJson(member)]),
     ),
     bucket("members_removed", []),
-    // Not etcd's: it leaves alone what it does not know.
+    // This bucket is an extension. etcd ignores unknown buckets.
     ...(limits.length === 0
       ? []
       : [
@@ -127,7 +127,7 @@ function clusterBuckets(
   ];
 }
 
-/** By hand, for its ID is longer than a number of JSON.stringify's. */
+/** Builds the JSON by hand, because the 64-bit ID does not fit in a JavaScript number. */
 function memberJson({ id, name, peerUrls, clientUrls, learner }: StoreMemberInfo): Uint8Array {
   const fields = [
     `"id":${id}`,

@@ -4,19 +4,19 @@ import { damaged } from "../bbolt/format.js";
 import { PageSource } from "../bbolt/page-source.js";
 
 const HASH_BYTES = 32;
-/** Pages end at multiples of it, whatever their size: what is over is the hash. */
+/** Every page size is a multiple of this, so the remainder of the file size is the hash. */
 const SECTOR_BYTES = 512;
 const READ_BYTES = 262_144;
 
-/** A snapshot's file, and the SHA-256 at its end that was found right; null where there is none. */
+/** An open snapshot file and its trailing SHA-256, which is null if the file has none. */
 export interface CheckedFile {
   readonly source: PageSource;
   readonly digest: Buffer | null;
 }
 
 /**
- * Opens a snapshot's file and checks its SHA-256. Throws KvError `corrupt` where that is wrong, or
- * missing unless `skipHashCheck`.
+ * Opens a snapshot file and verifies its SHA-256, unless `skipHashCheck` is set. Throws KvError
+ * `corrupt` if the hash is wrong or missing.
  */
 export async function openChecked(path: string, skipHashCheck: boolean): Promise<CheckedFile> {
   const source = await PageSource.open(path);

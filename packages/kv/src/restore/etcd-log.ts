@@ -4,26 +4,26 @@ import { join } from "node:path";
 import { damaged } from "../bbolt/format.js";
 import { Reader } from "../codec/reader.js";
 
-/** Kinds of a log's records and of its entries: etcd's `wal/wal.go` and `raft.proto`. */
+/** Record and entry types, from etcd's `wal/wal.go` and `raft.proto`. */
 const RECORD_METADATA = 1;
 const RECORD_ENTRY = 2;
 const ENTRY_NORMAL = 0;
 const ENTRY_MEMBERS = 1;
 const LENGTH_BYTES = 8;
-/** Its files have two numbers in their names, those of this store's log one. */
+/** etcd's WAL file names have two numbers. This store's have one. */
 const FILE = /^[0-9a-f]{16}-[0-9a-f]{16}\.wal$/;
 
-/** What etcd's write-ahead log says of a member. */
+/** A summary of etcd's write-ahead log. */
 export interface EtcdLog {
-  /** Entries that change data: none where `etcdctl snapshot restore` has just made it. */
+  /** Number of entries that change data. It is 0 right after `etcdctl snapshot restore`. */
   readonly changes: number;
-  /** Whose log it is. */
+  /** The member that owns the log. */
   readonly memberId: bigint;
-  /** JSON of each member that was added: of the first ones where nothing has changed since. */
+  /** The JSON of each added member. In a freshly restored log, these are the initial members. */
   readonly added: readonly string[];
 }
 
-/** Reads etcd's write-ahead log in a folder; null where there is none. */
+/** Reads etcd's write-ahead log from a directory. Returns null if there is none. */
 export async function readEtcdLog(folder: string): Promise<EtcdLog | null> {
   const names = await etcdLogFiles(folder);
   if (names.length === 0) return null;
@@ -54,7 +54,7 @@ async function etcdLogFiles(folder: string): Promise<readonly string[]> {
   }
 }
 
-/** Records behind their length, of which the upper byte tells the padding; zeros fill the file's end. */
+/** Yields length-prefixed records. The length's top byte encodes padding. Zeros end the file. */
 function* records(path: string, file: Buffer): Generator<Buffer, void, undefined> {
   for (let at = 0; at + LENGTH_BYTES <= file.length; ) {
     const high = file.readUInt32LE(at + 4);
@@ -77,12 +77,12 @@ function memberIdOf(metadata: Uint8Array): bigint {
   return 0n;
 }
 
-/** The JSON of the member that a change of membership adds. */
+/** Returns the JSON of the member that a configuration change adds. */
 function memberOf(change: Uint8Array): string {
   return new TextDecoder().decode(fieldsOf(change, 2, 4).data);
 }
 
-/** A message's kind, a number, and its data, bytes, by the numbers of their fields. */
+/** Reads a message's numeric type and its data bytes from the given field numbers. */
 function fieldsOf(
   message: Uint8Array,
   kindField: number,

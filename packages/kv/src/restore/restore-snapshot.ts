@@ -51,7 +51,7 @@ export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<
   }
 }
 
-/** False for a folder that is not there; throws KvError `invalid-options` for one that is in use. */
+/** Whether the directory exists. Throws KvError `invalid-options` if it is not empty. */
 async function isThereEmpty(folder: string): Promise<boolean> {
   const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return null;
@@ -68,7 +68,7 @@ async function linkLog(directory: string, logDirectory: string): Promise<void> {
   await symlink(resolve(logDirectory), join(directory, "log"));
 }
 
-/** Takes away what was written; a folder that was there before stays, as it may be a mount. */
+/** Removes what was written. A directory that already existed is kept, as it may be a mount. */
 async function clear(folder: string, wasThere: boolean): Promise<void> {
   const written = wasThere ? (await readdir(folder)).map((name) => join(folder, name)) : [folder];
   for (const path of written) await rm(path, { recursive: true, force: true });

@@ -4,10 +4,10 @@ import type { EtcdState } from "../etcd-file/read-etcd-file.js";
 import { readEtcdFile } from "../etcd-file/read-etcd-file.js";
 import { withoutAhead, writeSnapshot } from "../store/snapshot/writer.js";
 
-/** Changes freed in one turn. */
+/** Changes scrubbed per event loop turn. */
 const CHANGES_PER_TURN = 2000;
 
-/** A file's state as the store's own snapshot, with its revision raised by `bump`. */
+/** Converts an etcd file to this store's snapshot format, raising its revision by `bump`. */
 export async function* restoredState(
   source: PageSource,
   bump: number,
@@ -23,7 +23,7 @@ export async function* restoredState(
   }
 }
 
-/** There is no history between the revision that the file ends at and the one to go on from. */
+/** Raises the revision and compacts to it, because the skipped revisions have no history. */
 async function raise(keyspace: EtcdState["keyspace"], bump: number): Promise<void> {
   keyspace.revision += bump;
   keyspace.compact(keyspace.revision);

@@ -12,7 +12,7 @@ import { readEtcdLog } from "./etcd-log.js";
 import { restoredState } from "./restored-state.js";
 import type { RestoreOptions } from "./types.js";
 
-/** A member that begins with a snapshot. */
+/** A member to initialize from a snapshot. */
 export interface Seed {
   readonly directory: string;
   readonly identity: Identity;
@@ -22,9 +22,9 @@ export interface Seed {
 }
 
 /**
- * Makes a member's folder out of a snapshot. Its cluster's ID depends on the snapshot, so that nobody
- * takes members restored from different ones, or those there were before, for members of one cluster.
- * What a crash leaves half done is done when it is called again.
+ * Creates a member's directory from a snapshot. The cluster ID depends on the snapshot, so members
+ * restored from different snapshots, or left from the old cluster, cannot form one cluster. After a
+ * crash, calling it again completes the work.
  */
 export async function seedMember(seed: Seed, restore: RestoreOptions): Promise<Identity> {
   const { directory, members } = seed;
@@ -47,7 +47,7 @@ export async function seedMember(seed: Seed, restore: RestoreOptions): Promise<I
   return { ...seed.identity, clusterId };
 }
 
-/** True where an earlier call has made the folder, and was cut off before that was written down. */
+/** Whether an earlier call created the directory but was interrupted before saving the identity. */
 async function isSeeded(
   error: unknown,
   folder: { readonly directory: string; readonly clusterId: string; readonly id: number },
