@@ -1,8 +1,8 @@
-/** Something with a time that a heap can find again. */
+/** An item of an {@link ExpiryHeap}. */
 export interface HeapItem {
-  /** When to look at it; to change it, remove and push. */
+  /** The sort key. To change it, remove the item and push it again. */
   time: number;
-  /** Its place; −1 outside of the heap. Kept by the heap. */
+  /** Index in the heap, or −1 if not in it. Maintained by the heap. */
   place: number;
 }
 

@@ -1,12 +1,11 @@
-/** Between two looks at the clock more than this counts as a stall, milliseconds: two checks of the lessor. */
+/** A longer gap between two clock readings counts as a stall. It equals two expiry checks. */
 const STEP_MAX_MS = 500;
 
 /**
- * A monotonic clock for leases that does not run while the process does not: after a stall (SIGSTOP,
- * a machine that slept, a long pause of the event loop) it goes on from where it was, plus half a
- * second. By a plain clock every lease would have run out at once when a stopped leader wakes,
- * although their holders had nobody to renew them with. It must be looked at more often than every
- * half second, which the lessor's checks do.
+ * A monotonic clock for leases that pauses while the process is stalled (SIGSTOP, suspend, a
+ * blocked event loop). A stall advances it by half a second at most. With a plain clock, all leases
+ * would expire when a stalled leader resumes, although their holders could not renew them. The
+ * clock must be read more often than every half second, which the expiry checks do.
  */
 export function leaseClock(monotonicMs: () => number): () => number {
   let last = monotonicMs();

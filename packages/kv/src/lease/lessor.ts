@@ -5,10 +5,10 @@ import type { LeaseChange } from "../store/types.js";
 import { ExpiryHeap, type HeapItem } from "./expiry-heap.js";
 import type { LeaseSource, LeaseTime, LessorOptions } from "./types.js";
 
-/** Leases told by one `expired()`: at a poll every 100 ms that is etcd's 1,000 revokes a second. */
+/** Default limit per `expired()` call. Polled every 100 ms, it gives etcd's 1,000 revokes/s. */
 export const EXPIRED_PER_POLL = 100;
 
-/** The shortest TTL to the millisecond: what is shorter would be over before its answer is there. */
+/** Minimum exact TTL. A shorter lease would expire before the grant response arrives. */
 export const EXACT_TTL_SECONDS_MIN = 0.05;
 
 interface Clocked extends HeapItem {
@@ -16,18 +16,19 @@ interface Clocked extends HeapItem {
   readonly ttl: number;
   /** Milliseconds on the lessor's clock. */
   expiry: number;
-  /** Number of the checkpoint that tells, or is about to, that less than the TTL is left; 0 for none. */
+  /** Sequence number of the committed or pending checkpoint that shortens the TTL; 0 for none. */
   checkpoint: number;
 }
 
 /**
- * The clock of leases. It runs on the leader only: the store knows which leases exist and which
- * keys hang on them, every member alike; when a lease ends is the leader's judgement, which it
- * makes true by proposing a `lease-revoke` with its term. A new leader cannot know when the last one
- * saw a keep-alive: it gives a lease what was left at its last checkpoint, or else its whole TTL. It may
- * live longer than granted, never shorter.
+ * Tracks lease expiry on the leader. The replicated store knows which leases exist and which keys
+ * are attached. Only the leader decides when a lease expires, by proposing a `lease-revoke` with
+ * its term. A new leader does not know when the last keep-alive arrived, so it gives each lease the
+ * time left at its last checkpoint, or else its full TTL. A lease may therefore outlive its TTL,
+ * but never expires early.
  *
- * It owns `store.onLease`. It has no timer: call `expired()` every 100 ms or so while leading.
+ * The lessor owns `store.onLease`. It has no timer: call `expired()` about every 100 ms while
+ * leading.
  *
  * @example
  * ```ts
@@ -40,9 +41,9 @@ interface Clocked extends HeapItem {
  */
 export class Lessor {
   readonly minTtlSeconds: number;
-  /** Keep-alives of leases since the start. */
+  /** Number of keep-alives since startup. */
   renewals = 0;
-  /** Leases whose time had run out, ended by this member. */
+  /** Number of expired leases that this member revoked. */
   expirations = 0;
   /** Called on the leader after a lease was granted. */
   onGranted: ((ttlSeconds: number) => void) | undefined;
@@ -50,12 +51,12 @@ export class Lessor {
   readonly #now: () => number;
   readonly #retryMs: number;
   readonly #leases = new Map<LeaseId, Clocked>();
-  /** Each lease once, at a time no later than its expiry: renewing does not touch the heap. */
+  /** One entry per lease, due no later than its expiry. Renewals do not update the heap. */
   readonly #heap = new ExpiryHeap<Clocked>();
   #leading = false;
-  /** That in which this member was elected; 0 for none. */
+  /** The term in which this member was elected; 0 if it is not the leader. */
   #term = 0;
-  /** Made since the start: their numbers. */
+  /** The last checkpoint sequence number assigned. */
   #checkpoints = 0;
 
   constructor(options: LessorOptions) {
@@ -66,15 +67,16 @@ export class Lessor {
     this.#store.onLease = (change) => this.#changed(change);
   }
 
-  /** True while it keeps the time of leases: between `promote()`, or soon after it, and `demote()`. */
+  /** True while expiry is tracked: from `promote()`, or shortly after, until `demote()`. */
   get leading(): boolean {
     return this.#leading;
   }
 
   /**
-   * The TTL to propose for one asked for: at least the minimum. Works on any member.
-   * Throws KvError `lease-ttl-too-large` above etcd's limit of 9e9 seconds. `exact` takes it as it is,
-   * to the millisecond, but for what is shorter than {@link EXACT_TTL_SECONDS_MIN}.
+   * Returns the TTL to propose for a requested one, raised to the minimum. Works on any member.
+   * With `exact`, the TTL keeps millisecond precision and the minimum is
+   * {@link EXACT_TTL_SECONDS_MIN}. Throws KvError `lease-ttl-too-large` above etcd's limit of 9e9
+   * seconds.
    */
   grantedTtl(ttlSeconds: number, exact = false): number {
     if (ttlSeconds > MAX_LEASE_TTL) throw new KvError("lease-ttl-too-large");
@@ -83,12 +85,12 @@ export class Lessor {
   }
 
   /**
-   * This member leads in `term`: every lease gets its whole TTL again, or what a checkpoint left. No more than that:
-   * a keep-alive is answered only after a quorum has confirmed the leader, so that none was answered after this
-   * election, and a holder who counts from its last answer counts from earlier.
+   * Starts tracking expiry as the leader of `term`. Each lease gets its full TTL, or the time left
+   * at its checkpoint. No grace period is needed: a keep-alive is acknowledged only after a quorum
+   * confirms the leader, so every holder counts from before this election.
    *
-   * Time runs from the first entry of that term on: only then all is applied that the leaders before it committed,
-   * such as a renewal that took a checkpoint back.
+   * Timing starts when the term's first entry is applied. Only then is everything applied that
+   * earlier leaders committed, such as a renewal that cleared a checkpoint.
    */
   promote(term: number): void {
     this.demote();
@@ -96,7 +98,7 @@ export class Lessor {
     if (this.#store.appliedTerm >= term) this.#begin();
   }
 
-  /** This member leads no more: nothing expires here. */
+  /** Stops tracking expiry after a loss of leadership. */
   demote(): void {
     this.#term = 0;
     this.#leading = false;
@@ -105,9 +107,9 @@ export class Lessor {
   }
 
   /**
-   * A keep-alive: the lease has its whole TTL again, which is returned in seconds.
-   * Throws KvError `lease-not-found` (also for one that has expired and waits to be revoked, for its
-   * holder must not be told that it lives) or `not-leader`.
+   * Resets a lease to its full TTL and returns that in seconds. Throws KvError `not-leader` or
+   * `lease-not-found`. The latter includes an expired lease that is not yet revoked, because its
+   * holder must not be told that it is alive.
    */
   renew(id: LeaseId): number {
     const lease = this.#leased(id);
@@ -119,22 +121,23 @@ export class Lessor {
   }
 
   /**
-   * The number of the checkpoint by which the next leader would give a renewed lease less than its TTL:
-   * it must be taken back before the renewal is answered. 0: there is none.
+   * Returns the lease's checkpoint number, or 0 for none. The checkpoint must be cleared before a
+   * renewal is acknowledged, or the next leader would give the lease less than its TTL.
    */
   checkpointOf(id: LeaseId): number {
     return this.#leases.get(id)?.checkpoint ?? 0;
   }
 
-  /** That checkpoint was taken back; a later one may have been made meanwhile. */
+  /** Records that a checkpoint was cleared, unless a later one has replaced it. */
   checkpointDropped(id: LeaseId, checkpoint: number): void {
     const lease = this.#leases.get(id);
     if (lease?.checkpoint === checkpoint) lease.checkpoint = 0;
   }
 
   /**
-   * What is left of each lease that is granted for longer than `intervalMs` and has not its whole TTL
-   * (nor nothing) left: to be proposed in that order. Looked at as it is read, and marked with that.
+   * Yields the remaining time of each unexpired lease that has used at least `intervalMs` of its
+   * TTL. Propose them in this order. Each lease is measured and marked as checkpointed when it is
+   * yielded.
    */
   *checkpoints(
     intervalMs: number,
@@ -156,8 +159,8 @@ export class Lessor {
   }
 
   /**
-   * Leases past their expiry, the oldest first, at most `limit`. Each is told again only after
-   * `retryMs`, should it still exist then. Empty when not leading.
+   * Returns up to `limit` expired leases, oldest first. A lease that still exists after `retryMs`
+   * is returned again. The result is empty on a follower.
    */
   expired(limit: number = EXPIRED_PER_POLL): LeaseId[] {
     const now = this.#now();
@@ -174,7 +177,7 @@ export class Lessor {
     return due;
   }
 
-  /** Milliseconds until `expired()` may have something; Infinity when nothing is clocked. */
+  /** Milliseconds until `expired()` may return a lease; Infinity if no lease is tracked. */
   get nextCheckMs(): number {
     return Math.max(0, (this.#heap.first?.time ?? Number.POSITIVE_INFINITY) - this.#now());
   }
@@ -217,7 +220,7 @@ export class Lessor {
     for (const { id, ttl, remaining } of this.#store.leaseTtls()) this.#clock(id, ttl, remaining);
   }
 
-  /** `remaining` seconds of `ttl` are left; 0: all of them. */
+  /** Starts tracking a lease with `remaining` seconds left. 0 means the full TTL. */
   #clock(id: LeaseId, ttl: number, remaining: number): void {
     const expiry = this.#now() + (remaining > 0 ? remaining : ttl) * 1000;
     const checkpoint = remaining > 0 ? ++this.#checkpoints : 0;

@@ -2,17 +2,17 @@ import type { LeaseId } from "../api/types.js";
 import type { LeaseTtl } from "../store/lease-table.js";
 import type { LeaseChange, LeaseRecord } from "../store/types.js";
 
-/** What the lessor needs of a store; `MvccStore` fulfils it. */
+/** The store interface that the lessor needs. `MvccStore` implements it. */
 export interface LeaseSource {
-  /** Of the last entry that was applied. */
+  /** The term of the last applied entry. */
   readonly appliedTerm: number;
   lease(id: LeaseId): LeaseRecord | undefined;
-  /** Without the keys: cheap with many leases. */
+  /** Omits the keys, so it is cheap with many leases. */
   leaseTtls(): Iterable<LeaseTtl>;
   onLease: ((change: LeaseChange) => void) | undefined;
 }
 
-/** How to make a lessor. */
+/** Options of a lessor. */
 export interface LessorOptions {
   readonly store: LeaseSource;
   /** Monotonic milliseconds. */
@@ -23,13 +23,13 @@ export interface LessorOptions {
    */
   readonly minTtlSeconds: number;
   /**
-   * How long `expired()` keeps quiet about a lease it has told, in milliseconds: the time for the
-   * revoke to pass through consensus before it is tried again; 3,000 by default.
+   * Milliseconds before `expired()` returns the same lease again, which gives the revoke time to
+   * commit; 3,000 by default.
    */
   readonly retryMs?: number;
 }
 
-/** A lease's time as the leader keeps it. */
+/** A lease's remaining time, as tracked by the leader. */
 export interface LeaseTime {
   readonly id: LeaseId;
   readonly grantedTtl: number;

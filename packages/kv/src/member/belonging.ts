@@ -2,8 +2,8 @@ import { type Identity, saveIdentity } from "./identity.js";
 import type { MemberSettings } from "./options.js";
 
 /**
- * What a member's directory says of whether its cluster has it: the log alone does not tell a member that
- * was removed from one that joins and has not read yet how it was added.
+ * Persists the membership status in the member's directory. The log alone cannot distinguish a
+ * removed member from a joining one that has not yet applied the entry that added it.
  */
 export class Belonging {
   readonly #directory: string | null;
@@ -15,29 +15,29 @@ export class Belonging {
     this.#identity = identity;
   }
 
-  /** Whether the cluster has had this member by an entry of its log. */
+  /** Whether this member had been added to the cluster by log `index`. */
   had(index: number): boolean {
     const { joined, memberAt } = this.#identity;
     return !joined || (memberAt !== undefined && memberAt <= index);
   }
 
-  /** The cluster has this member, as of an entry that is applied. */
+  /** Records that this member is in the cluster as of the applied `index`. */
   async keepAdded(index: number): Promise<void> {
     const { joined, memberAt } = this.#identity;
     if (joined && memberAt === undefined) await this.#save({ memberAt: index });
   }
 
-  /** The cluster has removed it. */
+  /** Records that this member was removed. */
   async keepRemoved(): Promise<void> {
     await this.#save({ removed: true });
   }
 
-  /** Resolves once nothing is being written any more. */
+  /** Resolves when all pending writes have finished. */
   async settled(): Promise<void> {
     await this.#written;
   }
 
-  /** One after the other. A directory that cannot be written to is the next start's affair. */
+  /** Serializes writes. Errors are ignored: the next start deals with an unwritable directory. */
   #save(change: Partial<Identity>): Promise<void> {
     const directory = this.#directory;
     if (directory === null) return this.#written;

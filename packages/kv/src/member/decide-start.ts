@@ -22,7 +22,7 @@ import type { Start } from "./join.js";
 import { joinCluster, refuseForgotten } from "./join.js";
 import { invalid, type MemberSettings } from "./options.js";
 
-/** Who this member is: what its directory says, else what the options make of it. */
+/** Determines the member's identity from its directory or, at the first start, from the options. */
 export async function decideStart(
   settings: MemberSettings,
   peerTls: (() => TlsOptions) | null = null,
@@ -45,7 +45,7 @@ async function firstStart(
   restore: RestoreOptions | null,
   tls: TlsOptions | null,
 ): Promise<Start> {
-  // As etcd: a directory that was restored says all of its cluster, whatever the options do.
+  // As in etcd, a restored directory defines its cluster, regardless of the options.
   if (restore?.cluster !== undefined) {
     return await restored(settings, restore, restoredCluster(settings, restore.cluster));
   }
@@ -60,7 +60,7 @@ async function firstStart(
 
 type Beginning = Pick<Start, "identity" | "members">;
 
-/** Who the members are for whom `etcdctl snapshot restore` has made a directory. */
+/** Returns the identity and members of a directory created by `etcdctl snapshot restore`. */
 function restoredCluster(
   { name, token }: MemberSettings,
   { memberId, members }: RestoredCluster,
@@ -74,7 +74,7 @@ function restoredCluster(
   return { identity: { ...own, initialMembers: ids, joined: false }, members: first };
 }
 
-/** The start of a first member with a snapshot. */
+/** Bootstraps an initial member from a snapshot. */
 async function restored(
   settings: MemberSettings,
   restore: RestoreOptions,
@@ -90,7 +90,7 @@ async function restored(
   return { identity: seeded, members, join: false, storage };
 }
 
-/** At the first start. */
+/** Checks, at the first start, that the member's name is in the initial cluster. */
 function checkNamed({ name, initialCluster }: MemberSettings): void {
   if (initialCluster === null || initialCluster[name] !== undefined) return;
   const names = Object.keys(initialCluster).join(", ");
@@ -98,8 +98,9 @@ function checkNamed({ name, initialCluster }: MemberSettings): void {
 }
 
 /**
- * Those that a log begins with, should a crash have come between the identity and the log; none, which is refused
- * then, where the options tell of others by now.
+ * Returns the members to bootstrap the log with, in case of a crash between writing the identity
+ * and the log. If the options now name other members, returns an empty list, so that such a
+ * bootstrap fails.
  */
 function membersOf(identity: Identity, settings: MemberSettings): readonly Member[] | null {
   const members = firstMembers(settings);
@@ -108,7 +109,7 @@ function membersOf(identity: Identity, settings: MemberSettings): readonly Membe
   return ids.toSorted().join() === identity.initialMembers.toSorted().join() ? members : [];
 }
 
-/** The members of a given initial cluster; null for one that is alone. */
+/** Returns the members of `initialCluster`, or null for a single-member cluster. */
 function firstMembers({ initialCluster, token }: MemberSettings): readonly Member[] | null {
   if (initialCluster === null) return null;
   return Object.values(initialCluster).map((peerUrls) =>

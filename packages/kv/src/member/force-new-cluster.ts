@@ -13,16 +13,16 @@ import { clusterText, type Identity, saveIdentity } from "./identity.js";
 import type { MemberSettings } from "./options.js";
 import { invalid } from "./options.js";
 
-/** How long another member may take to show that the cluster still serves, in milliseconds. */
+/** Timeout for asking another member whether the cluster is still serving. */
 const ASK_MS = 2000;
 
 /**
- * etcd's `--force-new-cluster`: makes the member of a directory the only one of a new cluster, with all
- * its data, after the others were lost for good. It is done once: a flag that is left in a unit file
- * does nothing at later starts, until the member has been started without it.
+ * Implements etcd's `--force-new-cluster` for permanent quorum loss: the member keeps its data and
+ * becomes the only member of a new cluster. It takes effect once. A flag left in a unit file does
+ * nothing until the member has been started without it.
  *
- * What it is to become is written to the identity first, so that a crash in between is finished at the
- * next start, with or without the option.
+ * The new cluster ID is saved in the identity first, so the next start completes an interrupted
+ * attempt, with or without the option.
  */
 export async function forcedIdentity(
   directory: string,
@@ -71,7 +71,9 @@ async function force(
   }
 }
 
-/** True where nothing was changed: later starts are to be as they were. */
+/**
+ * Whether the log still has the old cluster ID, meaning that the failed attempt changed nothing.
+ */
 async function isStillOf(directory: string, clusterId: bigint): Promise<boolean> {
   try {
     return (await inspectFolder(directory)).clusterId === clusterText(clusterId);
@@ -80,7 +82,7 @@ async function isStillOf(directory: string, clusterId: bigint): Promise<boolean>
   }
 }
 
-/** A majority that answers is no loss: to leave it would make two clusters of one. */
+/** Throws if the cluster still has a quorum, because forcing would then cause a split brain. */
 async function refuseWhereServed(
   others: readonly Member[],
   clusterId: bigint,
@@ -95,7 +97,7 @@ async function refuseWhereServed(
   );
 }
 
-/** True where a member of the cluster answers as only one with a majority can. */
+/** Whether a member of this cluster answers a linearizable request at `url`. */
 async function serves(
   url: string,
   clusterId: bigint,
@@ -118,7 +120,9 @@ async function serves(
   }
 }
 
-/** The other's certificate is not verified: whoever answers only keeps the cluster from being forced. */
+/**
+ * The server is not verified, because an impostor can only prevent the cluster from being forced.
+ */
 function credentialsOf(tls: ClientTls | null): ChannelTls {
   if (tls === null || tls === "auto") return { insecureSkipVerify: true };
   return { cert: readPem(tls.certFile), key: readPem(tls.keyFile), insecureSkipVerify: true };

@@ -6,27 +6,27 @@ import { renameSynced } from "../files/rename-synced.js";
 import { clusterIdOf, initialMemberId } from "../server/member-record.js";
 import type { MemberSettings } from "./options.js";
 
-/** Who a member is: decided once, at its first start, and kept in its directory. */
+/** A member's identity, determined at its first start and stored in its directory. */
 export interface Identity {
   readonly memberId: number;
   readonly clusterId: bigint;
   readonly name: string;
   readonly token: string;
-  /** The first members' IDs; empty for one that joined a running cluster. */
+  /** IDs of the initial members. Empty if this member joined a running cluster. */
   readonly initialMembers: readonly number[];
-  /** Added to a cluster that ran already. */
+  /** True if this member was added to a running cluster. */
   readonly joined: boolean;
-  /** The index of an entry as of which its cluster had one that joined. */
+  /** For a joined member: a log index at which it was known to be in the cluster. */
   readonly memberAt?: number;
-  /** The new cluster that this member is just being made the only one of. */
+  /** The new cluster ID while `forceNewCluster` is in progress. */
   readonly forcing?: bigint;
-  /** It was made a new cluster's, and has not been started without that option since. */
+  /** True after `forceNewCluster`, until the member is started without that option. */
   readonly forced?: boolean;
-  /** Its cluster has removed it: nobody talks to it any more. */
+  /** True if the cluster has removed this member. */
   readonly removed?: boolean;
 }
 
-/** A cluster's ID as the consensus group writes it. */
+/** Formats a cluster ID for the Raft group. */
 export function clusterText(id: bigint): string {
   return id.toString(16);
 }
@@ -34,11 +34,11 @@ export function clusterText(id: bigint): string {
 const FILE = "member.json";
 const VERSION = 1;
 
-/** The identity that the options stand for: every first member computes the same cluster. */
+/** Derives an identity from the options. All initial members compute the same cluster ID. */
 export function newIdentity(settings: MemberSettings): Identity {
   const { name, token, initialCluster } = settings;
   if (initialCluster === null) {
-    // Alone, and perhaps at a port that others had before: nobody else may have the same IDs.
+    // A single member may reuse another's port, so its IDs are random to keep them unique.
     const memberId = initialMemberId([], `${token} ${randomUUID()}`);
     const clusterId = clusterIdOf([memberId]);
     return { memberId, clusterId, name, token, initialMembers: [memberId], joined: false };
@@ -109,8 +109,8 @@ function parse(text: string): Identity | null {
 }
 
 /**
- * Refuses the directory of a member that its cluster has removed. What the options say of a cluster's beginning
- * counts at the first start only, as with etcd; of another cluster's token `onOtherToken` is told.
+ * Throws if the directory belongs to a removed member. As in etcd, bootstrap options apply only at
+ * the first start, so a different token is only reported to `onOtherToken`.
  */
 export function checkIdentity(
   { removed, token }: Identity,
@@ -131,7 +131,7 @@ export function checkIdentity(
   }
 }
 
-/** Writes the identity so that it is there whole or not at all. */
+/** Writes the identity atomically. */
 export async function saveIdentity(directory: string, identity: Identity): Promise<void> {
   const file = join(directory, FILE);
   const exact = (_: string, value: unknown) => (typeof value === "bigint" ? `${value}` : value);

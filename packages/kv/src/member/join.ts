@@ -10,23 +10,23 @@ import type { MemberSettings } from "./options.js";
 import { invalid } from "./options.js";
 import { fetchRemoteMembers, type RemoteCluster } from "./remote-members.js";
 
-/** How long another member may hold up a first start, milliseconds: etcd's own bound. */
+/** Timeout for querying another member at the first start, the same as in etcd. */
 const FIRST_ANSWER_MS = 1_000;
 
-/** Who a member is and which others it starts with. */
+/** A member's identity and the members that it starts with. */
 export interface Start {
   readonly identity: Identity;
-  /** Null: this one alone. */
+  /** Null for a single-member cluster. */
   readonly members: readonly Member[] | null;
   readonly join: boolean;
-  /** In place of what the options name: a restored member's, kept in memory. */
+  /** Overrides the configured storage, for a member that was restored into memory. */
   readonly storage?: DirectoryStorage;
 }
 
 /**
- * Asks a running cluster, to which this member was added, who it is there: its ID was chosen when it
- * was added, and it is known by its peer URLs. Asked are `joinEndpoints` where there are any, and else, as
- * etcd does, the peer URLs of the other members of the initial cluster (with `tls` where they are secure).
+ * Fetches this member's identity from the running cluster to which it was added. The cluster chose
+ * its ID, so it is found by its peer URLs. Queries `joinEndpoints` if set. Otherwise, like etcd,
+ * queries the peer URLs of the other initial members, using `tls` for secure ones.
  */
 export async function joinCluster(
   settings: MemberSettings,
@@ -40,7 +40,7 @@ export async function joinCluster(
   }
   const wanted = [...advertisePeerUrls].sort().join();
   const isSelf = ({ peerUrls }: StoreMemberInfo): boolean => [...peerUrls].sort().join() === wanted;
-  // Where one at the same URLs was removed, a member that lags may still know that one alone.
+  // A lagging member may list only a removed member that had the same URLs.
   const isNew = (member: StoreMemberInfo): boolean => isSelf(member) && !isStarted(member);
   const { clusterId, members } =
     joinEndpoints.length > 0
@@ -69,9 +69,9 @@ export async function joinCluster(
 }
 
 /**
- * Refuses the first start of a member that its cluster knows as started: its data is lost, and with it votes and
- * acknowledgements that the others count on, so that what they have committed could be lost, too. Whoever cannot be
- * asked is passed over, for the cluster may only begin.
+ * Rejects the first start of a member that the cluster has already seen running. It has lost its
+ * votes and acknowledged entries, so committed data could be lost too. Unreachable members are
+ * skipped, because the cluster may still be bootstrapping.
  */
 export async function refuseForgotten(
   { memberId, clusterId }: Identity,
@@ -92,7 +92,7 @@ export async function refuseForgotten(
   }
 }
 
-/** Once started a member tells the cluster its name. */
+/** A member publishes its name when it first starts. */
 function isStarted({ name }: StoreMemberInfo): boolean {
   return name !== "";
 }
@@ -108,7 +108,7 @@ function refuseStarted(self: StoreMemberInfo, { storage }: MemberSettings): void
   );
 }
 
-/** An etcd tells who its members are as one of these does, but speaks another language with them. */
+/** Rejects an etcd cluster, which serves the same member list but uses another peer protocol. */
 function refuseEtcd(members: readonly StoreMemberInfo[]): void {
   const other = members.find(({ id }) => publicId(consensusId(id)) !== id);
   if (other === undefined) return;
@@ -126,12 +126,13 @@ async function askClients(
   isNew: IsNew,
 ): Promise<RemoteCluster> {
   await using client = connect({ endpoints, ...(own === null ? {} : { tls: asClient(own) }) });
-  // Without a quorum first: a cluster of one that was given a second voter has none until it starts.
+  // Try a serializable read first: a single-member cluster that added a second voter has no quorum
+  // until that voter starts.
   const known = await client.members({ serializable: true });
   return known.members.some(isNew) ? known : await client.members();
 }
 
-/** What this member shows its clients it shows the running cluster, too. */
+/** Uses this member's server certificate as its client certificate. */
 function asClient(own: ClientTls): ConnectionTls {
   if (own === "auto") return { insecureSkipVerify: true };
   const { certFile, keyFile, trustedCaFile: caFile } = own;
@@ -147,7 +148,10 @@ function otherPeerUrls({ initialCluster, name }: MemberSettings): readonly strin
   );
 }
 
-/** One that knows this member, since one that was down when it was added does not yet; else any. */
+/**
+ * Prefers a response that lists this member, because a peer that was down when it was added does
+ * not know it yet.
+ */
 async function askPeers(
   urls: readonly string[],
   tls: TlsOptions | null,

@@ -17,10 +17,13 @@ import type { LeaderPort } from "../server/services/lease-service.js";
 import { httpAsk } from "../tls/http-ask.js";
 import { bodyOf, pemOf } from "./remote-members.js";
 
-/** Between two attempts to find and ask the leader, in milliseconds. */
+/** Delay between attempts to reach the leader. */
 const RETRY_MS = 100;
 const ATTEMPT_MS = 1000;
-/** Connections to the leader at a time; what goes beyond waits for one. Its port for members has 128 in all. */
+/**
+ * Limits concurrent connections to the leader, whose peer port allows 128 in total. Further
+ * requests wait.
+ */
 const CONNECTIONS = { keepAlive: true, maxSockets: 16 };
 
 interface Ask {
@@ -30,8 +33,9 @@ interface Ask {
 }
 
 /**
- * Asks the leader over its peer URL, as etcd, for what it alone knows: the time of leases, how far a learner
- * is. While there is no leader, or it has just changed, it asks again for as long as a write would wait.
+ * Forwards requests that only the leader can answer (lease TTLs, learner promotion) to its peer
+ * URL, as etcd does. While there is no leader or it has just changed, retries for as long as a
+ * write would wait.
  */
 export class LeaderClient implements LeaderPort, PromotionPort {
   readonly #backend: Backend;
@@ -39,7 +43,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   readonly #agents = { plain: new HttpAgent(CONNECTIONS), secure: new HttpsAgent(CONNECTIONS) };
   #closed = false;
 
-  /** `tls` is asked for each connection; null in plain text. */
+  /** `tls` is called for each connection. It is null for plaintext. */
   constructor(backend: Backend, tls: (() => TlsOptions) | null) {
     this.#backend = backend;
     this.#tls = tls;
@@ -56,7 +60,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     return { id, ...time };
   }
 
-  /** The member must have been a learner. */
+  /** The caller must have checked that the member was a learner. */
   async promote(id: bigint, options?: RequestOptions): Promise<void> {
     const attemptMs = this.#backend.limits.requestTimeoutMs;
     try {
@@ -66,7 +70,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
         signal: options?.signal,
       });
     } catch (error) {
-      // It is a voter since: an attempt whose answer was lost has done it.
+      // It is already a voter, so an earlier attempt succeeded and its response was lost.
       if (!KvError.is(error) || error.code !== "member-not-learner") throw error;
     }
   }
@@ -84,7 +88,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
       try {
         const url = this.#leaderUrl(attempt);
         if (url !== undefined) {
-          // A leader that is replaced meanwhile is not waited for.
+          // Abort the request if the leader changes.
           const ends = [this.#backend.leadership.reign, ask.signal];
           return await untilAny(ends, (signal) => this.#askAt(url, path, ask, signal));
         }
@@ -119,7 +123,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     const text = await bodyOf(response);
     if (statusCode === 200) return JSON.parse(text);
     if (headers["content-type"] !== "application/json" || text === "") {
-      // 503: it has just started, and may not lead any more.
+      // 503 means that the member has just started and may no longer be the leader.
       const code = statusCode === 503 ? "no-leader" : "unavailable";
       throw new KvError(code, `the leader responded to ${path} with status ${statusCode}: ${text}`);
     }
@@ -127,7 +131,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     throw new KvError(code, message);
   }
 
-  /** One of its peer URLs, and another one at the next attempt. */
+  /** Returns one of the leader's peer URLs, rotating with each attempt. */
   #leaderUrl(attempt: number): string | undefined {
     const { leader } = this.#backend.leadership;
     const member = this.#backend.log.members().find(({ id }) => id === leader);

@@ -19,13 +19,13 @@ import type { AuthTokens, ClientKeepAlive, ForcedStore, MemberOptions } from "./
 const DEFAULT_TOKEN = "etcd-cluster";
 const freeLoopback = (secure: boolean): string => `http${secure ? "s" : ""}://127.0.0.1:0`;
 
-/** A place to listen, of a URL. */
+/** A listen address parsed from a URL. */
 export interface HostPort {
   readonly host: string;
   readonly port: number;
 }
 
-/** A place to listen, and whether in TLS. */
+/** A listen address and whether it uses TLS. */
 export interface Listener extends HostPort {
   readonly secure: boolean;
   /** A Unix socket's file, in place of host and port. */
@@ -77,7 +77,7 @@ export interface MemberSettings {
   readonly enableV2: boolean;
 }
 
-/** Fills in the defaults; throws KvError `invalid-options` for what cannot be. */
+/** Fills in the defaults. Throws KvError `invalid-options` for invalid values. */
 export function resolveOptions(options: MemberOptions): MemberSettings {
   const tickMs = options.heartbeatMs ?? 100;
   const electionMs = options.electionMs ?? 10 * tickMs;
@@ -142,7 +142,7 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
   };
 }
 
-/** Who wants something hardly ever gets it as seldom as a timer can. */
+/** Clamps an interval to the longest delay that a timer supports. */
 function interval(ms: number): number {
   return Math.min(ms, TIMER_MS_MAX);
 }
@@ -203,7 +203,7 @@ export function parseListener(url: string): Listener {
   return { host: host.replace(/^\[|\]$/g, ""), port: Number(port), secure: scheme === "https" };
 }
 
-/** `http://host:port` of what was bound; a wildcard is advertised as loopback, as nobody can dial it. */
+/** Returns a listener's URL. A wildcard address cannot be dialled, so it becomes loopback. */
 export function urlOf({ host, port, secure, path }: Listener): string {
   if (path !== undefined) return `unix${secure ? "s" : ""}://${path}`;
   const reachable = host === "0.0.0.0" ? "127.0.0.1" : host === "::" ? "::1" : host;
@@ -211,7 +211,7 @@ export function urlOf({ host, port, secure, path }: Listener): string {
   return `${secure ? "https" : "http"}://${address}:${port}`;
 }
 
-/** `host:port`, as a server listens on it, or a socket's file. */
+/** Returns `host:port`, or the path of a Unix socket. */
 export function addressOf({ host, port, path }: HostPort & { readonly path?: string }): string {
   if (path !== undefined) return path;
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;

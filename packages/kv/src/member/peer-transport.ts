@@ -3,23 +3,23 @@ import { GrpcTransport, type GrpcTransportOptions } from "@flotilla/raft/node";
 import { dialAddress } from "../api/urls.js";
 import { attributesOf } from "../server/member-record.js";
 
-/** How long a member is dialled at one of its URLs before the next one is tried, milliseconds. */
+/** Time spent dialling one of a member's URLs before trying the next. */
 const TRY_MS = 3_000;
 
 type Peer = Pick<Member, "id" | "address">;
 
 /**
- * Dials each member at the first of its peer URLs, and at the next ones, round and round, as long as there is no
- * connection to it: as etcd does for a member that has several networks, or moves from one to another.
+ * Cycles through a member's peer URLs until it connects, as etcd does. This supports members that
+ * have several networks or move between them.
  */
 export class PeerTransport extends GrpcTransport {
   readonly #members: () => readonly Member[];
-  /** By member: which of its URLs is dialled, counted on without end. */
+  /** Rotation count per member. Modulo the number of URLs, it selects the one to dial. */
   readonly #turns: Map<number, number> = new Map();
   readonly #timer: NodeJS.Timeout;
   #peers: readonly Peer[] = [];
 
-  /** The URLs are those that `members` tells at the time. */
+  /** `members` returns the current members, which have the URLs. */
   constructor(options: GrpcTransportOptions, members: () => readonly Member[]) {
     super(options);
     this.#members = members;
@@ -45,7 +45,7 @@ export class PeerTransport extends GrpcTransport {
     this.setPeers(this.#peers);
   }
 
-  /** Undefined where the first URL is meant, which is the member's address. */
+  /** Returns the address to dial, or undefined to use the member's first URL. */
   #place(id: number): string | undefined {
     const turn = this.#turns.get(id) ?? 0;
     const urls = this.#urlsOf(id);

@@ -12,22 +12,23 @@ import {
 } from "../server/peer-port/peer-routes.js";
 import { type HttpTls, httpAsk } from "../tls/http-ask.js";
 
-/** How long one member may take to answer, milliseconds; etcd's own bound. */
+/** Timeout for one member's response, the same as in etcd. */
 const ANSWER_MS = 5_000;
-/** A hash over millions of keys takes its time. */
+/** Hashing millions of keys is slow. */
 const HASH_MS = 300_000;
-/** Characters of an answer at most. */
+/** Maximum response length in characters. */
 const ANSWER_LENGTH_MAX = 1024 * 1024;
 
-/** A cluster as one of its members tells of it. */
+/** A cluster as reported by one of its members. */
 export interface RemoteCluster {
   readonly clusterId: bigint;
   readonly members: readonly StoreMemberInfo[];
 }
 
 /**
- * Asks a running member at its peer URL (`GET /members`) who belongs to its cluster: as far as it knows, or, if
- * `linearizable`, as of now, which takes a leader. Rejects with KvError `unavailable` naming the URL.
+ * Fetches the member list from a peer URL (`GET /members`). The list may be stale unless
+ * `linearizable` is set, which requires a leader. Rejects with KvError `unavailable`, naming the
+ * URL.
  */
 export async function fetchRemoteMembers(
   peerUrl: string,
@@ -54,7 +55,7 @@ export async function fetchRemoteMembers(
   }
 }
 
-/** A member's HashKV of a revision. Rejects where it cannot tell. */
+/** Fetches a member's HashKV at a revision. Rejects if the member cannot compute it. */
 export async function fetchRemoteHash(
   peerUrl: string,
   revision: number,

@@ -3,7 +3,7 @@ import { KvError } from "../api/errors.js";
 import { startMember } from "./start-member.js";
 import type { MemberOptions, StoreMember } from "./types.js";
 
-/** Ports are found free and then taken: between the two somebody else may. */
+/** Another process may take a port between finding it free and binding it. */
 const TRIES = 3;
 
 /** Several members in one process. `stop` (or `await using`) releases all resources. */
@@ -91,7 +91,7 @@ async function startMembers(
   }
 }
 
-/** Different from each other, since all are open at once. */
+/** The ports are distinct, because all are bound at the same time. */
 async function freePorts(count: number): Promise<readonly number[]> {
   const servers = await Promise.all(Array.from({ length: count }, listen));
   const ports = servers.map((server) => (server.address() as { readonly port: number }).port);

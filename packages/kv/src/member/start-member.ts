@@ -39,7 +39,7 @@ import { startRoutines } from "./routines/start-routines.js";
 import { RunningMember } from "./store-member.js";
 import type { MemberOptions, StoreMember } from "./types.js";
 
-/** What a command's kind and numbers may add to the request that it came in. */
+/** Allowance for the bytes that command encoding adds to a request. */
 const COMMAND_OVERHEAD_BYTES = 64 * 1024;
 
 /**
@@ -112,15 +112,16 @@ async function startGroup(
 ): Promise<StoreMember> {
   const onRefused = (error: Error): void => settings.onPeerRefused?.(error);
   const start = await decideStart(settings, (await peerSecurity(settings, settings.token)).tls);
-  // Of one that was started before its directory knows the token.
+  // After the first start, the token comes from the member's directory.
   const { identity, tls } = await peerSecurity(settings, start.identity.token);
   const { memberId, clusterId } = start.identity;
   const gate = settings.authorizer === null ? undefined : new ConnectionGate(settings.authorizer);
   const peers = new PeerPort({ identity, onRefused, gate });
   const metrics = new RaftMeters();
   const known: KnownMembers = { members: () => start.members ?? [] };
-  // By the scheme of each URL, so that TLS can be switched on one member after the other. Where all were switched
-  // at once the old URLs are still known, and cannot be changed without a quorum: both are tried in turn then.
+  // Each URL's scheme selects TLS or plaintext, so TLS can be enabled one member at a time. If all
+  // members were switched at once, the old URLs cannot be updated without a quorum, so dialling
+  // alternates between the two.
   const isMixed = settings.listenPeer.some(({ secure }) => secure);
   const speaksPlain = (to: string | undefined, failures: number): boolean =>
     isPlainPeer(known.members(), to) && !(isMixed && failures % 2 === 1);
@@ -153,7 +154,7 @@ async function startGroup(
   }
 }
 
-/** What a member shows others, and how it dials them; null in plain text. */
+/** Returns the peer TLS server identity and dial options. Both are null for plaintext. */
 async function peerSecurity(
   settings: MemberSettings,
   token: string,
@@ -164,19 +165,19 @@ async function peerSecurity(
   return { identity, tls: peerDialling(identity, peerTls) };
 }
 
-/** The cluster, as far as it is known: from the log once that is open. */
+/** The known members. They come from the log once it is open. */
 interface KnownMembers {
   members: () => readonly Member[];
 }
 
-/** Where a member is reached. */
+/** A member's listeners and transport. */
 interface Ports {
   readonly known: KnownMembers;
   readonly transport: PeerTransport;
   readonly peers: PeerPort;
   readonly binding: GrpcBinding;
   readonly status: StatusPort;
-  /** How other members are dialled; null in plain text. */
+  /** TLS options for dialling other members; null for plaintext. */
   readonly peerTls: (() => TlsOptions) | null;
   readonly metrics: RaftMeters;
   readonly gate: ConnectionGate | undefined;
@@ -196,7 +197,7 @@ async function openMember(
   // etcd's rule: 2 s with its default timings.
   const minTtlSeconds = Math.ceil((1.5 * electionMs) / 1000);
   const lessor = new Lessor({ store, now: leaseClock(() => performance.now()), minTtlSeconds });
-  // First, for it may fail, and then nothing is to be closed.
+  // Open this first, so that nothing needs closing if it fails.
   const audit = settings.audit === null ? null : new AuditTrail(settings.audit);
   const group = await RaftGroup.open<Command, CommandResult>({
     id: memberId,
@@ -265,7 +266,7 @@ async function openMember(
   return new RunningMember(parts);
 }
 
-/** The ways in which starting can fail, as KvErrors. */
+/** Converts a startup error to a KvError. */
 function startError(error: unknown): KvError {
   if (!RaftError.is(error)) return toKvError(error);
   const cause = { cause: error };

@@ -30,12 +30,12 @@ import type { RemovalCheck } from "./routines/removal-check.js";
 import type { Routine } from "./routines/routine.js";
 import type { MemberChanges, StoreMember, StoreStatus } from "./types.js";
 
-/** Between two attempts to publish the member's attributes at most, in milliseconds: drawn anew each time. */
+/** Maximum of the random delay between attempts to publish the member's attributes. */
 const PUBLISH_RETRY_MS = 200;
-/** How long one attempt waits: the leader drops a change of membership while another is under way. */
+/** Timeout per attempt. The leader drops a membership change while another is in progress. */
 const PUBLISH_TIMEOUT_MS = 500;
 
-/** What `startMember` has made. */
+/** The components that `startMember` creates. */
 export interface MemberParts {
   readonly group: RaftGroup<Command, CommandResult>;
   readonly backend: Backend;
@@ -50,7 +50,7 @@ export interface MemberParts {
   readonly removalCheck: RemovalCheck;
 }
 
-/** A member whose parts run: follows leadership, publishes itself, and takes everything down in order. */
+/** A started member. It tracks leadership, publishes its attributes and shuts down in order. */
 export class RunningMember implements StoreMember {
   readonly name: string;
   readonly memberId: bigint;
@@ -64,14 +64,14 @@ export class RunningMember implements StoreMember {
   readonly removed: Promise<void>;
   readonly #parts: MemberParts;
   readonly #events = new EventEmitter();
-  /** Whether the group had this member when it was last looked at. */
+  /** Whether this member was in the group at the last check. */
   #belongs: boolean;
   #stopping: Promise<void> | null = null;
 
   constructor(parts: MemberParts) {
     const { backend, services, attributes, group } = parts;
     this.#parts = parts;
-    // The removal may be in the log already, and nobody was left to note it.
+    // The log may already contain a removal that was never recorded in the identity.
     this.#belongs = parts.belonging.had(group.status().applied);
     this.name = attributes.name;
     this.memberId = backend.memberId;
@@ -83,12 +83,12 @@ export class RunningMember implements StoreMember {
     this.cluster = localMemberAdmin(services.cluster);
     this.#events.setMaxListeners(0);
     this.failed = new Promise<never>((_, reject) => {
-      // Clients are told that the server has stopped; whoever runs it, why.
+      // Clients see only "server stopped". The embedding process gets the cause.
       group.on("fatal", (error) => {
         reject(new KvError("stopped", error.message, { cause: error }));
       });
     });
-    // Who does not look at it must not be ended by it: every call tells of the failure too.
+    // Prevent an unhandled rejection if the promise is ignored. Calls report the failure too.
     this.failed.catch(() => {});
     this.removed = once(this.#events, "removed").then(() => {});
     void parts.removalCheck.removed.then(() => this.#wasRemoved());
@@ -156,7 +156,10 @@ export class RunningMember implements StoreMember {
     await this.stop();
   }
 
-  /** Leadership first, so that the others go on at once; then clients, so that none sees half a member. */
+  /**
+   * Transfers leadership first, so that the others continue at once. Then stops serving clients, so
+   * that none sees a partly stopped member.
+   */
   async #stop(): Promise<void> {
     const { backend, binding, leaderClient, group } = this.#parts;
     this.#events.emit("change");
@@ -172,7 +175,7 @@ export class RunningMember implements StoreMember {
     await group.close();
   }
 
-  /** Gives leadership to the first voter that takes it; the group's own bound on a try is two elections. */
+  /** Transfers leadership to the first voter that accepts. Each try lasts two elections at most. */
   async #handOver(): Promise<void> {
     const { group } = this.#parts;
     for (const { id, learner } of group.members()) {
@@ -181,7 +184,7 @@ export class RunningMember implements StoreMember {
       try {
         await group.transferLeadership(id);
       } catch {
-        // It is down too, or behind: the next one may not be.
+        // That voter is down or behind. Try the next.
       }
     }
   }
@@ -208,7 +211,7 @@ export class RunningMember implements StoreMember {
     this.#events.emit("removed");
   }
 
-  /** In peace: an alarm that nobody lifts now can be disarmed. */
+  /** Clears alarms at startup, best effort. One that remains can be disarmed manually. */
   async #liftAlarm(): Promise<void> {
     try {
       await this.ready();
@@ -219,7 +222,7 @@ export class RunningMember implements StoreMember {
     }
   }
 
-  /** Makes the group know this member's name and URLs; tried until it does. */
+  /** Publishes this member's name and URLs to the group, retrying until it succeeds. */
   async #publish(): Promise<void> {
     const { group, attributes } = this.#parts;
     const id = consensusId(this.memberId);
@@ -228,7 +231,7 @@ export class RunningMember implements StoreMember {
         await this.ready();
         const asOf = group.status().applied;
         const known = group.members().find((member) => member.id === id);
-        // One that is still being told of the group does not know itself yet.
+        // A joining member that is still catching up is not yet in its own member list.
         if (known !== undefined) {
           const told = renewed(attributesOf(known), attributes);
           const context = encodeAttributes(told);
@@ -238,7 +241,7 @@ export class RunningMember implements StoreMember {
           await group.updateMember({ id, address, context }, { signal, asOf });
         }
       } catch {
-        // No leader, or another change of membership is under way.
+        // There is no leader, or another membership change is in progress.
       }
       const pauseMs = PUBLISH_RETRY_MS * Math.random();
       await new Promise((resolve) => setTimeout(resolve, pauseMs).unref());

@@ -37,8 +37,8 @@ import { LocalWatch } from "./local-watch.js";
 type WithRevision<T> = T & { readonly revision: number };
 
 /**
- * The member's store without a network hop: the services called directly. What it gives are views of
- * the store's memory where the store says so; do not change them.
+ * Implements {@link KeyValue} by calling the member's services directly. Results may be views of
+ * the store's memory and must not be modified.
  */
 export class LocalKeyValue implements KeyValue {
   readonly #backend: Backend;
@@ -46,7 +46,7 @@ export class LocalKeyValue implements KeyValue {
   readonly #lease: LeaseService;
   readonly #caller: Caller | undefined;
 
-  /** In the name of `caller`; without one everything is permitted. Watches are checked only against its policy. */
+  /** Acts as `caller`, or with full access if omitted. Watches check only the caller's policy. */
   constructor(backend: Backend, kv: KvService, lease: LeaseService, caller?: Caller) {
     this.#backend = backend;
     this.#kv = kv;

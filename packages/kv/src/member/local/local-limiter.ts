@@ -4,7 +4,7 @@ import { toBytes } from "../../client/keys.js";
 import type { PrefixLimiter } from "../../client/prefix-limiter.js";
 import type { LimitService } from "../../server/services/limit-service.js";
 
-/** Limits by prefix without a network hop. */
+/** Manages prefix limits in process. */
 export class LocalLimiter implements PrefixLimiter {
   readonly #service: LimitService;
 

@@ -7,7 +7,7 @@ import { WatchQueue } from "../../client/watch-queue.js";
 import type { WatchEnd, Watcher } from "../../watch/types.js";
 import type { WatchHub } from "../../watch/watch-hub.js";
 
-/** A watch of the hub as an async iterator. It begins when it is made, so when `for await` does. */
+/** A hub watch as an async iterator. It starts on construction, which is when `for await` does. */
 export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
   readonly #watcher: Watcher;
   readonly #prevKv: boolean;
@@ -21,7 +21,7 @@ export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
     const interval = toInterval(key, options);
     this.#watcher = hub.watch(
       {
-        // As over the network: an empty key is the first that there can be.
+        // As over the network, an empty key means the smallest possible key.
         key: interval.key.length === 0 ? Uint8Array.of(0) : Uint8Array.from(interval.key),
         ...(interval.rangeEnd === undefined
           ? {}
@@ -50,7 +50,7 @@ export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
   }
 
   #deliver(batch: WatchBatch): boolean {
-    // What was there before may be read from the disk only now.
+    // Copy the event now, because its `prevKv` may be loaded lazily from disk.
     const shown = (event: WatchEvent) => ({ ...event });
     const events = batch.events.map(this.#prevKv ? shown : withoutPrevious);
     return this.#queue.give({ ...batch, events });

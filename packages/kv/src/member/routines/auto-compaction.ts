@@ -1,28 +1,28 @@
 import type { Backend } from "../../server/backend.js";
 import type { Routine } from "./routine.js";
 
-/** Between two looks at most, milliseconds. */
+/** Maximum interval between checks. */
 const CHECK_MS_MAX = 10_000;
-/** Looks within the time that history is kept for: so much longer it may stay. */
+/** Samples per retention period. History may be kept one sample interval longer. */
 const LOOKS = 20;
 
-/** What history is kept of; null: no matter. Where both are given, what either wants stays. */
+/** History retention. Null disables a criterion. If both are set, the longer one applies. */
 export interface HistoryKept {
   readonly revisions: number | null;
   readonly ms: number | null;
 }
 
 /**
- * Keeps the history at the newest revisions, those of the last hours, or both, as etcd's
- * `--auto-compaction-mode` does; it is cut when a tenth more has come together. Every member looks at
- * its clock, the leader proposes; nobody forwards it.
+ * Compacts history by revision count, age or both, like etcd's `--auto-compaction-mode`. It waits
+ * until the history exceeds the revision count by 10%. Every member samples revisions, but only the
+ * leader proposes, and the proposal is never forwarded.
  */
 export class AutoCompaction implements Routine {
   readonly #backend: Backend;
   readonly #kept: HistoryKept;
   readonly #now: () => number;
   readonly #timer: NodeJS.Timeout;
-  /** When which revision was the newest, the oldest first. */
+  /** Samples of the current revision, oldest first. */
   readonly #seen: { readonly at: number; readonly revision: number }[] = [];
 
   constructor(backend: Backend, kept: HistoryKept, now: () => number = () => performance.now()) {
@@ -41,7 +41,7 @@ export class AutoCompaction implements Routine {
     if (!log.isLeader || revision <= 0 || !isDue) return;
     log
       .propose({ type: "compact", revision, physical: false }, { onlyAsLeader: true })
-      // The next look tries again.
+      // The next check retries.
       .catch(() => {});
   }
 
@@ -54,7 +54,7 @@ export class AutoCompaction implements Routine {
     return revisions === null ? Number.POSITIVE_INFINITY : revision - revisions;
   }
 
-  /** The revision that was the newest when the time began; 0 while nobody knows. */
+  /** Returns the revision at the start of the retention period, or 0 if no sample is that old. */
   #beforeTime(revision: number): number {
     const { ms } = this.#kept;
     if (ms === null) return Number.POSITIVE_INFINITY;

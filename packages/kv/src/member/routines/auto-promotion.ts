@@ -3,10 +3,10 @@ import { attributesOf, publicId } from "../../server/member-record.js";
 import type { ClusterService } from "../../server/services/cluster-service.js";
 import type { Routine } from "./routine.js";
 
-/** Between two looks at the learners, milliseconds. */
+/** Interval between checks of the learners. */
 const CHECK_MS = 1000;
 
-/** Makes voters of learners as soon as they can be, while this member leads. */
+/** On the leader, promotes learners as soon as they have caught up. */
 export class AutoPromotion implements Routine {
   readonly #backend: Backend;
   readonly #cluster: ClusterService;
@@ -31,7 +31,7 @@ export class AutoPromotion implements Routine {
     for (const member of log.members()) {
       if (!member.learner || attributesOf(member).name === "") continue;
       await this.#cluster.promote(publicId(member.id)).catch(() => {
-        // Not in sync yet, or another change is under way: the next look finds it.
+        // The learner is behind, or another change is in progress. The next check retries.
       });
     }
     this.#running = false;

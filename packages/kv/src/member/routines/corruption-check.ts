@@ -11,8 +11,8 @@ interface MemberHash {
 }
 
 /**
- * etcd's `--corrupt-check-time`: while this member leads it compares everybody's data at one revision
- * with its own, and raises the CORRUPT alarm of whoever differs from the majority.
+ * Implements etcd's `--corrupt-check-time`. The leader compares all members' hashes at one
+ * revision, and raises the CORRUPT alarm for each member that differs from the majority.
  */
 export class CorruptionCheck implements Routine {
   readonly #backend: Backend;
@@ -37,13 +37,13 @@ export class CorruptionCheck implements Routine {
     try {
       await this.check();
     } catch {
-      // No quorum, or a compaction in between: the next round compares.
+      // There was no quorum, or a compaction intervened. The next round retries.
     } finally {
       this.#running = false;
     }
   }
 
-  /** Resolves to the members whose data are wrong, once all know of it. */
+  /** Resolves to the corrupt members, after their alarms are committed. */
   async check(): Promise<readonly bigint[]> {
     const { store, log, memberId, alarms } = this.#backend;
     const own = await store.hash(0);
@@ -58,7 +58,7 @@ export class CorruptionCheck implements Routine {
     return wrong;
   }
 
-  /** Null of one that cannot tell: it is down, behind, or compacted otherwise. */
+  /** Returns null if the member is down, behind, or has a different compacted revision. */
   async #ask(
     { id, peerUrls }: StoreMemberInfo,
     own: { readonly revision: number; readonly compactRevision: number },
@@ -68,14 +68,16 @@ export class CorruptionCheck implements Routine {
         const answer = await fetchRemoteHash(url, own.revision, this.#tls?.() ?? null);
         return answer.compactRevision === own.compactRevision ? { id, hash: answer.hash } : null;
       } catch {
-        // It may be reached at its next URL.
+        // Try its next URL.
       }
     }
     return null;
   }
 }
 
-/** Who differs from what most of the cluster has, or else from the first, which is the leader. */
+/**
+ * Returns the members whose hash differs from the majority's, or else from the leader's (first).
+ */
 export function differing(hashes: readonly MemberHash[], size: number): readonly bigint[] {
   const votes = new Map<number, number>();
   for (const { hash } of hashes) votes.set(hash, (votes.get(hash) ?? 0) + 1);

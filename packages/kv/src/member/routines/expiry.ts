@@ -3,17 +3,17 @@ import type { Routine } from "./routine.js";
 
 /** The longest pause between two checks, in milliseconds. The lease clock treats twice this as a stall. */
 const CHECK_MS = 250;
-/** A lease that could not be revoked yet does not make this a busy loop. */
+/** Prevents a busy loop while a lease cannot be revoked. */
 const CHECK_MS_MIN = 5;
 
 /**
- * Revokes leases that have run out, while this member leads. A revoke is proposed under the term in
- * which the lease was found expired and never forwarded: a deposed leader revokes nothing.
+ * On the leader, revokes expired leases. A revoke carries the term in which the lease was found
+ * expired and is never forwarded, so a deposed leader revokes nothing.
  */
 export class Expiry implements Routine {
   readonly #backend: Backend;
   #term = 0;
-  /** By `performance.now()`. */
+  /** On the `performance.now()` clock. */
   #nextCheckAt = 0;
   #timer: NodeJS.Timeout | undefined;
 
@@ -24,7 +24,7 @@ export class Expiry implements Routine {
     };
   }
 
-  /** Leadership changed: call it with each change. */
+  /** Call on every leadership change. */
   leaderChanged(leads: boolean, term: number): void {
     this.stop();
     if (!leads) return;
@@ -38,7 +38,7 @@ export class Expiry implements Routine {
     this.#backend.lessor.demote();
   }
 
-  /** As soon as a lease may have run out, so that those of milliseconds end on time. */
+  /** Schedules a check for the earliest possible expiry, so that sub-second leases end on time. */
   #schedule(): void {
     const ms = Math.max(CHECK_MS_MIN, Math.min(CHECK_MS, this.#backend.lessor.nextCheckMs));
     this.#nextCheckAt = performance.now() + ms;
@@ -58,7 +58,7 @@ export class Expiry implements Routine {
         .then((result) => {
           if (result.type !== "error") this.#backend.lessor.expirations++;
         })
-        // The lessor tells the lease again as long as it exists.
+        // The lessor returns the lease again for as long as it exists.
         .catch(() => {});
     }
   }

@@ -1,12 +1,12 @@
 import type { Backend } from "../../server/backend.js";
 import type { Routine } from "./routine.js";
 
-/** As many in one command as etcd puts there, and one command at a time. */
+/** Maximum leases per command, as in etcd. Commands are proposed one at a time. */
 const BATCH_MAX = 1000;
 
 /**
- * etcd's lease checkpoints: while this member leads it tells the others every `intervalMs` what is left
- * of the longer leases, so that an election does not give them their whole TTL again.
+ * Lease checkpoints, as in etcd. Every `intervalMs`, the leader replicates the remaining time of
+ * long leases, so that an election does not reset them to their full TTL.
  */
 export class LeaseCheckpoints implements Routine {
   readonly #backend: Backend;
@@ -20,7 +20,7 @@ export class LeaseCheckpoints implements Routine {
     this.#intervalMs = intervalMs;
   }
 
-  /** Leadership changed: call it with each change. */
+  /** Call on every leadership change. */
   leaderChanged(leads: boolean, term: number): void {
     this.stop();
     if (!leads) return;
@@ -52,7 +52,7 @@ export class LeaseCheckpoints implements Routine {
         await log.propose(command, { onlyAsLeader: true, term });
       }
     } catch {
-      // Not taken, or leadership is gone: the next round, or the next leader, tells again.
+      // The proposal failed or leadership was lost. The next round or the next leader retries.
     } finally {
       this.#running = false;
     }

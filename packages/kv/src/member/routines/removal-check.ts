@@ -4,12 +4,13 @@ import { memberInfo } from "../../server/member-record.js";
 import { fetchRemoteMembers } from "../remote-members.js";
 import type { Routine } from "./routine.js";
 
-/** Elections that may fail before the others are asked, and between two times. */
+/** Interval between checks, in election timeouts. */
 const ELECTIONS = 5;
 
 /**
- * Who was down when the cluster removed it hears of that from nobody: no leader sends it anything, and its own
- * elections are ignored. So a member that has no leader asks the others whether it is one of them still.
+ * Detects a removal that happened while this member was down. No leader contacts a removed member,
+ * and its elections are ignored. A member without a leader therefore asks the others whether it is
+ * still in the cluster.
  */
 export class RemovalCheck implements Routine {
   /** Resolves when the cluster has removed this member. */
@@ -39,7 +40,9 @@ export class RemovalCheck implements Routine {
     clearInterval(this.#timer);
   }
 
-  /** Only a member that has a leader can tell, and one answer is enough. */
+  /**
+   * The query is linearizable, so only a member with a leader answers, and one answer is enough.
+   */
   async #isRemoved(): Promise<boolean> {
     const { clusterId, memberId, log } = this.#backend;
     const members = log.members().map(memberInfo);

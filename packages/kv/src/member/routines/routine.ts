@@ -1,4 +1,4 @@
-/** What a member does by itself from time to time. */
+/** A member's periodic background task. */
 export interface Routine {
   stop(): void;
   /** Called with each change of leadership. */

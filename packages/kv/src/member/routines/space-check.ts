@@ -1,16 +1,18 @@
 import type { Backend } from "../../server/backend.js";
 import type { Routine } from "./routine.js";
 
-/** Between two looks, milliseconds. */
+/** Interval between checks. */
 const CHECK_MS = 5_000;
-/** Looks in a row that must find room: whoever disarms by hand finds the alarm still there. */
+/** Consecutive checks that must find free space, so that a manual disarm still finds the alarm. */
 const LOOKS = 6;
-/** Part of the quota that must be free, so that the next few writes do not raise it again. */
+/**
+ * Fraction of the quota that must be free, so that the next writes do not raise the alarm again.
+ */
 const FREE = 0.1;
 
 /**
- * Takes back this member's NOSPACE alarm once there has been room again for half a minute, after
- * deletions and a compaction. etcd leaves that to `etcdctl alarm disarm`.
+ * Clears this member's NOSPACE alarm once deletions and a compaction have left free space for half
+ * a minute. etcd requires `etcdctl alarm disarm` for this.
  */
 export class SpaceCheck implements Routine {
   readonly #backend: Backend;
@@ -30,7 +32,7 @@ export class SpaceCheck implements Routine {
     if (this.#roomy < LOOKS) return;
     alarms
       .change({ action: "deactivate", member, alarm: "no-space" })
-      // The next look tries again.
+      // The next check retries.
       .catch(() => {});
   }
 

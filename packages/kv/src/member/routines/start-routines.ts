@@ -10,7 +10,7 @@ import { LeaseCheckpoints } from "./lease-checkpoints.js";
 import type { Routine } from "./routine.js";
 import { SpaceCheck } from "./space-check.js";
 
-/** Starts those that the settings ask for. */
+/** Starts the background tasks that the settings enable. */
 export function startRoutines(
   backend: Backend,
   services: Services,
