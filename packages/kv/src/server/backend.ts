@@ -13,26 +13,26 @@ import { LeaderWatch } from "./leader-watch.js";
 import type { ReplicatedLog } from "./replicated-log.js";
 import { AlarmService } from "./services/alarm-service.js";
 
-/** The bounds that a member puts on what clients send. */
+/** Limits on client requests. */
 export interface Limits {
   /** Operations in one transaction, nested ones included. */
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
-  /** Bytes in use (`dbSizeInUse`) beyond which only reads and deletions are taken. */
+  /** Above this `dbSizeInUse`, only reads and deletes are accepted. */
   readonly quotaBytes: number;
   /** How long a write waits for a leader; etcd's 5 s and two election timeouts. */
   readonly requestTimeoutMs: number;
-  /** Calls and streams open at a time of one connection; null: as many as it likes. */
+  /** Maximum concurrent calls and streams per connection; null for no limit. */
   readonly maxConcurrentStreams: number | null;
-  /** Learners at a time. */
+  /** Maximum number of learners. */
   readonly maxLearners: number;
-  /** Changes of membership that would leave no quorum of started, healthy members are refused. */
+  /** Rejects membership changes that would leave no quorum of started, healthy members. */
   readonly strictReconfigCheck: boolean;
 }
 
-/** Between two proposals of what the log did not take. */
+/** Delay before a dropped proposal is retried. */
 const RETRY_MS = 50;
-/** Refusals by a log that has a leader, so that it is full. */
+/** Dropped proposals tolerated while there is a leader. More mean that the log is full. */
 const REFUSALS_MAX = 3;
 /**
  * Refusals that mean a change of leader. Their text travels between members of different versions, so
@@ -40,7 +40,7 @@ const REFUSALS_MAX = 3;
  */
 const LEADERSHIP_MOVES =
   /does not lead|is not the leader|is being transferred|member \d+ leads|^lost: the leader/;
-/** Times that a command goes in its author's name before changes of roles meanwhile make it fail. */
+/** Maximum attempts of a command that fails because roles changed concurrently. */
 const AUTHOR_TRIES = 5;
 
 /** etcd's defaults. */
@@ -65,20 +65,20 @@ export interface BackendParts {
   readonly limits: Limits;
   readonly electionMs: number;
   readonly tokens: TokenProvider;
-  /** What clients are told that the server is. */
+  /** The server version reported to clients. */
   readonly version: string;
 }
 
-/** How a proposal came about. */
+/** The abort signal and caller of a proposal. */
 export interface ProposalOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Absent: the process itself, which may everything. */
+  /** Absent for the embedding process, which has full access. */
   readonly caller?: Caller | undefined;
 }
 
 type ResultOf<T extends Command["type"]> = Extract<CommandResult, { type: T }>;
 
-/** One member as its services see it: the replicated state, the way to change it, the response header. */
+/** The interface between a member and its services: state, proposals and response headers. */
 export class Backend {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -90,17 +90,17 @@ export class Backend {
   readonly electionMs: number;
   readonly version: string;
   readonly alarms: AlarmService;
-  /** Holds clients to the rates of prefixes. */
+  /** Enforces per-prefix rate limits. */
   readonly gate: RequestGate;
-  /** Who calls, and what they may. */
+  /** Authenticates and authorizes callers. */
   readonly guard: AuthGuard;
-  /** Who leads; kept by the member from the log's events. */
+  /** The current leader. The member updates it from the log's events. */
   readonly leadership: LeaderWatch;
-  /** True while this member has no vote; kept by the member likewise. */
+  /** True while this member is a learner. The member updates it from the log's events. */
   learner = false;
-  /** Whether it serves all requests even then. */
+  /** Whether a learner serves all requests. */
   learnersServe = false;
-  /** Answers of `/health`. */
+  /** Counts of `/health` results. */
   readonly health: { passed: number; failed: number } = { passed: 0, failed: 0 };
   #header: ResponseHeader;
 
@@ -113,7 +113,7 @@ export class Backend {
     this.log = parts.log;
     this.limits = parts.limits;
     this.electionMs = parts.electionMs;
-    // Three elections, as etcd: about as long as one can take that goes wrong at first.
+    // Three election timeouts, as in etcd, which allows for a failed first round.
     this.leadership = new LeaderWatch(3 * parts.electionMs);
     this.version = parts.version;
     const { store, tokens } = parts;
@@ -128,7 +128,7 @@ export class Backend {
     return { clusterId: this.clusterId, memberId: this.memberId, revision, raftTerm };
   }
 
-  /** The header of a response that tells of `revision`; the same object while nothing changes. */
+  /** Returns the response header for `revision`. The object is reused while it is unchanged. */
   header(revision: number = this.store.revision): ResponseHeader {
     const term = this.store.appliedTerm;
     if (this.#header.revision !== revision || this.#header.raftTerm !== term) {
@@ -138,10 +138,9 @@ export class Backend {
   }
 
   /**
-   * Replicates a command; its own error, or the log's, comes as a KvError. What the log has
-   * certainly not taken is proposed again until a leader is there, as long as the log itself
-   * would wait. While authentication is on it goes in the name of `author`, by default the process
-   * itself, which may everything.
+   * Replicates a command. Rejects with a KvError for command and log errors. A proposal that was
+   * certainly dropped is retried until there is a leader or the request times out. While
+   * authentication is on, the command carries `author`, by default the trusted embedding process.
    */
   propose<T extends PlainCommand["type"]>(
     command: PlainCommand & { readonly type: T },
@@ -154,13 +153,13 @@ export class Backend {
     const deadline = performance.now() + this.limits.requestTimeoutMs;
     const done = (result: CommandResult): ResultOf<T> | Promise<ResultOf<T>> => {
       if (result.type !== "error") return result as ResultOf<T>;
-      // Authentication was switched on while the command was on its way without an author.
+      // Authentication was enabled while the command was in flight without an author.
       if (result.error.code === "user-empty" && author.trusted && !enabled && this.guard.enabled) {
         return this.propose<T>(command, signal, author);
       }
       throw result.error;
     };
-    // No async function: this is on the way of every write, and each one costs as much as the request's codec.
+    // Avoid async functions here: on the write path, each costs as much as the request's codec.
     return this.log
       .propose(sent, options)
       .then(done, (error: unknown) =>
@@ -169,8 +168,8 @@ export class Backend {
   }
 
   /**
-   * Replicates what somebody asks for, in their name. Who that is is found out only while authentication
-   * is on: this is on the way of every write.
+   * Replicates a command on behalf of a caller. Every write passes through here, so the caller is
+   * identified only while authentication is on.
    */
   proposeFor<T extends PlainCommand["type"]>(
     command: PlainCommand & { readonly type: T },
@@ -193,7 +192,8 @@ export class Backend {
       try {
         return await this.propose<T>(command, signal, author);
       } catch (error) {
-        // Roles were changed while it was on its way: it did nothing. A token may tell its own, old revision.
+        // Roles changed in flight, so the command had no effect. Retry only with a newer auth
+        // revision: a token may carry its own, outdated one.
         const isOld = KvError.is(error) && error.code === "auth-old-revision";
         if (!isOld || author.revision <= revision || tries === AUTHOR_TRIES) throw error;
         revision = author.revision;
@@ -201,7 +201,7 @@ export class Backend {
     }
   }
 
-  /** Until the log takes the command, or it may have taken it: `refusal` is why it did not at first. */
+  /** Retries a proposal while it was certainly dropped. `refusal` is the first attempt's error. */
   async #proposeAgain(
     refusal: unknown,
     command: Command,
@@ -226,7 +226,7 @@ export class Backend {
     }
   }
 
-  /** After it a read sees every write that was acknowledged before it began. */
+  /** After this resolves, a read sees every write that was acknowledged before the call. */
   async readBarrier(signal?: AbortSignal): Promise<void> {
     try {
       await this.log.readBarrier(signal === undefined ? undefined : { signal });
@@ -236,8 +236,8 @@ export class Backend {
   }
 
   /**
-   * True when a request would grow the store beyond its quota, which is to be told to all members: see
-   * {@link AlarmService.refuseGrowth}. Throws KvError `no-space` while some member has no room.
+   * Whether a request would exceed the quota, in which case the caller must raise the alarm with
+   * {@link AlarmService.refuseGrowth}. Throws KvError `no-space` while any member has that alarm.
    */
   exceedsQuota(requestBytes: number): boolean {
     if (this.store.alarms.has("no-space")) throw new KvError("no-space");
@@ -254,7 +254,7 @@ export class Backend {
   }
 }
 
-/** Consensus' errors as etcd names them; the cause is kept. */
+/** Converts a Raft or other error to the corresponding etcd error, keeping the cause. */
 export function toKvError(error: unknown): KvError {
   if (KvError.is(error)) return error;
   const cause = { cause: error };

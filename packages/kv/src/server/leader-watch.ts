@@ -1,15 +1,15 @@
 import { setMaxListeners } from "node:events";
 import { KvError } from "../api/errors.js";
 
-/** A stream that wants to be ended when its member loses sight of the leader. */
+/** A stream that is ended when its member loses the leader. */
 export interface LeaderBound {
   end(error: KvError): void;
 }
 
 /**
- * Who leads, as far as this member knows, and the streams that only go on with a leader (etcd's
- * `hasleader`): they are ended once there has been none for `graceMs`, so that their clients go
- * to a member that has one. A mere election does not end them.
+ * Tracks the current leader and the streams that require one (etcd's `hasleader`). These are ended
+ * after `graceMs` without a leader, so that their clients move to another member. A normal election
+ * does not end them.
  */
 export class LeaderWatch {
   readonly #graceMs: number;
@@ -27,7 +27,7 @@ export class LeaderWatch {
     return this.#leader;
   }
 
-  /** Aborts when the leader is another, or none. */
+  /** Aborts when the leader changes or is lost. */
   get reign(): AbortSignal {
     return this.#reign.signal;
   }
@@ -44,7 +44,7 @@ export class LeaderWatch {
     this.#timer.unref();
   }
 
-  /** Throws KvError `no-leader` when there is none now. */
+  /** Throws KvError `no-leader` if no leader is known. */
   check(): void {
     if (this.#leader === 0) throw new KvError("no-leader");
   }
@@ -71,7 +71,7 @@ export class LeaderWatch {
 
 function endingReign(): AbortController {
   const reign = new AbortController();
-  // Every request to the leader listens.
+  // Every request to the leader adds a listener.
   setMaxListeners(0, reign.signal);
   return reign;
 }

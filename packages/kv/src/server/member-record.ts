@@ -3,41 +3,41 @@ import type { Member } from "@flotilla/raft/node";
 import type { StoreMemberInfo } from "../api/types.js";
 import { dialAddress, isSecureUrl } from "../api/urls.js";
 
-/** What the group keeps of a member beside its ID: etcd's member attributes. */
+/** etcd's member attributes, stored in the Raft group with each member's ID. */
 export interface MemberAttributes {
   /** Empty until the member has started. */
   readonly name: string;
   readonly peerUrls: readonly string[];
   readonly clientUrls: readonly string[];
-  /** Where it listened for members when its peer URLs were made of that; absent where they were given. */
+  /** The listen URLs from which `peerUrls` were derived. Absent if those were configured. */
   readonly listened?: readonly string[];
 }
 
-/** 53 bits of a hash, so that it is exact as a JavaScript number; never 0, which means nobody. */
+/** Returns a 53-bit hash, which fits in a JavaScript number. Never 0, which means no member. */
 function hash53(text: string): number {
   const digest = createHash("sha1").update(text).digest();
   return Number(digest.readBigUInt64BE() >> 11n) || 1;
 }
 
-/** The ID of a first member: the same wherever it is computed, as etcd's is. */
+/** Returns an initial member's ID. As in etcd, every member computes the same value. */
 export function initialMemberId(peerUrls: readonly string[], token: string): number {
   return hash53([...peerUrls].sort().join("") + token);
 }
 
-/** The ID of a member that is added to a running cluster: new each time, whoever adds another meanwhile. */
+/** Returns a random ID for a member added to a running cluster, so concurrent adds differ. */
 export function addedMemberId(): number {
   return hash53(randomUUID());
 }
 
-/** The cluster's ID: of its first members' IDs, and so of their URLs and the token. */
+/** Derives the cluster ID from the initial members' IDs, and thus from their URLs and token. */
 export function clusterIdOf(memberIds: readonly number[]): bigint {
   const sorted = [...memberIds].sort((a, b) => a - b);
   return publicId(hash53(`cluster ${sorted.join(" ")}`));
 }
 
 /**
- * A member's ID as clients see it: 64 bits, as long as etcd's and printed as they are. Consensus has the
- * upper 53 of them, which a number holds; the lower ones follow from those.
+ * Converts a Raft member ID to the 64-bit ID that clients see, as in etcd. The upper 53 bits are
+ * the Raft ID, which fits in a number. The lower 11 are derived from it.
  */
 export function publicId(id: number): bigint {
   if (id === 0) return 0n;
@@ -45,17 +45,17 @@ export function publicId(id: number): bigint {
   return (upper << 11n) | ((upper * 0x9e37_79b9n) & 0x7ffn);
 }
 
-/** The ID that consensus has for a public one. */
+/** Converts a public member ID to its Raft ID. */
 export function consensusId(id: bigint): number {
   return Number(id >> 11n);
 }
 
-/** For a {@link Member}'s context: fields are only ever added. */
+/** Encodes attributes as a {@link Member}'s context. Fields may only be added. */
 export function encodeAttributes(attributes: MemberAttributes): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(attributes));
 }
 
-/** Attributes as the group has them; none where the context is empty or not ours. */
+/** Decodes a member's attributes. They are empty if the context is empty or unrecognized. */
 export function attributesOf(member: Pick<Member, "context">): MemberAttributes {
   let fields: Partial<Record<keyof MemberAttributes, unknown>> = {};
   try {
@@ -82,8 +82,9 @@ export function memberInfo(member: Member): StoreMemberInfo {
 }
 
 /**
- * What a member that starts tells of itself, where the group knows it already: its peer URLs stay, for they may
- * have been changed since it was first started. Those made of where it listens follow when that is elsewhere.
+ * Returns the attributes that a known member publishes at startup. The recorded peer URLs are kept,
+ * because they may have been updated since its first start. URLs derived from the listen addresses
+ * are replaced if those addresses have changed.
  */
 export function renewed(known: MemberAttributes, own: MemberAttributes): MemberAttributes {
   const { name, clientUrls, listened } = own;
@@ -98,7 +99,7 @@ export function isPlainPeer(members: readonly Member[], address: string | undefi
   return urls.some((url) => dialAddress(url) === address && !isSecureUrl(url));
 }
 
-/** What the transport dials of a member first: host and port, or the socket's file, of its first peer URL. */
+/** Returns the address that the transport dials first: that of the first peer URL. */
 export function peerAddress(peerUrls: readonly string[]): string {
   const first = peerUrls[0];
   return first === undefined ? "" : dialAddress(first);

@@ -2,8 +2,8 @@ import type { GroupStatus, Member, MembershipOptions } from "@flotilla/raft/node
 import type { Command, CommandResult } from "../api/types.js";
 
 /**
- * What the services need of consensus: `RaftGroup` fulfils it. Rejections are RaftErrors;
- * {@link toKvError} makes etcd's of them.
+ * The consensus interface that the services use. `RaftGroup` implements it. Methods reject with
+ * RaftError, which {@link toKvError} converts to etcd's errors.
  */
 export interface ReplicatedLog {
   /** Resolves with the command's result once it is applied here. */

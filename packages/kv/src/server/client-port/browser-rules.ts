@@ -8,17 +8,17 @@ const ALLOWED = {
 const MISDIRECTED = 421;
 
 export interface BrowserRules {
-  /** Origins whose pages may read answers; "*" for any, none by default. */
+  /** Origins whose pages may read responses; "*" for any, none by default. */
   readonly corsOrigins: readonly string[];
-  /** Host names that plain requests may be for; any with "*", the default. */
+  /** Host names accepted in requests without TLS; "*", the default, accepts any. */
   readonly hostWhitelist: readonly string[];
   /** Refuses requests from other origins, because a browser would lend them its user's access. */
   readonly refusesOtherOrigins?: boolean;
 }
 
 /**
- * What keeps foreign web pages off plain HTTP: CORS, and the host's name, which a page that was
- * rebound by DNS cannot choose. TLS proves the name by itself.
+ * Protects the HTTP routes from other sites' pages, with CORS and with a Host check against DNS
+ * rebinding. TLS connections skip the Host check, because the certificate proves the name.
  */
 export function withBrowserRules(listener: RequestListener, rules: BrowserRules): RequestListener {
   const hosts = new Set(rules.hostWhitelist.map((host) => host.toLowerCase()));
@@ -44,7 +44,7 @@ function isHostAllowed(request: IncomingMessage, hosts: ReadonlySet<string>): bo
   return hosts.has(host) || hosts.has(host.replace(/:\d+$/, ""));
 }
 
-/** Adds the headers for an origin that is let in; true when that was all that it asked for. */
+/** Adds CORS headers for an allowed origin. Returns true if it answered a preflight request. */
 function answersPreflight(
   request: IncomingMessage,
   response: ServerResponse,

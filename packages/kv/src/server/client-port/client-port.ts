@@ -11,59 +11,59 @@ import type { ServerIdentity } from "../../tls/server-identity.js";
 import { PREFACE } from "../http2/protocol.js";
 import { listenOn, type Place } from "./listen.js";
 
-/** A connection that says nothing for so long is closed, milliseconds. */
+/** A new connection that sends nothing for this long is closed. */
 const SILENCE_MS = 30_000;
 
-/** How HTTP/2 begins, and what members say to each other: a method that HTTP/1 will never have. */
+/** The start of the HTTP/2 preface, which peers send too. It is never an HTTP/1 method. */
 const NOT_HTTP1 = PREFACE.subarray(0, 4);
 
-/** A connection from a machine that is gone without a word does not stay for ever. */
+/** TCP keep-alive, so that connections from dead machines are eventually closed. */
 const ALIVE = { keepAlive: true, keepAliveInitialDelay: 30_000 };
 
 /** Connections that wait for {@link ClientPort.open}; more are closed at once. */
 const WAITING_MAX = 1_024;
 
 export interface ClientPortHandlers {
-  /** Takes over an HTTP/2 connection, of the client whose certificate has this common name. */
+  /** Takes over an HTTP/2 connection. `commonName` comes from the client certificate. */
   readonly http2: (connection: Duplex, commonName: string | null) => void;
   /** Answers HTTP/1 requests. */
   readonly http1: RequestListener;
-  /** Takes a connection whose certificate is not let in; it is cut without. */
+  /** Takes over a rejected connection. Without this handler, the connection is destroyed. */
   readonly refused?: (connection: Socket, why: string) => void;
   /** Called before a connection is served. Resolves to why it is refused, or to null. */
   readonly admit?: (connection: Socket) => Promise<string | null>;
 }
 
 /**
- * One port for gRPC and plain HTTP, as etcd's: a connection's first bytes tell which it speaks.
+ * Serves gRPC and HTTP/1 on one port, like etcd. A connection's first bytes select the protocol.
  */
 export class ClientPort {
   readonly #servers: NetServer[] = [];
   readonly #sockets = new Set<Socket>();
-  /** Connections that came before {@link open}, each with what serves it. */
+  /** Connections accepted before {@link open}, each with its handler. */
   readonly #waiting = new Map<Socket, (socket: Socket) => void>();
   readonly #connectionsMax: number;
   #handlers: ClientPortHandlers | undefined;
   #http1: Server | undefined;
 
-  /** Connections beyond so many at a time are closed at once. */
+  /** Connections beyond `connectionsMax` are closed immediately. */
   constructor(connectionsMax: number) {
     this.#connectionsMax = connectionsMax;
   }
 
-  /** Serves the connections that waited, and those to come. */
+  /** Starts serving waiting and future connections. */
   open(handlers: ClientPortHandlers): void {
     this.#handlers = handlers;
     this.#http1 = createHttpServer(handlers.http1);
-    // It never listens by itself, and only then looks for requests that trickle in: it times them out.
+    // This server never listens itself, but it times out slow requests only after this event.
     this.#http1.emit("listening");
     for (const [socket, serve] of this.#waiting) serve(socket);
     this.#waiting.clear();
   }
 
   /**
-   * Takes the address, so that it is known and nobody else's, before there is anything to serve:
-   * connections wait for {@link open}. Resolves to the port; rejects with Node's error.
+   * Binds the address early, to reserve it and learn the port. Connections wait for {@link open}.
+   * Resolves to the port, or rejects with Node's error.
    */
   async listen(place: Place, identity: ServerIdentity | null = null): Promise<number> {
     const serve = identity === null ? this.#servePlain : this.#serveTls(identity);
@@ -74,13 +74,13 @@ export class ClientPort {
     return await listenOn(server, place);
   }
 
-  /** Accepts nothing more. */
+  /** Stops accepting connections. */
   close(): void {
     for (const server of this.#servers) server.close();
     this.#http1?.close();
   }
 
-  /** Cuts every connection. */
+  /** Destroys every connection. */
   destroy(): void {
     this.close();
     for (const socket of this.#sockets) socket.destroy();
@@ -111,7 +111,7 @@ export class ClientPort {
     let shown = identity.options;
     const server: TlsServer = createTlsServer({
       ...shown,
-      // gRPC's clients speak nothing but h2; who could do both (curl, a browser) wants the plain routes.
+      // gRPC clients offer only h2. Clients that offer both (curl, browsers) want the HTTP routes.
       ALPNProtocols: ["http/1.1", "h2"],
       handshakeTimeout: SILENCE_MS,
     });
@@ -125,7 +125,7 @@ export class ClientPort {
       const name = identity.namesUsers ? commonNameOf(socket) : undefined;
       this.#listenTo(socket, (first) => this.#admit(socket, first, name ?? null));
     });
-    // A handshake that fails is the client's affair: it is told by an alert.
+    // The client learns of a failed handshake from the TLS alert.
     server.on("tlsClientError", (_error, socket) => socket.destroy());
     return (socket) => {
       const { options } = identity;
@@ -139,7 +139,7 @@ export class ClientPort {
     const silence = setTimeout(() => socket.destroy(), SILENCE_MS);
     const gone = (): void => clearTimeout(silence);
     socket.once("close", gone);
-    // Until somebody takes the connection over, its end is nobody's event.
+    // Ignore socket errors until a handler takes over the connection.
     const ignore = (): void => {};
     socket.on("error", ignore);
     socket.once("data", (first: Buffer) => {
@@ -190,6 +190,6 @@ function refuseHttp1(socket: Socket, why: string): void {
 
 function commonNameOf(socket: TLSSocket): string | undefined {
   const { subject } = socket.getPeerCertificate();
-  // A subject with several is a list, and names nobody.
+  // Several common names are returned as an array, and identify no user.
   return typeof subject?.CN === "string" && subject.CN !== "" ? subject.CN : undefined;
 }

@@ -1,18 +1,18 @@
 import { readFileSync } from "node:fs";
 
-/** Open files that are left for the member's own: its log, snapshots, and the other members. */
+/** File descriptors reserved for the log, snapshots and peer connections. */
 const RESERVED = 256;
 
 export interface ConnectionsMax {
   readonly clients: number;
   readonly members: number;
-  /** Of those who ask for `/metrics` and the like at a port of its own. */
+  /** Connections to the separate metrics and health port. */
   readonly status: number;
 }
 
 /**
- * How many connections may be open at a time, so that no crowd of them keeps the member from opening its
- * log's next file, which would end it.
+ * Returns connection limits that leave file descriptors free. Failing to open the next log file
+ * would be fatal to the member.
  */
 export function connectionsMax(): ConnectionsMax {
   const files = openFilesMax();
@@ -24,7 +24,7 @@ export function connectionsMax(): ConnectionsMax {
   };
 }
 
-/** The process's limit; without one to read, what systems allow at the least nowadays. */
+/** Returns the process's open file limit, or the common minimum of 1,024 if it cannot be read. */
 export function openFilesMax(): number {
   try {
     const limits = readFileSync("/proc/self/limits", "latin1");

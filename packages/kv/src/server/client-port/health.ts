@@ -7,10 +7,12 @@ const QUORUM_MS = 1_000;
 
 const FIRST_KEY: Uint8Array = Uint8Array.of(0);
 
-/** What is wrong with the member, or null. */
+/** Returns the reason for a failure, or null if the check passes. */
 type Check = (backend: Backend) => string | null | Promise<string | null>;
 
-/** etcd's checks of `/livez` and `/readyz`, by its names; a full store (NOSPACE) is alive and ready to be read. */
+/**
+ * etcd's `/livez` and `/readyz` checks. A full store (NOSPACE) is still live and ready for reads.
+ */
 const CHECKS = {
   data_corruption: ({ store }) => (store.alarms.has("corrupt") ? "alarm activated: CORRUPT" : null),
   serializable_read: ({ store }) => {
@@ -36,9 +38,9 @@ export interface HealthAnswer {
 }
 
 /**
- * Answers `/health`, `/livez`, `/readyz` and the single checks below these (`/readyz/data_corruption`); null
- * for another path. `?exclude=` leaves out an alarm or a check, `?serializable=true` asks `/health` for this
- * member alone, `?verbose` for all that was looked at.
+ * Answers `/health`, `/livez`, `/readyz` and single checks such as `/readyz/data_corruption`.
+ * Returns null for other paths. `?exclude=` skips an alarm or check, `?serializable=true` makes
+ * `/health` check only this member, and `?verbose` lists every check.
  */
 export async function healthAnswer(backend: Backend, url: URL): Promise<HealthAnswer | null> {
   const { pathname, searchParams } = url;
@@ -46,7 +48,7 @@ export async function healthAnswer(backend: Backend, url: URL): Promise<HealthAn
   if (pathname === "/health") {
     const reason = await illness(backend, excluded, searchParams.get("serializable") === "true");
     const isHealthy = reason === null;
-    // Only from release 3.5 on does etcd say why.
+    // etcd reports the reason only from 3.5 on.
     const why = isHealthy || backend.version.startsWith("3.4.") ? {} : { reason };
     const body = `${JSON.stringify({ health: String(isHealthy), ...why })}\n`;
     return { isHealthy, type: "application/json", body };
@@ -78,7 +80,7 @@ function checksAt(path: string): readonly CheckName[] | undefined {
   return check ? [check] : undefined;
 }
 
-/** Why the member is not to be used; null where it may. */
+/** Returns why the member is unhealthy, or null if it is healthy. */
 async function illness(
   backend: Backend,
   excluded: ReadonlySet<string>,
@@ -87,7 +89,7 @@ async function illness(
   const alarms = backend.store.alarms.list().map(({ type }) => ALARM_NAMES[type]);
   const alarm = alarms.find((name) => !excluded.has(name));
   if (alarm !== undefined) return `ALARM ${alarm}`;
-  // No alarm of the cluster's, but no space all the same.
+  // A full disk raises no cluster alarm, but is treated like NOSPACE.
   if (backend.log.status().diskFull === true && !excluded.has(ALARM_NAMES["no-space"])) {
     return DISK_FULL;
   }

@@ -23,7 +23,7 @@ export function httpRoutes(gateway: Gateway, handler: StatusHandler): RequestLis
   };
 }
 
-/** How the member is: `/metrics`, `/health`, `/livez`, `/readyz`, `/version`. */
+/** Serves `/metrics`, `/health`, `/livez`, `/readyz` and `/version`. */
 export function statusRoutes(backend: Backend, meters: Meters): StatusHandler {
   const { version } = backend;
   return async (method, url) => {

@@ -3,14 +3,14 @@ import { once } from "node:events";
 import { lstatSync, unlinkSync } from "node:fs";
 import { connect, type Server, type Socket } from "node:net";
 
-/** Where to listen: host and port, or the file of a Unix socket. */
+/** A listen address: host and port, or the path of a Unix socket. */
 export interface Place {
   readonly host: string;
   readonly port: number;
   readonly path?: string;
 }
 
-/** The other end of a connection as `host:port`; empty for that of a Unix socket. */
+/** Returns the remote address as `host:port`, or "" for a Unix socket. */
 export function callerAddress(connection: object): string {
   const { remoteAddress, remotePort } = connection as Partial<Socket>;
   if (remoteAddress === undefined || remotePort === undefined) return "";
@@ -18,17 +18,17 @@ export function callerAddress(connection: object): string {
 }
 
 /**
- * Listens, and resolves to the port (0 for a socket's file, which Node removes at the end). A file that a
- * process which is gone has left behind is removed first. Rejects with Node's error. Workers of node:cluster
- * share no port: each has a store of its own.
+ * Listens and resolves to the port, or to 0 for a Unix socket. Rejects with Node's error. A stale
+ * socket file is removed first, and Node removes the new one on close. Ports are exclusive, because
+ * each node:cluster worker has its own store.
  *
- * A name's IPv4 address comes first, as in Go: etcd's clients dial 127.0.0.1 where nothing else is said,
- * and `localhost` is ::1, too, on most machines.
+ * A host name resolves to IPv4 first, as in Go: etcd's clients dial 127.0.0.1 by default, but
+ * `localhost` is also ::1 on most machines.
  */
 export async function listenOn(server: Server, { host, port, path }: Place): Promise<number> {
   if (path === undefined) {
     const { address } = await lookup(host, { order: "ipv4first" });
-    // Node's own choice for no host is :: as well, and 0.0.0.0 on a machine without IPv6.
+    // Without a host, Node binds :: and falls back to 0.0.0.0 on a machine without IPv6.
     const place = address === "::" ? {} : { host: address };
     server.listen({ port, ...place, exclusive: true });
   } else {
@@ -40,7 +40,7 @@ export async function listenOn(server: Server, { host, port, path }: Place): Pro
   return address !== null && typeof address === "object" ? address.port : port;
 }
 
-/** Only a socket that nobody answers at: what else is there stays, and listening fails. */
+/** Removes a stale socket file. Any other file is left in place, and listening then fails. */
 async function removeLeftOver(path: string): Promise<void> {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() !== true) return;
   const probe = connect(path);

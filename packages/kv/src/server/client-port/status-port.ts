@@ -6,14 +6,14 @@ import { listenOn, type Place } from "./listen.js";
 import { type StatusHandler, statusListener } from "./status-handler.js";
 
 /**
- * etcd's `--listen-metrics-urls`: `/metrics` and the health of the member, on addresses that need no
- * certificate of who asks.
+ * Implements etcd's `--listen-metrics-urls`: serves metrics and health without requiring a client
+ * certificate.
  */
 export class StatusPort {
   readonly #servers: Server[] = [];
   #routes: RequestListener | null = null;
 
-  /** Resolves to the port; 503 until {@link serve}. Rejects with Node's error. */
+  /** Resolves to the port, or rejects with Node's error. Responds with 503 until {@link serve}. */
   async listen(place: Place, identity: ServerIdentity | null): Promise<number> {
     const answer: RequestListener = (request, response) => {
       if (this.#routes === null) response.writeHead(503).end();
@@ -37,7 +37,7 @@ export class StatusPort {
   }
 }
 
-/** A renewed certificate holds from the next connection on. */
+/** Creates an HTTPS server that uses a renewed certificate for new connections. */
 function secureServer(identity: ServerIdentity, answer: RequestListener): Server {
   let shown = identity.options;
   const server = createHttpsServer({ ...shown, requestCert: false }, answer);

@@ -15,7 +15,7 @@ import { type GatewayRoute, gatewayRoutes } from "./routes.js";
 import { Slots } from "./slots.js";
 
 const PREFIX = /^\/v3(?:beta|alpha)?(?=\/)/;
-/** grpc-gateway's: number on the wire of gRPC, and HTTP's status. */
+/** grpc-gateway's mapping of each status to a gRPC code and an HTTP status. */
 const STATUS: Readonly<Record<StatusName, readonly [grpc: number, http: number]>> = {
   Cancelled: [1, 408],
   Unknown: [2, 500],
@@ -32,14 +32,15 @@ const STATUS: Readonly<Record<StatusName, readonly [grpc: number, http: number]>
   DataLoss: [15, 500],
   Unauthenticated: [16, 401],
 };
-/** Base64 and names make JSON longer than the message it stands for. */
+/** Allowance for base64 and field names, which make JSON larger than protobuf. */
 const JSON_FACTOR = 2;
-/** What a method may keep for one stream: there is no connection here that is held to account for it. */
+/** Memory limit per stream. The gateway has no per-connection accounting. */
 const KEPT_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
- * etcd's JSON gateway: `POST /v3/…` with a JSON object (bytes in base64, 64-bit numbers as strings)
- * answers with one; streams answer with one `{"result":…}` a line. Certificates name no user here.
+ * etcd's JSON gateway. `POST /v3/…` takes and returns a JSON object, with bytes in base64 and
+ * 64-bit integers as strings. Streams return one `{"result":…}` per line. Client certificates do
+ * not identify users here.
  */
 export class Gateway {
   readonly #methods: ReadonlyMap<string, RpcMethod>;
@@ -54,7 +55,7 @@ export class Gateway {
     this.#slots = maxConcurrentStreams === null ? null : new Slots(maxConcurrentStreams);
   }
 
-  /** True when the path is the gateway's, which then answers. */
+  /** Handles the request and returns true if the path belongs to the gateway. */
   handle(request: IncomingMessage, response: ServerResponse, path: string): boolean {
     const prefix = PREFIX.exec(path)?.[0];
     if (prefix === undefined) return false;
@@ -86,7 +87,7 @@ export class Gateway {
       else await this.#single(call, route, method);
     } catch (error) {
       const failure = toKvError(error);
-      // A request that cannot be read opens no stream.
+      // A malformed request opens no stream, so it gets a unary error.
       if (method.kind === "unary" || failure.code === "bad-json") call.fail(failure);
       else call.failStream(failure);
     } finally {
@@ -123,7 +124,7 @@ export class Gateway {
     const handler = method.open(stream);
     call.response.on("drain", () => handler.drained());
     try {
-      // The server may end it while the body is still being sent.
+      // The server may end the stream while the client is still sending the body.
       await Promise.race([this.#requests(call.request, route, stream, handler), stream.ended]);
       await stream.ended;
     } finally {
@@ -131,7 +132,7 @@ export class Gateway {
     }
   }
 
-  /** Hands on the requests of a body, each when it is wanted. */
+  /** Passes the body's requests to the handler, with backpressure. */
   async #requests(
     body: IncomingMessage,
     route: GatewayRoute,
@@ -153,12 +154,12 @@ export class Gateway {
   }
 }
 
-/** One HTTP request as a call of a method. */
+/** Adapts an HTTP request to an {@link RpcCall}. */
 export class HttpCall implements RpcCall {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
   readonly signal: AbortSignal;
-  /** The gateway's callers are known by their token only. */
+  /** The gateway identifies clients only by token. */
   readonly commonName: undefined;
   readonly policy: AccessPolicy | undefined;
 
@@ -169,7 +170,7 @@ export class HttpCall implements RpcCall {
     const controller = new AbortController();
     this.signal = controller.signal;
     response.once("close", () => controller.abort());
-    // Whoever goes away in the middle has ended the call: that is no error of the server.
+    // A client disconnect aborts the call. It is not a server error.
     request.on("error", () => controller.abort());
     response.on("error", () => controller.abort());
   }
@@ -188,7 +189,7 @@ export class HttpCall implements RpcCall {
     this.response.end(JSON.stringify(body));
   }
 
-  /** A large answer: a piece a turn, as fast as it is read. */
+  /** Writes a large response, one piece per event loop turn, with backpressure. */
   async answerPieces(pieces: Iterable<JsonObject>): Promise<void> {
     this.response.writeHead(200, { "content-type": "application/json" });
     for (const text of jsonOfPieces(pieces)) {
@@ -199,7 +200,7 @@ export class HttpCall implements RpcCall {
     this.response.end();
   }
 
-  /** One message of a stream; resolves when there is room for the next. */
+  /** Writes one stream message and resolves when there is room for the next. */
   async line(result: JsonValue): Promise<void> {
     if (!this.write({ result })) await this.#room();
   }
@@ -228,7 +229,7 @@ export class HttpCall implements RpcCall {
     else answerError(this.response, error, STATUS[error.status]);
   }
 
-  /** grpc-gateway's form for streams, whether or not they had a message. */
+  /** Reports an error in grpc-gateway's stream format, even if no message was sent yet. */
   failStream({ status, message }: KvError): void {
     const [grpc, http] = STATUS[status];
     if (!this.response.headersSent) {
@@ -272,12 +273,12 @@ class HttpStream implements RpcStream {
     return this.#isOver;
   }
 
-  /** Whoever does not take answers is not read either: these would pile up. */
+  /** True while reading is paused. Responses would pile up for a client that does not read. */
   get isHeld(): boolean {
     return !this.#isOver && (this.#isPaused || this.#call.response.writableNeedDrain);
   }
 
-  /** Resolves when it may be held no more. */
+  /** Resolves when `isHeld` may have changed. */
   change(): Promise<void> {
     return new Promise((resolve) => {
       this.#changed = resolve;

@@ -3,7 +3,7 @@ import { KvError } from "../../api/errors.js";
 
 const STRING_OR_LONG_INTEGER = /"(?:[^"\\]|\\.)*"|-?\d{16,}(?![\d.eE])/g;
 
-/** Parses JSON whose 64-bit integers may come as numbers: those that a double cannot hold stay as text. */
+/** Parses JSON, keeping integers that may not fit in a double as strings. */
 export function parseJson(json: string): JsonValue {
   const quoted = json.replace(STRING_OR_LONG_INTEGER, (token) =>
     token.startsWith('"') ? token : `"${token}"`,
@@ -12,8 +12,8 @@ export function parseJson(json: string): JsonValue {
 }
 
 /**
- * Cuts a body into the JSON documents that follow each other in it, whatever its chunks: a stream of
- * requests. Throws KvError when one is longer than `maxLength` characters, or is no object.
+ * Splits a streamed body into consecutive JSON objects, across chunk boundaries. Throws KvError if
+ * an incomplete object exceeds `maxLength` characters.
  */
 export class JsonDocuments {
   readonly #maxLength: number;
@@ -27,7 +27,7 @@ export class JsonDocuments {
     this.#maxLength = maxLength;
   }
 
-  /** The documents that are whole with this chunk. */
+  /** Adds a chunk and returns the documents that it completes. */
   push(chunk: string): string[] {
     this.#text += chunk;
     const documents: string[] = [];
@@ -44,7 +44,7 @@ export class JsonDocuments {
     return documents;
   }
 
-  /** True when something is left that is no whole document. */
+  /** True if an incomplete document remains. */
   get isCut(): boolean {
     return this.#text.trim() !== "";
   }

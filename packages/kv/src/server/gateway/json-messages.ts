@@ -5,7 +5,7 @@ import { DEPTH_MAX } from "../../codec/reader.js";
 import { parseJson } from "./json-documents.js";
 import type { GatewayRoute } from "./routes.js";
 
-/** A request as the method takes it. Throws KvError `bad-json`. */
+/** Converts a JSON request to protobuf. Throws KvError `bad-json`. */
 export function encodeRequest({ method }: GatewayRoute, json: string): Uint8Array {
   try {
     const request = parseJson(json);
@@ -20,7 +20,7 @@ export function decodeResponse({ method }: GatewayRoute, bytes: Uint8Array): Jso
   return toJson(method.output, fromBinary(method.output, bytes), { useProtoFieldName: true });
 }
 
-/** A response that came in pieces, each as a message by itself. */
+/** Converts each piece of a response to JSON. Every piece is a valid message. */
 export function* decodedPieces(
   route: GatewayRoute,
   pieces: readonly Uint8Array[],
@@ -33,8 +33,9 @@ export function malformedJson(why: string): KvError {
 }
 
 /**
- * Throws for a name that is none of its enum's. Fields that a message does not have are passed over, as by etcd's
- * gateway, and the library would do so with such a name, too: `"result": "NOTEQUAL"` would ask for equality.
+ * Throws for an unknown enum name. Unknown fields are ignored, as in etcd's gateway, but that
+ * option makes the library ignore unknown enum names too: `"result": "NOTEQUAL"` would test for
+ * equality.
  */
 function checkEnums({ fields }: DescMessage, json: JsonValue, depth = 0): void {
   if (typeof json !== "object" || json === null || Array.isArray(json)) return;

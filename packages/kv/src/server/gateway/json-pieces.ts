@@ -1,14 +1,13 @@
 import type { JsonObject } from "@bufbuild/protobuf";
 
 /**
- * The JSON of a message that came in pieces, piece by piece, so that an answer of any size is never made
- * at once. Each piece is a message by itself with some elements of the one list that they share, and
- * other fields of which none comes twice.
+ * Serializes a message incrementally from its pieces, so that a large response is never built at
+ * once. Each piece may add elements to one shared list. No other field may occur twice.
  */
 export function* jsonOfPieces(pieces: Iterable<JsonObject>): Generator<string, void, undefined> {
   let separator = "";
   let hasList = false;
-  /** Fields that come while the list is open. */
+  /** Fields that arrive while the list is open are written after it. */
   const later: string[] = [];
   yield "{";
   for (const piece of pieces) {

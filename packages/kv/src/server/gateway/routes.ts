@@ -4,7 +4,7 @@ import * as limits from "../../gen/limitspb/limits_pb.js";
 import * as election from "../../gen/v3electionpb/v3election_pb.js";
 import * as lock from "../../gen/v3lockpb/v3lock_pb.js";
 
-/** etcd's paths under `/v3`, by service and method; several where older releases had others. */
+/** etcd's paths under `/v3`, by service and method. Extra paths are from older etcd releases. */
 const PATHS: readonly (readonly [DescService, Readonly<Record<string, readonly string[]>>])[] = [
   [
     pb.KV,
@@ -86,14 +86,14 @@ const PATHS: readonly (readonly [DescService, Readonly<Record<string, readonly s
   ],
 ];
 
-/** What is behind one path. */
+/** The RPC behind a gateway path. */
 export interface GatewayRoute {
-  /** gRPC's path. */
+  /** The gRPC method path. */
   readonly rpc: string;
   readonly method: DescMethod;
 }
 
-/** Every route by its path without the prefix. */
+/** Returns all routes, keyed by path without the `/v3` prefix. */
 export function gatewayRoutes(): ReadonlyMap<string, GatewayRoute> {
   const routes = new Map<string, GatewayRoute>();
   for (const [service, methods] of PATHS) {

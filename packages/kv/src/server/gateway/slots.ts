@@ -1,9 +1,9 @@
 import { KvError } from "../../api/errors.js";
 
-/** Calls that wait for a slot at most. */
+/** Maximum number of calls waiting for a slot. */
 const WAITING_MAX = 10_000;
 
-/** So many at a time, the others in the order in which they came. */
+/** A FIFO counting semaphore. */
 export class Slots {
   readonly #waiting: (() => void)[] = [];
   #free: number;
@@ -12,7 +12,7 @@ export class Slots {
     this.#free = count;
   }
 
-  /** Resolves to what gives the slot back; rejects when the signal aborts or too many wait. */
+  /** Resolves to a release function. Rejects if the signal aborts or too many calls are waiting. */
   async take(signal: AbortSignal): Promise<() => void> {
     if (this.#free > 0) {
       this.#free--;

@@ -7,11 +7,11 @@ import { framed, MessageReader, type SharedFrames } from "./messages.js";
 import { usesGzip } from "./request.js";
 import { CallError } from "./status.js";
 
-/** Bytes that a stream keeps for a caller that does not read; then it says that it is full. */
+/** Bytes queued for a slow client before the stream reports that it is full. */
 const BUFFER_BYTES = 256 * 1024;
 /**
- * Bytes written in one turn, until the caller was offered them: a hundred watchers that are told of ten
- * changes are no sign of a slow one.
+ * Limit on bytes written in one turn, before the client could read any. It is higher than
+ * `BUFFER_BYTES`, because a burst (100 watchers, 10 changes) does not indicate a slow client.
  */
 const TURN_BYTES = 1024 * 1024;
 
@@ -22,8 +22,8 @@ export interface BidiOptions {
 }
 
 /**
- * A call with messages both ways. What is written in one turn goes to the transport in one piece: a
- * stream with a hundred watchers of a key has a hundred messages at a time.
+ * A bidirectional call. Messages written in one turn go to the transport together, because a stream
+ * with 100 watchers of a key produces 100 messages at once.
  */
 export class BidiCall extends GrpcCall implements RpcStream {
   readonly #method: BidiMethod;
@@ -33,11 +33,11 @@ export class BidiCall extends GrpcCall implements RpcStream {
   #isPaused = false;
   /** Set until the next turn of the event loop, after a turn's worth of decompression. */
   #isYielding = false;
-  /** Bytes of the request that came while it was not read. */
+  /** Request bytes received while reading was paused. */
   #unread = 0;
   #isHalfClosed = false;
   #isFull = false;
-  /** What the method keeps. */
+  /** Memory that the method holds for this stream. */
   #keptBytes = 0;
   #pending: Uint8Array[] = [];
   #pendingBytes = 0;
@@ -93,7 +93,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
     if (this.#pending.length === 0) queueMicrotask(() => this.#flush());
     this.#pending.push(message);
     this.#pendingBytes += message.length;
-    // Who was told so waits for `drained`, whoever finds room before.
+    // Stay full until `drained`, because a writer that saw false is waiting for it.
     this.#isFull ||= this.stream.queuedBytes >= BUFFER_BYTES || this.#pendingBytes >= TURN_BYTES;
     return !this.#isFull;
   }
@@ -117,7 +117,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
     this.#goOn();
   }
 
-  /** Whoever does not take answers is not read either: these would pile up. */
+  /** True while reading is paused. Responses would pile up for a client that does not read. */
   get #isHeld(): boolean {
     return this.#isPaused || this.#isFull || this.#isYielding;
   }
@@ -126,11 +126,11 @@ export class BidiCall extends GrpcCall implements RpcStream {
     if (this.#isHeld) return;
     this.stream.consumed(this.#unread);
     this.#unread = 0;
-    // What was read already comes in a turn of its own: this may be called from within a message.
+    // Process buffered messages in a new turn, because this may run inside a message handler.
     setImmediate(() => this.#read());
   }
 
-  /** What the method holds is free at once, however long the client takes to read the last of it. */
+  /** Releases the method's resources now, without waiting for the client to finish reading. */
   #letGo(): void {
     const handler = this.#handler;
     this.#handler = null;
@@ -146,11 +146,11 @@ export class BidiCall extends GrpcCall implements RpcStream {
     if (this.over) return;
     this.begin();
     this.stream.write(messages.length === 1 ? this.#frames.of(first) : framed(...messages));
-    // Nothing had to wait, so that nobody else will tell of room.
+    // Nothing was queued, so the stream will not call `drained` itself.
     if (this.#isFull && this.stream.queuedBytes === 0) setImmediate(() => this.drained());
   }
 
-  /** Hands on what is whole, as long as it is wanted. */
+  /** Passes complete messages to the handler until reading is paused. */
   #read(): void {
     try {
       while (!this.#isHeld && !this.over && this.#handler !== null) {

@@ -23,9 +23,9 @@ import { httpRefusal, unknownPath } from "./request.js";
 import { errorHeaders } from "./status.js";
 import { UnaryCall } from "./unary-call.js";
 
-/** etcd's allowance for what comes on top of the largest request. */
+/** etcd's allowance for gRPC overhead on top of the maximum request size. */
 const OVERHEAD_BYTES = 512 * 1024;
-/** How long calls under way may take to end when the server stops, in milliseconds. */
+/** Grace period for calls in progress at shutdown. */
 const SHUTDOWN_MS = 500;
 
 interface ServeOptions {
@@ -35,7 +35,8 @@ interface ServeOptions {
 }
 
 /**
- * A gRPC server for {@link RpcMethod}s, straight on HTTP/2: a call is its stream and little else. Specified by grpc/grpc, doc/PROTOCOL-HTTP2.md; where that leaves a choice it does as grpc-go.
+ * A minimal gRPC server for {@link RpcMethod}s, built directly on HTTP/2 streams. It follows
+ * doc/PROTOCOL-HTTP2.md in grpc/grpc, and grpc-go where that leaves a choice.
  */
 export class GrpcBinding {
   readonly #limits: Limits;
@@ -56,8 +57,8 @@ export class GrpcBinding {
   }
 
   /**
-   * Takes `host:port` and resolves to the port; connections wait for {@link serve}. Rejects with
-   * KvError `unavailable` naming the address.
+   * Binds an address and resolves to the port. Connections wait for {@link serve}. Rejects with
+   * KvError `unavailable`, naming the address.
    */
   async listen(place: Place, identity: ServerIdentity | null = null): Promise<number> {
     try {
@@ -85,7 +86,7 @@ export class GrpcBinding {
     this.#port.open({ http2, http1, ...(gate && { admit }) });
   }
 
-  /** Lets what is under way end for a moment, then cuts it. */
+  /** Gives calls in progress a short grace period, then destroys the connections. */
   async stop(): Promise<void> {
     this.#stopping = true;
     this.#port.close();
@@ -95,7 +96,7 @@ export class GrpcBinding {
     this.#port.destroy();
   }
 
-  /** Resolves when the last connection has closed, or when that takes too long. */
+  /** Resolves when the last connection has closed, or after `SHUTDOWN_MS`. */
   async #untilClosed(): Promise<void> {
     await new Promise<void>((resolve) => {
       const late = setTimeout(resolve, SHUTDOWN_MS);
@@ -151,7 +152,7 @@ export class GrpcBinding {
   }
 }
 
-/** That an address cannot be had, and why. */
+/** Returns the error for an address that cannot be bound. */
 export function cannotListen(whom: string, address: string, cause: Error): KvError {
   const inUse = cause.message.includes("EADDRINUSE");
   const why = inUse ? "the address is in use" : cause.message;

@@ -10,16 +10,16 @@ import { CallError, errorHeaders, HEADERS, trailersOf } from "./status.js";
 const HEADERS_BLOCK = encodeHeaders(HEADERS);
 const DONE_BLOCK = encodeHeaders({ "grpc-status": "0" });
 
-/** Where the calls of a connection come from. */
+/** The client identity shared by a connection's calls. */
 export interface CallOrigin {
-  /** The common name of the client's certificate, where that names a user. */
+  /** The common name of the client certificate, if it is used as the user name. */
   readonly commonName: string | undefined;
   readonly policy?: AccessPolicy | undefined;
   /** `host:port`; empty for a Unix socket. */
   readonly address: string;
 }
 
-/** A call on its HTTP/2 stream: what all kinds of methods have in common. */
+/** Base class for a gRPC call on an HTTP/2 stream. */
 export abstract class GrpcCall implements RpcCall, StreamHandler {
   protected readonly stream: ServerStream;
   readonly #origin: CallOrigin;
@@ -57,12 +57,12 @@ export abstract class GrpcCall implements RpcCall, StreamHandler {
     return this.stream.headers.get(name);
   }
 
-  /** Nothing can be written any more: it was ended, or the caller is gone. */
+  /** True once nothing can be written: the call has ended or the client has gone. */
   get over(): boolean {
     return this.#isOver || this.stream.isClosed;
   }
 
-  /** Begins a call that can be served; its errors are the caller's. */
+  /** Validates the headers and starts the call. Errors are sent to the client. */
   start(): void {
     try {
       const { headers } = this.stream;
@@ -81,7 +81,7 @@ export abstract class GrpcCall implements RpcCall, StreamHandler {
     this.stream.answer(HEADERS_BLOCK, framed(message), DONE_BLOCK);
   }
 
-  /** Ends the call, after all that was written. */
+  /** Ends the call after all written messages. */
   finish(): void {
     if (this.over) return;
     this.begin();
@@ -96,7 +96,7 @@ export abstract class GrpcCall implements RpcCall, StreamHandler {
     else this.stream.respondOnly(errorHeaders(error));
   }
 
-  /** What the headers alone make possible. */
+  /** Hook that runs once the headers are validated, before any data arrives. */
   protected serve(): void {}
 
   abstract data(chunk: Buffer): void;
@@ -114,7 +114,7 @@ export abstract class GrpcCall implements RpcCall, StreamHandler {
 
   #watchDeadline(timeoutMs: number | null): void {
     if (timeoutMs === null) return;
-    // An error captures a stack, which is too costly for every call.
+    // Create the error lazily: capturing a stack is too costly for every call.
     const expire = (): void =>
       this.fail(new CallError("DeadlineExceeded", "context deadline exceeded"));
     this.#deadline = setTimeout(expire, timeoutMs).unref();

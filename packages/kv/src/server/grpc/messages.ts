@@ -7,16 +7,16 @@ const PREFIX_BYTES = 5;
 const NOTHING: Buffer = Buffer.alloc(0);
 
 /**
- * Takes messages out of a stream's bytes, however these are cut. What is not a whole message yet is kept
- * in a buffer of four times its size at most; a message that came in one piece is a view of that.
+ * Splits a byte stream into gRPC messages. An incomplete message is buffered in at most four times
+ * its size. A message that arrived in one chunk is returned as a view of that chunk.
  */
 export class MessageReader {
   readonly #maxBytes: number;
-  /** What is not read yet is `#buffer[#start, #end)`. */
+  /** The unread bytes are `#buffer[#start, #end)`. */
   #buffer: Buffer = NOTHING;
   #start = 0;
   #end = 0;
-  /** Whether the buffer was made here, and has room behind its end that nobody else writes to. */
+  /** Whether this reader allocated the buffer, and may therefore append to it. */
   #isOwn = false;
 
   readonly #usesGzip: boolean;
@@ -29,7 +29,7 @@ export class MessageReader {
     this.#usesGzip = usesGzip;
   }
 
-  /** Bytes that are kept. */
+  /** Number of buffered bytes. */
   get bytes(): number {
     return this.#end - this.#start;
   }
@@ -52,7 +52,7 @@ export class MessageReader {
     if (this.bytes === 0) return null;
     const length = this.bytes < PREFIX_BYTES ? null : this.#length();
     if (length === null || this.bytes < PREFIX_BYTES + length) {
-      // A few bytes would keep all that came with them from being freed.
+      // Copy the remainder, so that a few bytes do not pin the whole chunk.
       this.#makeRoom(0);
       return null;
     }
@@ -60,7 +60,7 @@ export class MessageReader {
     const from = this.#start + PREFIX_BYTES;
     const message = this.#buffer.subarray(from, from + length);
     this.#start = from + length;
-    // A stream that is silent from now on keeps nothing of what came.
+    // Release the buffer, so that an idle stream holds no memory.
     if (this.bytes === 0) this.#buffer = NOTHING;
     return isCompressed ? this.#inflate(message) : message;
   }
@@ -97,7 +97,7 @@ export class MessageReader {
   }
 
   #makeRoom(more: number): void {
-    // What is left moves once more than that was read: it would keep the room of all that came before.
+    // Compact once more than half has been read, to release the consumed part.
     const isMostlyRead = this.#start > this.bytes;
     if (this.#isOwn && !isMostlyRead && this.#end + more <= this.#buffer.length) return;
     const kept = this.#buffer.subarray(this.#start, this.#end);
@@ -109,7 +109,7 @@ export class MessageReader {
   }
 }
 
-/** Messages in their frames, one after the other, as a buffer of its own. */
+/** Returns a new buffer with the messages, each preceded by its gRPC prefix. */
 export function framed(...messages: readonly Uint8Array[]): Buffer {
   let length = 0;
   for (const message of messages) length += PREFIX_BYTES + message.length;
@@ -124,7 +124,7 @@ export function framed(...messages: readonly Uint8Array[]): Buffer {
   return frames;
 }
 
-/** What comes before a message that is written in pieces. */
+/** Returns the gRPC prefix for a message that is written in pieces. */
 export function framePrefix(pieces: readonly Uint8Array[]): Buffer {
   const prefix = Buffer.alloc(PREFIX_BYTES);
   let length = 0;
@@ -133,7 +133,7 @@ export function framePrefix(pieces: readonly Uint8Array[]): Buffer {
   return prefix;
 }
 
-/** Frames single messages of streams: one that goes to many streams, one after the other, is framed once. */
+/** Caches the last framed message, so that one sent to many streams is framed only once. */
 export class SharedFrames {
   #message: Uint8Array | null = null;
   #frame: Buffer | null = null;

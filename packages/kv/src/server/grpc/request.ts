@@ -12,14 +12,14 @@ const UNITS: Readonly<Record<string, number>> = {
   n: 1e-6,
 };
 
-/** HTTP's status for a request that is no gRPC call; null for one that is. */
+/** Returns the HTTP error status for a request that is not a gRPC call, or else null. */
 export function httpRefusal(headers: RequestHeaders): number | null {
   if (headers.method !== "POST") return 405;
   const type = headers.get("content-type");
   return type !== undefined && /^application\/grpc(?:$|[+;])/.test(type) ? null : 415;
 }
 
-/** What is asked for that a call cannot have. @throws CallError */
+/** Throws CallError if the request uses an unsupported `grpc-encoding`. */
 export function checkEncoding(headers: RequestHeaders): void {
   const encoding = headers.get("grpc-encoding");
   if (encoding === undefined || encoding === "identity" || encoding === "gzip") return;
@@ -32,7 +32,7 @@ export function usesGzip(headers: RequestHeaders): boolean {
   return headers.get("grpc-encoding") === "gzip";
 }
 
-/** How long the caller waits, in milliseconds; null for as long as it takes. @throws CallError */
+/** Parses `grpc-timeout` to milliseconds, or null if absent. Throws CallError if malformed. */
 export function timeoutOf(headers: RequestHeaders): number | null {
   const text = headers.get("grpc-timeout");
   if (text === undefined) return null;
@@ -44,7 +44,7 @@ export function timeoutOf(headers: RequestHeaders): number | null {
   return Math.min(Math.ceil(Number(digits) * scale), TIMER_MS_MAX);
 }
 
-/** The error of a path that nothing serves, in grpc-go's words. */
+/** Returns the error for an unknown method path, with grpc-go's text. */
 export function unknownPath(path: string, services: ReadonlySet<string>): CallError {
   const at = path.lastIndexOf("/");
   if (at <= 0 || !path.startsWith("/")) {

@@ -21,7 +21,7 @@ const CODES: Readonly<Record<StatusName, number>> = {
   Unauthenticated: 16,
 };
 
-/** What is wrong with a call as such, before any service has seen it; in grpc-go's words. */
+/** A gRPC protocol error, raised before the call reaches a service. Messages follow grpc-go. */
 export class CallError extends Error {
   readonly status: StatusName;
 
@@ -31,18 +31,18 @@ export class CallError extends Error {
   }
 }
 
-/** What every answer begins with. */
+/** The headers of every response. */
 export const HEADERS: Readonly<Record<string, string>> = {
   ":status": "200",
   "content-type": "application/grpc",
 };
 
-/** An answer that is nothing but an error. */
+/** Encodes a trailers-only error response. */
 export function errorHeaders(error: unknown): Buffer {
   return encodeHeaders({ ...HEADERS, ...trailersOf(error) });
 }
 
-/** The trailers that tell of an error. */
+/** Returns the trailers that report an error. */
 export function trailersOf(error: unknown): Record<string, string> {
   const { status, message } = error instanceof CallError ? error : toKvError(error);
   return { "grpc-status": String(CODES[status]), "grpc-message": encodeMessage(message) };

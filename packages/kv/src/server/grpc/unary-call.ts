@@ -6,12 +6,12 @@ import { framed, framePrefix, MessageReader } from "./messages.js";
 import { usesGzip } from "./request.js";
 import { CallError } from "./status.js";
 
-/** A call with one request: its answer is one message, or many. */
+/** A call with a single request: unary or server-streaming. */
 export class UnaryCall extends GrpcCall {
   readonly #method: UnaryMethod | ServerStreamMethod;
   readonly #reader: MessageReader;
   #request: Buffer | null = null;
-  /** Told when the client has taken all, or is gone. */
+  /** Called when the write queue has drained or the client has gone. */
   #room: (() => void) | null = null;
 
   constructor(
@@ -40,7 +40,7 @@ export class UnaryCall extends GrpcCall {
     }
   }
 
-  /** The method begins when the request is whole and the caller has nothing to add. */
+  /** Runs the method once the request is complete and the client has half-closed. */
   ended(): void {
     if (this.over) return;
     const method = this.#method;
@@ -76,9 +76,9 @@ export class UnaryCall extends GrpcCall {
     );
   }
 
-  /** A large message goes as fast as the client takes it: it is not kept a second time. */
+  /** Writes a large message with backpressure, so that it is not buffered a second time. */
   async #answerInPieces(pieces: readonly Uint8Array[]): Promise<void> {
-    // The caller may have left while the answer was made.
+    // The client may have gone while the response was computed.
     if (this.over) return;
     this.begin();
     for (const piece of [framePrefix(pieces), ...pieces]) {
@@ -101,7 +101,7 @@ export class UnaryCall extends GrpcCall {
     }
   }
 
-  /** Resolves when the client has taken it, or is gone. */
+  /** Resolves when the bytes have been sent or the client has gone. */
   async #write(bytes: Uint8Array): Promise<void> {
     this.stream.write(bytes);
     if (this.stream.queuedBytes === 0) return;

@@ -1,4 +1,4 @@
-/** So many at once, and so many a second after that: a token bucket. */
+/** A token bucket with capacity `most`, refilled at `perSecond`. */
 export class Allowance {
   readonly #most: number;
   readonly #perSecond: number;
@@ -11,7 +11,7 @@ export class Allowance {
     this.#left = most;
   }
 
-  /** Takes one; false when there is none left. `now` is in milliseconds. */
+  /** Takes a token, or returns false if there is none. `now` is in milliseconds. */
   take(now: number): boolean {
     const gained = ((now - this.#at) / 1000) * this.#perSecond;
     this.#left = Math.min(this.#most, this.#left + gained);

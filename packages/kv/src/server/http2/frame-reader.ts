@@ -9,33 +9,33 @@ import {
   PREFACE,
 } from "./protocol.js";
 
-/** CONTINUATION frames of one header block; with more it is a flood (CVE-2024-27316). */
+/** Maximum CONTINUATION frames per header block, to prevent floods (CVE-2024-27316). */
 const CONTINUATIONS_MAX = 8;
 
-/** What one push takes, milliseconds, and the bytes of small frames between two looks at the clock. */
+/** Time budget of one `push`, and the bytes parsed between two clock checks. */
 const TURN_MS = 1;
 const LOOK_BYTES = 2 * 1024;
 
-/** Takes frames; a header block comes as one HEADERS frame, whatever it was cut into. */
+/** Receives frames. A header block and its continuations arrive as one HEADERS frame. */
 export type FrameSink = (
   type: number,
   flags: number,
   stream: number,
-  /** The payload is `bytes[start, end)`, and the receiver's: nobody writes to it again. */
+  /** The payload is `bytes[start, end)`. It is never overwritten, so the receiver may keep it. */
   bytes: Buffer,
   start: number,
   end: number,
 ) => void;
 
 /**
- * Takes the frames out of what comes from a client, however that is cut. Keeps one block of headers at most,
- * and what there was no time for.
+ * Splits a client's byte stream into frames. It buffers at most one header block, plus input that
+ * it had no time to parse.
  */
 export class FrameReader {
   readonly #sink: FrameSink;
   #rest: Buffer | null = null;
   #begun = false;
-  /** A header block without its end. */
+  /** The header block that is waiting for CONTINUATION frames. */
   #block: { readonly flags: number; readonly stream: number; readonly parts: Buffer[] } | null =
     null;
 
@@ -44,15 +44,16 @@ export class FrameReader {
   }
 
   /**
-   * Hands on the frames that are whole, for a millisecond: others have to have their turn. True when there
-   * may be more of them, for {@link goOn}.
-   * @throws ConnectionError; what the sink throws
+   * Passes complete frames to the sink for about a millisecond, so that other connections are not
+   * starved. Returns true if more may remain for {@link goOn}.
+   *
+   * @throws ConnectionError, or any error of the sink
    */
   push(chunk: Buffer): boolean {
     return this.#read(this.#rest === null ? chunk : Buffer.concat([this.#rest, chunk]));
   }
 
-  /** As `push`, of what is there already. */
+  /** Like `push`, but continues with the buffered input. */
   goOn(): boolean {
     return this.#rest !== null && this.#read(this.#rest);
   }
@@ -127,7 +128,7 @@ export class FrameReader {
   }
 }
 
-/** A HEADERS frame's payload without its padding, and the priority that nobody heeds (RFC 9113 §5.3.2). */
+/** Returns a HEADERS payload without its padding and the ignored priority (RFC 9113 §5.3.2). */
 function headerBlock(flags: number, bytes: Buffer, start: number, end: number): [number, number] {
   const [from, to] = unpadded(flags, bytes, start, end);
   if ((flags & Flag.Priority) === 0) return [from, to];
@@ -136,7 +137,7 @@ function headerBlock(flags: number, bytes: Buffer, start: number, end: number): 
   return [from + 5, to];
 }
 
-/** Where a payload begins and ends within its padding. @throws ConnectionError */
+/** Returns the bounds of a payload without its padding. Throws ConnectionError. */
 export function unpadded(
   flags: number,
   bytes: Buffer,

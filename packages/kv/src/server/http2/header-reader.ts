@@ -4,12 +4,12 @@ import { HpackError } from "./hpack/hpack-error.js";
 import { ConnectionError, ErrorCode } from "./protocol.js";
 import { RequestHeaders } from "./request-headers.js";
 
-/** Blocks that are longer are not remembered: they hold what changes with each call. */
+/** Longer blocks are not cached, because they contain values that change with each call. */
 const REMEMBERED_BYTES = 256;
 
 /**
- * Reads a connection's header blocks. A client that calls the same method again sends the same few
- * indexes again: such a block is compared with the last one and not decoded.
+ * Decodes a connection's header blocks. A client that repeats a call sends the same few indexes, so
+ * a block equal to the previous one reuses its result.
  */
 export class HeaderReader {
   readonly #decoder = new HpackDecoder();

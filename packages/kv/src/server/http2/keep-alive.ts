@@ -1,8 +1,8 @@
-/** How pings keep a connection, and how many of them are too many; grpc-go's and etcd's defaults. */
+/** Keep-alive ping settings. The defaults are those of grpc-go and etcd. */
 export interface KeepAlive {
   /** A client may not ping more often than this, in milliseconds. */
   readonly minTimeMs: number;
-  /** Silence between two of the server's own pings, in milliseconds. */
+  /** Interval between the server's pings, in milliseconds. */
   readonly intervalMs: number;
   /** A ping that is not answered for so long ends the connection, in milliseconds. */
   readonly timeoutMs: number;
@@ -14,10 +14,10 @@ export const KEEP_ALIVE: KeepAlive = {
   timeoutMs: 20_000,
 };
 
-/** Pings before their time, with nothing sent in between, that are forgiven. */
+/** Number of early pings tolerated while the server sends nothing. */
 const STRIKES_MAX = 2;
 
-/** Pings of one connection, both ways. */
+/** Sends keep-alive pings on a connection and limits the client's pings. */
 export class Pings {
   readonly #keepAlive: KeepAlive;
   readonly #ping: () => void;
@@ -26,7 +26,7 @@ export class Pings {
   #strikes = 0;
   #pinged = Number.NEGATIVE_INFINITY;
 
-  /** `ping` sends one; `dead` is called when none of them is answered. */
+  /** `ping` sends a ping. `dead` is called if one is not acknowledged in time. */
   constructor(keepAlive: KeepAlive, ping: () => void, dead: () => void) {
     this.#keepAlive = keepAlive;
     this.#ping = ping;
@@ -34,20 +34,20 @@ export class Pings {
     this.#timer = this.#next();
   }
 
-  /** An answer was sent: whoever gets answers may ping for them (grpc-go measures its window so). */
+  /** Resets the strikes when a response is sent: grpc-go pings on data to size its window. */
   answered(): void {
     this.#strikes = 0;
     this.#pinged = Number.NEGATIVE_INFINITY;
   }
 
-  /** The client pings; false when that is too often. */
+  /** Records a client ping. Returns false if the client pings too often. */
   received(now: number): boolean {
     if (now - this.#pinged < this.#keepAlive.minTimeMs) this.#strikes++;
     this.#pinged = now;
     return this.#strikes <= STRIKES_MAX;
   }
 
-  /** The client answers a ping. */
+  /** Records the client's acknowledgement of a ping. */
   acknowledged(): void {
     clearTimeout(this.#timer);
     this.#timer = this.#next();

@@ -1,23 +1,23 @@
-/** What one connection may have the server keep. */
+/** Memory limit per connection. */
 const CONNECTION_BYTES = 256 * 1024 * 1024;
-/** What all connections may: beyond it, those that have more than their share get no more. */
+/** Memory limit for all connections. Above it, each is limited to `SHARE_BYTES`. */
 const ALL_BYTES = 1024 * 1024 * 1024;
 const SHARE_BYTES = 16 * 1024 * 1024;
 
 /**
- * What a connection costs in memory: its streams, requests that are not answered yet, and answers that are
- * not taken. Counted together with that of all other connections of the server.
+ * Accounts for a connection's memory: streams, pending requests and unsent responses. It also
+ * updates the server-wide total.
  */
 export class KeptBytes {
   readonly #all: { bytes: number };
   #own = 0;
 
-  /** `all` is the server's own count, the same object for each of its connections. */
+  /** `all` is the server-wide total, shared by all connections. */
   constructor(all: { bytes: number }) {
     this.#all = all;
   }
 
-  /** So many bytes more, or fewer again. */
+  /** Adds bytes, or releases them if negative. */
   add(bytes: number): void {
     this.#own += bytes;
     this.#all.bytes += bytes;

@@ -1,10 +1,10 @@
 import { Buffer } from "node:buffer";
 import type { Duplex } from "node:stream";
 
-/** Bytes on their way to a peer; with more than these, streams wait. */
+/** Streams wait while more than this many bytes are buffered for the peer. */
 const ROOM_BYTES = 256 * 1024;
 
-/** A connection's way out: what is added in one turn of the event loop goes in one write. */
+/** A connection's write buffer. Everything added in one event loop turn goes out in one write. */
 export class Output {
   readonly #socket: Duplex;
   readonly #onRoom: () => void;
@@ -19,7 +19,7 @@ export class Output {
     socket.on("drain", () => this.#tellRoom());
   }
 
-  /** Bytes that the peer has not taken yet. */
+  /** Bytes buffered for the peer. */
   get length(): number {
     return this.#socket.writableLength + this.#bytes;
   }
@@ -31,13 +31,13 @@ export class Output {
     return false;
   }
 
-  /** Asks to be told of room. */
+  /** Requests an `onRoom` call. */
   awaitRoom(): void {
     this.#isAwaited = true;
   }
 
   add(piece: Uint8Array): void {
-    // Ticks come after all that promises have to say, so that this waits for every answer of the turn.
+    // The tick runs after pending promise callbacks, so it flushes all responses of this turn.
     if (this.#bytes === 0) process.nextTick(flush, this);
     this.#pieces.push(piece);
     this.#bytes += piece.length;
@@ -52,7 +52,7 @@ export class Output {
     this.#bytes = 0;
     if (!this.#socket.writable) return;
     this.#socket.write(pieces.length === 1 ? first : Buffer.concat(pieces, bytes));
-    // The kernel took it all: who waits goes on in a turn of its own, so that others have theirs.
+    // If the kernel took everything, no `drain` follows. Resume in a new turn, for fairness.
     if (this.#isAwaited) setImmediate(() => this.#tellRoom());
   }
 

@@ -10,14 +10,14 @@ import {
 } from "./protocol.js";
 
 const ENTRY_BYTES = 6;
-/** Entries of one SETTINGS frame: there are not nearly as many kinds. */
+/** Maximum entries per SETTINGS frame, far more than there are settings. */
 const ENTRIES_MAX = 32;
 
-/** What the client wants of this side (RFC 9113 §6.5.2), as far as it concerns a server that pushes nothing. */
+/** The client's settings (RFC 9113 §6.5.2) that matter to a server without push. */
 export class PeerSettings {
-  /** Bytes that it takes of a new stream. */
+  /** Initial flow-control window of a stream. */
   windowBytes: number = WINDOW_BYTES;
-  /** Bytes that it takes in one frame. */
+  /** Maximum frame size. */
   frameBytes: number = FRAME_BYTES;
 
   /** @throws ConnectionError */

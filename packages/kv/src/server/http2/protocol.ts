@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 
-/** RFC 9113 §3.4: what a client begins with. */
+/** The client connection preface (RFC 9113 §3.4). */
 export const PREFACE: Buffer = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
 
 /** RFC 9113 §6 */
@@ -45,14 +45,14 @@ export const Setting = {
 } as const;
 
 export const FRAME_HEADER_BYTES = 9;
-/** What a frame may hold until somebody allows more; this server does not (RFC 9113 §4.2). */
+/** The default maximum frame size, which this server does not raise (RFC 9113 §4.2). */
 export const FRAME_BYTES = 16_384;
 export const FRAME_BYTES_MAX: number = 2 ** 24 - 1;
-/** Bytes that may be sent until somebody allows more or less (RFC 9113 §6.9.2). */
+/** The default initial flow-control window (RFC 9113 §6.9.2). */
 export const WINDOW_BYTES = 65_535;
 export const WINDOW_BYTES_MAX: number = 2 ** 31 - 1;
 
-/** The connection cannot go on (RFC 9113 §5.4.1). */
+/** An error that ends the connection (RFC 9113 §5.4.1). */
 export class ConnectionError extends Error {
   readonly code: ErrorCode;
 
@@ -66,7 +66,7 @@ export function protocolError(message: string): ConnectionError {
   return new ConnectionError(ErrorCode.ProtocolError, message);
 }
 
-/** Writes a frame's head; returns where its payload begins. */
+/** Writes a frame header and returns the offset of the payload. */
 export function putFrameHeader(
   into: Uint8Array,
   at: number,
@@ -89,7 +89,7 @@ export function putFrameHeader(
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** A frame of its own. */
+/** Returns a complete frame in a new buffer. */
 export function frame(
   type: number,
   flags: number,

@@ -1,6 +1,6 @@
 /**
- * How much the peer may still send (RFC 9113 §6.9): what came and was not read counts, and what was read
- * until the peer is told of it, which is worth a frame once it is half of the window.
+ * The receive flow-control window (RFC 9113 §6.9). Bytes count against it until they are consumed
+ * and announced to the peer. A WINDOW_UPDATE is sent once half the window can be announced.
  */
 export class ReceiveWindow {
   readonly #bytes: number;
@@ -11,18 +11,18 @@ export class ReceiveWindow {
     this.#bytes = bytes;
   }
 
-  /** Bytes that came and were not read yet. */
+  /** Bytes received but not yet consumed. */
   get unread(): number {
     return this.#unread;
   }
 
-  /** False where that was more than the peer may send. */
+  /** Records received bytes. Returns false if the peer exceeded the window. */
   received(bytes: number): boolean {
     this.#unread += bytes;
     return this.#unread + this.#unannounced <= this.#bytes;
   }
 
-  /** Returns what the peer is to be told of now, or 0. */
+  /** Records consumed bytes. Returns the window increment to send now, or 0. */
   consumed(bytes: number): number {
     this.#unread -= bytes;
     this.#unannounced += bytes;

@@ -1,6 +1,6 @@
 import type { HeaderField } from "./hpack/header-field.js";
 
-/** RFC 9113 §8.2.2: headers that are about an HTTP/1 connection. */
+/** Connection-specific HTTP/1 headers, which HTTP/2 forbids (RFC 9113 §8.2.2). */
 const OF_CONNECTIONS: ReadonlySet<string> = new Set([
   "connection",
   "proxy-connection",
@@ -14,7 +14,7 @@ const PSEUDO: ReadonlySet<string> = new Set([":method", ":scheme", ":path", ":au
 const FIELDS_MAX = 128;
 export const HEADER_LIST_BYTES: number = 64 * 1024;
 
-/** What a request says before its body, or a trailer after it. */
+/** A request's headers or trailers. */
 export class RequestHeaders {
   readonly #fields = new Map<string, string>();
   #count = 0;
@@ -23,8 +23,8 @@ export class RequestHeaders {
   #pseudoEnded = false;
 
   /**
-   * Takes the fields in their order. Any `:authority` is let in, as Go's server does it: its clients
-   * older than etcd 3.5 put the endpoint's scheme there.
+   * Adds the next field. Like Go's server, it accepts any `:authority`, because etcd clients before
+   * 3.5 put the endpoint's scheme there.
    */
   add(field: HeaderField): void {
     this.#count++;
@@ -41,7 +41,7 @@ export class RequestHeaders {
     return this.#fields.get(name);
   }
 
-  /** What they take in memory, at the most; of those that are too large, only the first are kept. */
+  /** Upper bound of the memory used. Fields beyond the limit are not kept. */
   get bytes(): number {
     return Math.min(this.#bytes, HEADER_LIST_BYTES);
   }
@@ -50,12 +50,12 @@ export class RequestHeaders {
     return this.#count > FIELDS_MAX || this.#bytes > HEADER_LIST_BYTES;
   }
 
-  /** Whether these are headers of a request, as trailers are not. */
+  /** True for request headers, false for trailers. */
   get isRequest(): boolean {
     return this.#fields.has(":method");
   }
 
-  /** RFC 9113 §8.1.1: a request that is none, or trailers that are none. */
+  /** Whether the headers or trailers are malformed (RFC 9113 §8.1.1). */
   isMalformed(asTrailers: boolean): boolean {
     if (this.#isMalformed) return true;
     if (asTrailers) return [...PSEUDO].some((name) => this.#fields.has(name));
@@ -72,7 +72,7 @@ export class RequestHeaders {
     return this.#fields.get(":path") ?? "";
   }
 
-  /** Bytes of the body as the client says; null where it does not. */
+  /** The declared body length, or null if absent. */
   get contentLength(): number | null {
     const text = this.#fields.get("content-length");
     return text === undefined ? null : Number(text);
@@ -80,7 +80,7 @@ export class RequestHeaders {
 
   #mayCome(name: string, value: string, isPseudo: boolean): boolean {
     if (isPseudo) {
-      // Each once, and before all others.
+      // Each pseudo-header may appear once, before all regular headers.
       return PSEUDO.has(name) && !this.#fields.has(name) && !this.#pseudoEnded;
     }
     this.#pseudoEnded = true;

@@ -22,11 +22,11 @@ import { HEADER_LIST_BYTES } from "./request-headers.js";
 import { type ServerStream, STREAM_WINDOW_BYTES } from "./server-stream.js";
 import { CONNECTION_WINDOW_BYTES, Streams } from "./streams.js";
 
-/** Bytes that wait for a client that does not read; then it is not read either. */
+/** Reading pauses while more than this many response bytes are buffered for the client. */
 const UNREAD_ANSWERS_BYTES = 1024 * 1024;
-/** A client must have sent its settings by then, milliseconds. */
+/** Time limit for the client's initial SETTINGS frame. */
 const SILENCE_MS = 30_000;
-/** How long a client may take to hang up once it was told to, milliseconds. */
+/** Time that the client gets to close the connection after the server has ended it. */
 const LINGER_MS = 1_000;
 const PRIORITY_BYTES = 5;
 const PING_BYTES = 8;
@@ -34,20 +34,20 @@ const PING_BYTES = 8;
 const SETTINGS_ACK = frame(FrameType.Settings, Flag.Ack, 0);
 
 export interface ConnectionOptions {
-  /** What all connections of the server keep in memory: the same object for each. */
+  /** Memory used by all the server's connections. They share this object. */
   readonly kept: { bytes: number };
   readonly keepAlive: KeepAlive;
-  /** Streams open at a time; null for any number. */
+  /** Maximum concurrent streams; null for no limit. */
   readonly maxConcurrentStreams: number | null;
-  /** A request has begun: whoever serves it is made its handler, or it is answered at once. */
+  /** Called for each new request. It must set the stream's handler or respond immediately. */
   readonly onStream: (stream: ServerStream) => void;
   readonly onClosed: () => void;
 }
 
 /**
- * The server's side of an HTTP/2 connection over any duplex (RFC 9113): requests, answers, flow control
- * both ways. Nothing is pushed, priorities are not heeded. What breaks the rules ends the stream or the
- * connection, as the RFC says, and so do floods of what the rules allow.
+ * The server side of an HTTP/2 connection over any duplex stream (RFC 9113), with flow control in
+ * both directions. It does not push and ignores priorities. Protocol violations end the stream or
+ * connection as the RFC specifies, and so do floods of valid frames.
  */
 export class ServerConnection {
   readonly #socket: Duplex;
@@ -64,7 +64,7 @@ export class ServerConnection {
   /** Set while other connections have their turn. */
   #nextTurn: NodeJS.Immediate | null = null;
   #isClosing = false;
-  /** Nothing is read any more. */
+  /** True once no more input is processed. */
   #isOver = false;
 
   constructor(socket: Duplex, options: ConnectionOptions) {
@@ -91,13 +91,13 @@ export class ServerConnection {
     this.#silence = setTimeout(() => socket.destroy(), SILENCE_MS).unref();
     this.#greet();
     socket.on("data", (chunk: Buffer) => this.#receive(chunk));
-    // A connection that breaks is its client's affair; that it is gone, `close` tells.
+    // Socket errors need no handling, because `close` follows.
     socket.on("error", () => {});
     socket.on("close", () => this.#closed());
     socket.resume();
   }
 
-  /** Takes no more requests; the connection ends when those under way are answered. */
+  /** Refuses new requests, and ends the connection when those in progress are complete. */
   close(): void {
     if (this.#isClosing) return;
     this.#isClosing = true;
@@ -110,7 +110,7 @@ export class ServerConnection {
     this.#socket.destroy();
   }
 
-  /** SETTINGS, and a wider window for the connection, which no setting is about. */
+  /** Sends SETTINGS and enlarges the connection window, which has no setting of its own. */
   #greet(): void {
     const { maxConcurrentStreams } = this.#options;
     const settings: [id: number, value: number][] = [
@@ -126,7 +126,7 @@ export class ServerConnection {
     this.#output.add(frame(FrameType.WindowUpdate, 0, 0, wider));
   }
 
-  /** Null: what has come before, and had to wait. */
+  /** Processes a chunk or, if it is null, continues with buffered input. */
   #receive(chunk: Buffer | null): void {
     if (this.#isOver) return;
     let isLate: boolean;
@@ -159,7 +159,7 @@ export class ServerConnection {
     }
     if (type === FrameType.Data) this.#streams.data(flags, id, bytes, start, end);
     else if (type === FrameType.Headers) {
-      // Read in any case: the next block builds on it.
+      // Always decode the block, because later ones depend on the HPACK state.
       this.#streams.headers(flags, id, this.#headers.read(bytes, start, end));
     } else if (type === FrameType.WindowUpdate) this.#streams.widen(id, bytes, start, end);
     else if (type === FrameType.ResetStream) this.#streams.wasReset(id, end - start);
@@ -169,7 +169,7 @@ export class ServerConnection {
     else if (id !== 0) throw protocolError(`frame type ${type} is not allowed on a stream`);
     else if (type === FrameType.Settings) this.#set(flags, bytes, start, end);
     else if (type === FrameType.Ping) this.#ping(flags, bytes.subarray(start, end));
-    // That leaves GOAWAY: the client will begin no more streams, and hang up.
+    // Only GOAWAY remains. The client will open no more streams and will disconnect.
     else this.#patience.idle();
   }
 
@@ -182,7 +182,7 @@ export class ServerConnection {
   }
 
   #set(flags: number, bytes: Buffer, start: number, end: number): void {
-    // Each may be about every open stream.
+    // SETTINGS frames are rate-limited, because each may affect every open stream.
     this.#patience.idle();
     if (flags & Flag.Ack) {
       if (start !== end)
@@ -218,7 +218,9 @@ export class ServerConnection {
     this.#output.add(frame(FrameType.GoAway, 0, 0, payload));
   }
 
-  /** Sends what there is and hangs up; what still comes is thrown away, so that the client reads why. */
+  /**
+   * Flushes and half-closes. Further input is discarded, so that the client can read the reason.
+   */
   #end(): void {
     if (this.#isOver) return;
     this.#isOver = true;

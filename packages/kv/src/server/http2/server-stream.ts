@@ -13,44 +13,44 @@ import {
 import { ReceiveWindow } from "./receive-window.js";
 import type { RequestHeaders } from "./request-headers.js";
 
-/** Bytes of a request that may be on their way unread. */
+/** The receive window of each stream. */
 export const STREAM_WINDOW_BYTES: number = 256 * 1024;
 
 /** Ends a response with its body; see {@link ServerStream.end}. */
 export const NO_TRAILERS: Uint8Array = new Uint8Array(0);
 
-/** Who serves a stream. None of these throw. */
+/** Handles a stream's events. The methods must not throw. */
 export interface StreamHandler {
   /** Part of the body; {@link ServerStream.consumed} makes room for more. */
   data(chunk: Buffer): void;
-  /** The body is whole. */
+  /** The request body is complete. */
   ended(): void;
-  /** All that was written has gone out, after some of it had to wait. */
+  /** The write queue has emptied after being blocked. */
   drained(): void;
-  /** Nothing comes or goes any more; called once. */
+  /** The stream is closed. Called once. */
   closed(): void;
 }
 
-/** What a stream needs of its connection. */
+/** The connection interface that a stream uses. */
 export interface StreamHost {
   readonly output: Output;
-  /** Bytes that the peer takes, of all streams. */
+  /** The connection's send window. */
   readonly window: number;
-  /** Bytes that a frame to the peer may have. */
+  /** The peer's maximum frame size. */
   readonly frameBytes: number;
-  /** The first header block takes away the table that the peer keeps: see hpack/encoder. */
+  /** Prefixes the connection's first header block with `NO_TABLE`; see hpack/encoder. */
   headerBlock(block: Uint8Array): Uint8Array;
-  /** So many bytes of a body were sent. */
+  /** Records sent body bytes. */
   sent(bytes: number): void;
-  /** The stream has more to send as soon as the connection has room. */
+  /** Queues the stream to send again when the connection has room. */
   wait(stream: ServerStream): void;
-  /** Bytes kept for a slow peer: more, or fewer again. */
+  /** Accounts for buffered bytes, or releases them if negative. */
   kept(bytes: number): void;
   consumed(bytes: number): void;
   closed(stream: ServerStream): void;
 }
 
-/** One request and its answer (RFC 9113 §5), from the server's side. */
+/** The server side of an HTTP/2 stream: one request and its response (RFC 9113 §5). */
 export class ServerStream {
   readonly id: number;
   readonly headers: RequestHeaders;
@@ -58,7 +58,7 @@ export class ServerStream {
   readonly openedAt: number = performance.now();
   readonly #host: StreamHost;
   #handler: StreamHandler | null = null;
-  /** Bytes that the peer takes of this stream; below zero where it took back what it allowed. */
+  /** The stream's send window. It can be negative if the peer shrinks the initial window. */
   #window: number;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
@@ -96,7 +96,7 @@ export class ServerStream {
     return this.#hasReceivedAll;
   }
 
-  /** Bytes that whoever serves the stream keeps for it: of a message that is not whole, of its watches. */
+  /** Memory that the handler holds for this stream, such as a partial message or watches. */
   get keptBytes(): number {
     return this.#keptBytes;
   }
@@ -107,12 +107,12 @@ export class ServerStream {
     this.#keptBytes = bytes;
   }
 
-  /** Bytes of the answer that wait for the client to take them. */
+  /** Response bytes waiting for flow control. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Headers, body and trailers: in one piece where the client takes them at once. */
+  /** Sends headers, body and trailers, in a single buffer if flow control allows it. */
   answer(headers: Uint8Array, body: Uint8Array, trailers: Uint8Array): void {
     const { length } = body;
     const host = this.#host;
@@ -142,14 +142,14 @@ export class ServerStream {
     this.#sentAll();
   }
 
-  /** Sends the headers, if they are not yet. */
+  /** Sends the headers, unless they were already sent. */
   respond(headers: Uint8Array): void {
     if (this.#hasBegun || this.#isClosed) return;
     this.#hasBegun = true;
     this.#sendHeaders(headers, Flag.EndHeaders);
   }
 
-  /** Sends headers that are the whole answer. */
+  /** Sends a response that consists only of headers. */
   respondOnly(headers: Uint8Array): void {
     if (this.#hasBegun || this.#isClosed) return;
     this.#hasBegun = true;
@@ -158,7 +158,7 @@ export class ServerStream {
     this.#sentAll();
   }
 
-  /** Sends a part of the body as soon as the client takes it; until then it is kept. */
+  /** Queues part of the body and sends it as flow control allows. */
   write(data: Uint8Array): void {
     if (this.#hasEnded || this.#isClosed || data.length === 0) return;
     this.#queue.push(data);
@@ -166,7 +166,7 @@ export class ServerStream {
     if (this.#queue.length === 1) this.send();
   }
 
-  /** Ends the answer, after all that was written. */
+  /** Ends the response after all queued data. */
   end(trailers: Uint8Array): void {
     if (this.#hasEnded || this.#isClosed) return;
     this.#hasEnded = true;
@@ -174,14 +174,14 @@ export class ServerStream {
     if (this.#queue.length === 0) this.#sendTrailers(trailers);
   }
 
-  /** Breaks the stream off. */
+  /** Aborts the stream with RST_STREAM. */
   reset(code: ErrorCode): void {
     if (this.#isClosed) return;
     this.#host.output.add(frame(FrameType.ResetStream, 0, this.id, uint32(code)));
     this.close();
   }
 
-  /** So many bytes of the request need no room any more. */
+  /** Returns consumed request bytes to the receive windows. */
   consumed(bytes: number): void {
     if (this.#isClosed) return;
     this.#host.consumed(bytes);
@@ -190,9 +190,9 @@ export class ServerStream {
     this.#host.output.add(frame(FrameType.WindowUpdate, 0, this.id, uint32(announced)));
   }
 
-  // What follows is the connection's.
+  // The methods below are called by the connection.
 
-  /** Sends what may be sent now. */
+  /** Sends as much queued data as flow control allows. */
   send(): void {
     const host = this.#host;
     for (;;) {
@@ -200,7 +200,7 @@ export class ServerStream {
       if (first === undefined) break;
       if (this.#window <= 0 || host.window <= 0 || !host.output.hasRoom()) {
         this.#hasWaited = true;
-        // A window of its own is opened by a frame of its own.
+        // If the stream's own window is exhausted, its WINDOW_UPDATE resumes sending.
         if (this.#window > 0) host.wait(this);
         return;
       }
@@ -222,7 +222,7 @@ export class ServerStream {
     }
   }
 
-  /** The peer takes so many bytes more, or fewer; false where that is more than there can be. */
+  /** Adjusts the send window. Returns false on overflow. */
   addWindow(bytes: number): boolean {
     this.#window += bytes;
     if (this.#window > WINDOW_BYTES_MAX) return false;
@@ -231,8 +231,8 @@ export class ServerStream {
   }
 
   /**
-   * Part of the body, of a frame of `size` bytes, or the end of the request, or both. Returns what is
-   * wrong with it.
+   * Receives body data from a frame of `size` bytes, the end of the request, or both. Returns the
+   * stream error, or `NoError`.
    */
   receive(chunk: Buffer | null, size: number, isLast: boolean): ErrorCode {
     const mayCome = this.#receiveWindow.received(size);
@@ -252,7 +252,7 @@ export class ServerStream {
     return ErrorCode.NoError;
   }
 
-  /** Nothing is sent or received any more. */
+  /** Closes the stream and releases its buffers. */
   close(): void {
     if (this.#isClosed) return;
     this.keptBytes = 0;
@@ -282,7 +282,7 @@ export class ServerStream {
     this.#sentAll();
   }
 
-  /** A client that still sends is told to stop (RFC 9113 §8.1), so that the stream ends. */
+  /** Finishes the response. If the client is still sending, resets the stream (RFC 9113 §8.1). */
   #sentAll(): void {
     this.#hasEnded = true;
     if (this.#hasReceivedAll) this.close();

@@ -20,11 +20,11 @@ import { ReceiveWindow } from "./receive-window.js";
 import type { RequestHeaders } from "./request-headers.js";
 import { ServerStream, type StreamHost } from "./server-stream.js";
 
-/** Bytes of all streams that may be on their way unread. */
+/** The receive window of the connection. */
 export const CONNECTION_WINDOW_BYTES: number = 1024 * 1024;
-/** What a stream costs in memory beside its headers. */
+/** Estimated memory per stream, excluding its headers. */
 const STREAM_BYTES = 2 * 1024;
-/** Streams that were cut off while their client was sending; of more the oldest are forgotten. */
+/** Number of streams remembered that were closed while the client was still sending. */
 const CUT_MAX = 10_000;
 /** A reset after so many milliseconds is a caller's timeout, not a rapid reset. */
 const RAPID_RESET_MS = 250;
@@ -32,19 +32,19 @@ const RAPID_RESET_MS = 250;
 const HEADERS_TOO_LARGE = encodeHeaders({ ":status": "431" });
 
 export interface StreamsOptions {
-  /** What the connection costs; beyond its bound there are no more streams. */
+  /** The connection's memory accounting. New streams are refused above its limit. */
   readonly kept: KeptBytes;
-  /** Streams open at a time; null for any number. */
+  /** Maximum concurrent streams; null for no limit. */
   readonly maxConcurrentStreams: number | null;
-  /** A request has begun: whoever serves it is made its handler, or it is answered at once. */
+  /** Called for each new request. It must set the stream's handler or respond immediately. */
   readonly onStream: (stream: ServerStream) => void;
-  /** Something is sent to the client. */
+  /** Called when headers or data are sent to the client. */
   readonly onAnswer: () => void;
   /** The last stream has ended. */
   readonly onNone: () => void;
 }
 
-/** The streams of a connection, and what they share: its windows and its way out. */
+/** A connection's streams, with their shared flow-control windows and write buffer. */
 export class Streams implements StreamHost {
   readonly output: Output;
   #window: number = WINDOW_BYTES;
@@ -68,7 +68,7 @@ export class Streams implements StreamHost {
     this.#options = options;
   }
 
-  /** Number of the last stream that a client began. */
+  /** The ID of the last stream that the client opened. */
   get last(): number {
     return this.#last;
   }
@@ -77,18 +77,18 @@ export class Streams implements StreamHost {
     return this.#open.size;
   }
 
-  /** Takes no more requests; those that come were on their way, and their client knows that they do not count. */
+  /** Ignores new requests. The client learns from GOAWAY that they were not processed. */
   close(): void {
     this.#isClosed = true;
   }
 
-  /** Ends all that is under way. */
+  /** Closes all open streams. */
   abort(): void {
     this.#isClosed = true;
     for (const stream of [...this.#open.values()]) stream.close();
   }
 
-  // Frames: all throw ConnectionError.
+  // Frame handlers. All may throw ConnectionError.
 
   headers(flags: number, id: number, headers: RequestHeaders): void {
     const isLast = (flags & Flag.EndStream) !== 0;
@@ -119,7 +119,7 @@ export class Streams implements StreamHost {
     }
     const chunk = from === to ? null : bytes.subarray(from, to);
     this.#check(stream, stream.receive(chunk, size, isLast));
-    // A request that is whole may have been served by now: then the next streams are refused.
+    // A complete request may already have been served, so only later streams are refused.
     const isTooMuch = !isLast && stream.keptBytes > 0 && this.#options.kept.areTooMany;
     if (isTooMuch) this.#check(stream, ErrorCode.EnhanceYourCalm);
   }
@@ -159,7 +159,7 @@ export class Streams implements StreamHost {
     this.sendWaiting();
   }
 
-  /** The client takes so much more of each stream, or less. */
+  /** Adjusts every stream's send window after a change of the initial window size. */
   widenAll(bytes: number): void {
     for (const stream of [...this.#open.values()]) {
       if (stream.addWindow(bytes)) continue;
@@ -167,9 +167,9 @@ export class Streams implements StreamHost {
     }
   }
 
-  /** There is room: each in its turn, and who still has to wait goes to the end. */
+  /** Lets the waiting streams send, round-robin. */
   sendWaiting(): void {
-    // Who has to wait again is behind the others, where there is no more room when it is its turn.
+    // A stream that must wait again moves to the end. By then there is no room, so the loop stops.
     for (const stream of this.#waiting) {
       if (this.#window <= 0 || !this.output.hasRoom()) return;
       this.#waiting.delete(stream);
@@ -177,7 +177,7 @@ export class Streams implements StreamHost {
     }
   }
 
-  // What the streams ask for.
+  // StreamHost implementation.
 
   get window(): number {
     return this.#window;
@@ -254,7 +254,7 @@ export class Streams implements StreamHost {
     this.#check(stream, areTrailers ? stream.receive(null, 0, true) : ErrorCode.ProtocolError);
   }
 
-  /** Something for a stream that has ended: it may have been on its way, where the server cut it off. */
+  /** Handles a frame for a closed stream. It may have been in flight if the server closed early. */
   #late(id: number, isLast: boolean): void {
     if (id > this.#last) return;
     if (!this.#cut.has(id)) {
@@ -263,14 +263,14 @@ export class Streams implements StreamHost {
     if (isLast) this.#cut.delete(id);
   }
 
-  /** Ends a stream for what its client did. */
+  /** Resets a stream if `wrong` is an error, and counts that against the client. */
   #check(stream: ServerStream, wrong: ErrorCode): void {
     if (wrong === ErrorCode.NoError) return;
     this.#patience.reset();
     stream.reset(wrong);
   }
 
-  /** Only HEADERS begin a stream, and only the client's numbers are in use. */
+  /** Throws for an idle stream. Only HEADERS open a stream, and only with an odd ID. */
   #checkBegun(id: number): void {
     const hasBegun = id % 2 === 1 && (id <= this.#last || this.#isClosed);
     if (!hasBegun) throw protocolError(`stream ${id} is idle`);

@@ -1,6 +1,6 @@
-/** Measured values counted by their size, as Prometheus' histograms are. */
+/** A Prometheus-style histogram. */
 export class Histogram {
-  /** Upper bounds of the buckets, ascending; what is above the last is counted behind them. */
+  /** Upper bounds of the buckets, ascending. One extra bucket counts larger values. */
   readonly bounds: readonly number[];
   readonly #counts: Float64Array;
   #sum = 0;
@@ -21,7 +21,7 @@ export class Histogram {
     this.#sum += value;
   }
 
-  /** How many values were at most as large as each bound, and then how many there were. */
+  /** Returns the cumulative count for each bound, followed by the total. */
   cumulated(): readonly number[] {
     let total = 0;
     return Array.from(this.#counts, (count) => {
@@ -31,7 +31,7 @@ export class Histogram {
   }
 }
 
-/** Each bound twice the one before. */
+/** Returns `count` bucket bounds, each twice the previous one. */
 export function doubling(first: number, count: number): readonly number[] {
   return Array.from({ length: count }, (_, n) => first * 2 ** n);
 }

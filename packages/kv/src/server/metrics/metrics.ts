@@ -7,15 +7,15 @@ import type { RaftMeters } from "./raft-meters.js";
 import { rpcMetrics } from "./rpc.js";
 import type { RpcCounts } from "./rpc-counts.js";
 
-/** What is measured beside the store itself. */
+/** Metric sources other than the store. */
 export interface Meters {
   readonly rpc: RpcCounts;
   readonly raft: RaftMeters;
-  /** The members to which there is a connection, as consensus numbers them. */
+  /** Returns the Raft IDs of the connected peers. */
   readonly connected: () => readonly number[];
 }
 
-/** A member's metrics under etcd's names, as far as there is what they count. */
+/** Renders a member's metrics, using those of etcd's metric names that apply to this store. */
 export async function metricsText(
   backend: Backend,
   { rpc, raft, connected }: Meters,
@@ -105,7 +105,7 @@ export async function metricsText(
   return await exposition(families);
 }
 
-/** As etcd: of each other member a line. */
+/** As in etcd, there is one sample per peer. */
 function peers({ log, memberId }: Backend, connected: readonly number[]): Family[] {
   const others = log.members().filter(({ id }) => publicId(id) !== memberId);
   const byPeer = (value: (id: number) => number): Sample[] =>
@@ -180,7 +180,7 @@ function consensus(raft: RaftMeters, pending: number): Family[] {
       [{}, raft.fsyncs],
     ]),
     gauge("etcd_disk_wal_write_bytes_total", "Bytes written to the log.", one(raft.loggedBytes)),
-    // Changes are durable with the log: there is no other commit.
+    // The log sync is the only commit, so this repeats the fsync histogram.
     histogram(
       "etcd_disk_backend_commit_duration_seconds",
       "Duration of the syncs that commit changes, in seconds.",

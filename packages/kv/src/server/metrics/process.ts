@@ -2,7 +2,7 @@ import { readdirSync } from "node:fs";
 import { openFilesMax } from "../client-port/connections-max.js";
 import { counter, type Family, gauge, one } from "./format.js";
 
-/** What Prometheus' clients tell of any process, under their names. */
+/** Returns the standard process metrics of Prometheus client libraries. */
 export function processMetrics(): Family[] {
   const { heapUsed, rss } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
@@ -25,10 +25,10 @@ export function processMetrics(): Family[] {
   ];
 }
 
-/** Nothing where the system does not tell. */
+/** Returns the number of open file descriptors, or an empty list if it is unavailable. */
 function openFiles(): number[] {
   try {
-    // One of them is the folder itself.
+    // Exclude the descriptor used to read the directory.
     return [readdirSync("/proc/self/fd").length - 1];
   } catch {
     return [];

@@ -5,15 +5,15 @@ import { doubling, Histogram } from "./histogram.js";
 /** etcd's buckets. */
 const FSYNC_SECONDS = doubling(0.001, 14);
 const ROUND_TRIP_SECONDS = doubling(0.0001, 16);
-/** What takes longer to apply is slow: etcd's default. */
+/** Threshold for a slow apply, the same as etcd's default. */
 const SLOW_APPLY_SECONDS = 0.1;
 
-/** What consensus and its network count and measure, for the metrics that etcd has of it. */
+/** Collects Raft and transport measurements for etcd's metrics. */
 export class RaftMeters implements RaftMetrics {
   readonly fsyncs: Histogram = new Histogram(FSYNC_SECONDS);
-  /** By the other member's ID, as etcd writes it. */
+  /** Keyed by the peer's ID in hexadecimal, as in etcd. */
   readonly roundTrips: Map<string, Histogram> = new Map();
-  /** Times that applying took long. */
+  /** Number of applies that exceeded `SLOW_APPLY_SECONDS`. */
   slowApplies = 0;
   /** Bytes that were written to the log. */
   loggedBytes = 0;
@@ -44,14 +44,14 @@ export class RaftMeters implements RaftMetrics {
     }
   }
 
-  /** Of all members together. */
+  /** Returns the sum of the counters over all peers. */
   total(...names: readonly RaftCounter[]): number {
     return names
       .flatMap((name) => [...(this.#counts.get(name)?.values() ?? [])])
       .reduce((sum, count) => sum + count, 0);
   }
 
-  /** By the other member's ID. */
+  /** Returns a counter's values by peer ID. */
   byPeer(name: RaftCounter): ReadonlyMap<string, number> {
     return this.#counts.get(name) ?? new Map();
   }

@@ -6,10 +6,10 @@ import { Histogram } from "./histogram.js";
 
 const KINDS = { unary: "unary", "server-stream": "server_stream", bidi: "bidi_stream" } as const;
 
-/** Prometheus' own. */
+/** Prometheus' default buckets. */
 const HANDLING_SECONDS = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10];
 
-/** How long the calls of one method took that have one answer. */
+/** The call durations of one unary method. */
 export interface RpcTimes {
   readonly service: string;
   readonly method: string;
@@ -25,7 +25,7 @@ export interface RpcStarts {
   readonly count: number;
 }
 
-/** How often the calls of one method ended with which status. */
+/** The number of a method's calls that ended with one status. */
 export interface RpcCount {
   readonly service: string;
   readonly method: string;
@@ -43,16 +43,16 @@ interface Counted {
 }
 
 /**
- * Counts calls as they begin and end, and measures those with one answer, for etcd's
- * `grpc_server_started_total`, `grpc_server_handled_total` and `grpc_server_handling_seconds`.
+ * Counts started and completed calls and times unary ones, for etcd's `grpc_server_started_total`,
+ * `grpc_server_handled_total` and `grpc_server_handling_seconds`.
  */
 export class RpcCounts {
   readonly #methods: Counted[] = [];
-  /** Bytes of all messages from clients, and to them. */
+  /** Total bytes of messages received from and sent to clients. */
   receivedBytes = 0;
   sentBytes = 0;
 
-  /** The method, counted. */
+  /** Wraps a method so that its calls are counted. */
   counted(method: RpcMethod): RpcMethod {
     const codes = new Map<StatusName | "OK", number>();
     const seconds = new Histogram(HANDLING_SECONDS);
@@ -136,7 +136,7 @@ export class RpcCounts {
     else for (const piece of message) this.sentBytes += piece.length;
   }
 
-  /** Of every method. */
+  /** Yields the number of started calls for every method. */
   *starts(): Generator<RpcStarts> {
     for (const { path, kind, started } of this.#methods) {
       const [, service = "", method = ""] = path.split("/");
@@ -144,7 +144,7 @@ export class RpcCounts {
     }
   }
 
-  /** Of every method with one answer that was called. */
+  /** Yields the durations of every unary method that has completed a call. */
   *times(): Generator<RpcTimes> {
     for (const { path, kind, codes, seconds } of this.#methods) {
       const [, service = "", method = ""] = path.split("/");
@@ -152,7 +152,7 @@ export class RpcCounts {
     }
   }
 
-  /** Of every method and status that came up, and OK: one that never ended is to be told from none. */
+  /** Yields counts by method and status. OK is always included, so that idle methods appear. */
   *[Symbol.iterator](): Generator<RpcCount> {
     for (const { path, kind, codes } of this.#methods) {
       const [, service = "", method = ""] = path.split("/");
@@ -164,7 +164,7 @@ export class RpcCounts {
   }
 }
 
-/** A stream that remembers how it was ended; one that the client leaves is cancelled. */
+/** Records a stream's final status. It is Cancelled if the client disconnects. */
 class CountedStream implements RpcStream {
   code: StatusName | "OK" = "Cancelled";
   readonly #stream: RpcStream;

@@ -2,10 +2,10 @@ import { counter, type Family, histogram, type Labels, one, type Sample } from "
 import type { Histogram } from "./histogram.js";
 import type { RpcCounts } from "./rpc-counts.js";
 
-/** What etcd writes for the statuses whose names differ. */
+/** Status names that etcd spells differently. */
 const CODES: Readonly<Record<string, string>> = { Cancelled: "Canceled" };
 
-/** What clients asked, of a member and of a proxy. */
+/** Returns the client RPC metrics of a member or proxy. */
 export function rpcMetrics(rpc: RpcCounts): Family[] {
   return [
     counter(

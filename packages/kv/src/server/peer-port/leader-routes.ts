@@ -4,16 +4,16 @@ import { CLUSTER_ID } from "../../api/metadata.js";
 import type { Backend } from "../backend.js";
 import type { Services } from "../services/services.js";
 
-/** With a lease's ID: GET tells its time, POST renews it. */
+/** Followed by a lease ID. GET returns its TTL, and POST renews it. */
 export const LEASE_PATH = "/leases/";
-/** With the ID of a learner, to POST. */
+/** Followed by a learner's ID. POST promotes it. */
 export const PROMOTE_PATH = "/members/promote/";
 
 /**
- * What other members ask of the leader in place of their clients, whose rights they have looked at: to renew a
- * lease, to tell its time, to promote a learner. Resolves to what JSON can hold; `null` for other requests.
- * Rejects with KvError `not-leader` where this member does not lead, `wrong-cluster` for who does not name this
- * cluster in its header, which also keeps out a browser's pages.
+ * Serves requests that other members have authorized and forwarded to the leader: lease renewals,
+ * TTL queries and learner promotions. Resolves to a JSON value, or returns null for other requests.
+ * Rejects with KvError `not-leader` on a follower, and with `wrong-cluster` unless the cluster ID
+ * header matches. That header also keeps out requests from web pages.
  */
 export function answerMember(
   request: IncomingMessage,

@@ -12,18 +12,17 @@ import { cannotListen } from "../grpc/binding.js";
 import { refuseConnection } from "./refused-connection.js";
 
 export interface PeerPortOptions {
-  /** For addresses with TLS, where it is asked of all; null where there are none. */
+  /** For TLS addresses, which require a certificate from every peer. Null if there are none. */
   readonly identity: ServerIdentity | null;
-  /** A member was refused for its certificate. */
+  /** Called when a peer's connection is rejected. */
   readonly onRefused: (error: Error) => void;
   /** Admits only connections with full access. */
   readonly gate?: ConnectionGate | undefined;
 }
 
 /**
- * The port for members: consensus over gRPC, and etcd's plain HTTP beside it, on addresses and Unix
- * sockets, with certificates that are renewed while it runs. Members with a certificate that is not let
- * in are told why.
+ * The peer port: Raft over gRPC, plus etcd's HTTP routes, on TCP addresses and Unix sockets.
+ * Certificates can be renewed at run time. A peer whose certificate is rejected is told the reason.
  */
 export class PeerPort implements ConnectionSource {
   readonly #port = new ClientPort(connectionsMax().members);
@@ -35,12 +34,12 @@ export class PeerPort implements ConnectionSource {
     this.#options = options;
   }
 
-  /** As bound, in the order of listening. */
+  /** The bound addresses, in the order of the `listen` calls. */
   get addresses(): readonly Listener[] {
     return this.#listeners;
   }
 
-  /** Takes an address; connections wait for {@link open}. Rejects with KvError `unavailable`. */
+  /** Binds an address. Connections wait for {@link open}. Rejects with KvError `unavailable`. */
   async listen(listener: Listener): Promise<void> {
     try {
       const identity = listener.secure ? this.#options.identity : null;
@@ -71,7 +70,7 @@ export class PeerPort implements ConnectionSource {
         this.#options.onRefused(
           new RaftError("bad-certificate", `rejected connection from ${peer}: ${reason}`),
         );
-        // As Go's TLS tells a client that its certificate is not taken.
+        // Use the text with which Go's TLS reports a rejected client certificate.
         refuseConnection(
           connection,
           isLimited ? `permission denied: ${why}` : `remote error: tls: bad certificate: ${why}`,
@@ -80,7 +79,7 @@ export class PeerPort implements ConnectionSource {
     });
   }
 
-  /** What HTTP gets from now on; 503 before. */
+  /** Sets the HTTP handler. Until then, requests get 503. */
   route(routes: RequestListener): void {
     this.#routes = routes;
   }

@@ -8,12 +8,12 @@ import { memberInfo } from "../member-record.js";
 import type { Services } from "../services/services.js";
 import { answerMember } from "./leader-routes.js";
 
-/** etcd's path of the list of members; here also with `?linearizable=true`. */
+/** etcd's member list path. This store also accepts `?linearizable=true`. */
 export const MEMBERS_PATH = "/members";
-/** etcd's path of a member's HashKV; here with `?revision=`. */
+/** etcd's HashKV path. This store takes the revision as `?revision=`. */
 export const HASH_PATH = "/members/hashkv";
 
-/** What a member answers at {@link HASH_PATH}. */
+/** The response from {@link HASH_PATH}. */
 export interface RemoteHash {
   readonly hash: number;
   readonly revision: number;
@@ -21,9 +21,9 @@ export interface RemoteHash {
 }
 
 /**
- * etcd's plain HTTP on the peer port, which a member that joins asks who it is: `/members`, with IDs as
- * etcd's JSON has them (numbers beyond what a JavaScript number holds), `/version`, the hash of
- * its data for the leader's check of all members, and what only the leader can do: see {@link answerMember}.
+ * etcd's HTTP routes on the peer port: `/members`, `/version`, the data hash for the leader's
+ * corruption check, and the requests of {@link answerMember}. A joining member finds its identity
+ * in `/members`. As in etcd, the IDs there are JSON numbers too large for a JavaScript number.
  */
 export function peerRoutes(backend: Backend, services: Services): RequestListener {
   const { version } = backend;
@@ -68,7 +68,7 @@ async function answerJson(response: ServerResponse, answer: Promise<unknown>): P
   }
 }
 
-/** An error goes with its code and message, and status 400. */
+/** Responds with status 400 and the error's code and message. */
 function answerError(response: ServerResponse, thrown: unknown): void {
   const { code, message } = toKvError(thrown);
   response.writeHead(400).end(JSON.stringify({ code, message }));
@@ -79,9 +79,9 @@ function memberJson({ id, name, peerUrls, clientUrls, learner }: StoreMemberInfo
   return `{"id":${id},${fields.slice(1, -1)}${learner ? ',"isLearner":true' : ""}}`;
 }
 
-/** Reads what {@link peerRoutes}, or a real etcd, answers at `/members`. Throws for anything else. */
+/** Parses a `/members` response from this store or etcd. Throws for anything else. */
 export function parseMembers(text: string): readonly StoreMemberInfo[] {
-  // Within a JSON text a quote is written with a backslash: this is never part of a name.
+  // Quote IDs to keep their precision. Quotes in strings are escaped, so names never match.
   const parsed: unknown = JSON.parse(text.replace(/"id":\s*(\d+)/g, '"id":"$1"'));
   if (!Array.isArray(parsed)) throw new TypeError("expected a list of members");
   return parsed.map((one: Record<string, unknown>) => ({

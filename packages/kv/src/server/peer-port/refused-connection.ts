@@ -1,11 +1,11 @@
 import { performServerHandshake, type ServerHttp2Stream } from "node:http2";
 import type { Duplex } from "node:stream";
 
-/** How long who is refused may take to hang up, milliseconds. */
+/** Time that a rejected peer gets to close the connection. */
 const LINGER_MS = 2_000;
 const UNAUTHENTICATED = "16";
 
-/** Answers each call on an HTTP/2 connection with why it is not let in, and then ends the connection. */
+/** Fails every call on an HTTP/2 connection with the reason for its rejection, then closes it. */
 export function refuseConnection(connection: Duplex, why: string): void {
   const session = performServerHandshake(connection);
   const timer = setTimeout(() => session.destroy(), LINGER_MS).unref();

@@ -18,7 +18,7 @@ const wireMember = (member: StoreMemberInfo): MessageInitShape<typeof pb.MemberS
   isLearner: member.learner,
 });
 
-/** etcd's Cluster service by path. */
+/** Returns the RPC methods of etcd's Cluster service. */
 export function clusterMethods(backend: Backend, cluster: ClusterService): readonly RpcMethod[] {
   const answer = (
     members: readonly StoreMemberInfo[],
@@ -26,14 +26,14 @@ export function clusterMethods(backend: Backend, cluster: ClusterService): reado
     header: MessageInitShape<typeof pb.ResponseHeaderSchema>;
     members: MessageInitShape<typeof pb.MemberSchema>[];
   } => ({
-    // etcd's: the members are no part of what has revisions.
+    // As in etcd, the revision is 0, because membership is not versioned.
     header: wireHeader({ ...backend.header(), revision: 0 }),
     members: members.map(wireMember),
   });
   const at = (method: string): string => `/etcdserverpb.Cluster/${method}`;
   return [
-    // Open to all: etcdctl before 3.4.43 asks for it (`--cluster`) before it logs in, and so do members
-    // that join.
+    // No authentication: joining members call this without a login, and so does etcdctl `--cluster`
+    // before 3.4.43.
     unary(at("MemberList"), pb.MemberListRequestSchema, pb.MemberListResponseSchema, async (q) =>
       answer(await cluster.list(q.linearizable)),
     ),
@@ -75,7 +75,7 @@ const wireAlarm = ({
   alarm: type === "corrupt" ? pb.AlarmType.CORRUPT : pb.AlarmType.NOSPACE,
 });
 
-/** Every user may look at alarms, and root raise and lift them. */
+/** Any user may list alarms. Only root may raise or clear them. */
 async function answerAlarm(
   { alarms, guard }: Backend,
   { action, memberID: member, alarm: type }: MessageShape<typeof pb.AlarmRequestSchema>,
@@ -87,13 +87,13 @@ async function answerAlarm(
     return await alarms.list(member, asked);
   }
   await guard.checkAdmin(caller);
-  // As etcd: a change of no alarm changes nothing.
+  // As in etcd, changing the alarm type NONE does nothing.
   if (asked === null) return [];
   const change = action === pb.AlarmRequest_AlarmAction.ACTIVATE ? "activate" : "deactivate";
   return await alarms.change({ action: change, member, alarm: asked });
 }
 
-/** No release of this store has to be prepared for: there is no version to go back to, nor one under way. */
+/** Rejects every Downgrade request, because no release of this store needs that procedure. */
 function downgradeRefusal({ action, version }: pb.DowngradeRequest): KvError {
   if (action === pb.DowngradeRequest_DowngradeAction.CANCEL) return new KvError("no-downgrade");
   const isVersion = /^\d+\.\d+(\.\d+)?$/.test(version);
@@ -105,12 +105,12 @@ const ALARMS: ReadonlyMap<pb.AlarmType, AlarmType> = new Map([
   [pb.AlarmType.CORRUPT, "corrupt"],
 ]);
 
-/** Any number may be a quota, also one that is no int64. */
+/** Clamps the quota, which may be any number, to a valid int64. */
 function wireQuota(bytes: number): bigint {
   return BigInt(Math.min(Math.floor(bytes), Number.MAX_SAFE_INTEGER));
 }
 
-/** etcd's Maintenance service by path. */
+/** Returns the RPC methods of etcd's Maintenance service. */
 export function maintenanceMethods(
   backend: Backend,
   maintenance: MaintenanceService,

@@ -25,7 +25,7 @@ const WIRE_TYPES: Readonly<Record<PermissionType, authpb.Permission_Type>> = {
 
 const at = (method: string): string => `/etcdserverpb.Auth/${method}`;
 
-/** etcd's Auth service by path. */
+/** Returns the RPC methods of etcd's Auth service. */
 export function authMethods(backend: Backend, auth: AuthService): readonly RpcMethod[] {
   return [
     ...switchMethods(backend, auth),
@@ -36,7 +36,7 @@ export function authMethods(backend: Backend, auth: AuthService): readonly RpcMe
 
 const headerOf = (backend: Backend): WireHeader => wireHeader(backend.header());
 
-/** A method that makes one change and answers with nothing but a header. */
+/** Builds a method that makes one auth change and responds with only a header. */
 function changes<Q extends DescMessage>(
   backend: Backend,
   auth: AuthService,
@@ -190,7 +190,7 @@ function permissionOf(permission: authpb.Permission | undefined): Permission {
   const type = permission === undefined ? undefined : TYPES[permission.permType];
   if (permission === undefined || type === undefined) throw new KvError("permission-not-given");
   const { key, rangeEnd } = permission;
-  // What could never permit anything was meant otherwise. Logs may have it from before it was refused.
+  // A permission that matches no key is a mistake. Older logs may still contain such grants.
   if (key.length === 0 || isEmptyRange(toRange(key, rangeEnd))) {
     throw new KvError("invalid-auth-management");
   }

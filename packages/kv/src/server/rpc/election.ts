@@ -12,7 +12,7 @@ import type { RpcCall, RpcMethod } from "./rpc.js";
 
 const at = (method: string): string => `/v3electionpb.Election/${method}`;
 
-/** etcd's Election service by path: a queue of keys, whose first is elected, in the caller's name. */
+/** Returns the RPC methods of etcd's Election service. They access keys as the caller. */
 export function electionMethods(backend: Backend, storeFor: StoreFor): readonly RpcMethod[] {
   const header = (revision?: number) => wireHeader(backend.header(revision));
   return [
@@ -69,7 +69,7 @@ function stillElected(key: Bytes, rev: bigint): TxnRequest["compare"][number] {
   return { key, result: "equal", target: "create", revision: Number(rev) };
 }
 
-/** Who leads, or what they proclaim, with the revision at which it was so. */
+/** The leader's key and value, and the revision at which they were observed. */
 interface Proclamation {
   readonly kv: KeyValuePair;
   readonly revision: number;
@@ -94,8 +94,8 @@ async function elected(
 }
 
 /**
- * Who is elected now, and then, as etcd, everything that each leader proclaims, in order; of leaders that came
- * and went between two looks nothing.
+ * Yields the current leader and then, as in etcd, every value that each leader proclaims, in order.
+ * Leaders that come and go between two reads are skipped.
  */
 async function* observe(
   store: KeyValue,
@@ -112,7 +112,9 @@ async function* observe(
   }
 }
 
-/** Where nobody was elected at `revision`, whoever comes first is; null when the watch has ended. */
+/**
+ * Waits for the first candidate after `revision`, at which there was none. Null if the watch ends.
+ */
 async function nextLeader(
   store: KeyValue,
   name: Bytes,

@@ -6,12 +6,12 @@ import type { RpcMethod } from "./rpc.js";
 
 const { SERVING, SERVICE_UNKNOWN } = pb.HealthCheckResponse_ServingStatus;
 const at = (method: string): string => `/grpc.health.v1.Health/${method}`;
-/** As etcd: the server as a whole is known, and no service by its name. */
+/** As in etcd, only the whole server (the empty service name) is known. */
 const isKnown = ({ service }: pb.HealthCheckRequest): boolean => service === "";
 
 /**
- * gRPC's health service, for load balancers and `grpc_health_probe`: whoever gets an answer gets this one.
- * Whether a quorum answers is told by `/health`.
+ * gRPC's health service, for load balancers and `grpc_health_probe`. It always reports SERVING. Use
+ * `/health` to check for a quorum.
  */
 export const HEALTH_METHODS: readonly RpcMethod[] = [
   unary(at("Check"), pb.HealthCheckRequestSchema, pb.HealthCheckResponseSchema, async (q) => {
@@ -25,7 +25,7 @@ export const HEALTH_METHODS: readonly RpcMethod[] = [
       const request = readMessage(pb.HealthCheckRequestSchema, bytes);
       const status = isKnown(request) ? SERVING : SERVICE_UNKNOWN;
       yield writeMessage(pb.HealthCheckResponseSchema, { status });
-      // It stays so for as long as there is a server to say it.
+      // The status never changes while the server runs.
       if (!signal.aborted) await once(signal, "abort");
     },
   },

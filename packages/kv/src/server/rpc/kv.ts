@@ -19,12 +19,12 @@ import type { Backend } from "../backend.js";
 import type { KvService } from "../services/kv-service.js";
 import type { RpcMethod } from "./rpc.js";
 
-/** Go's clients and servers of gRPC, and so etcd's, send no longer message. */
+/** The largest message that gRPC for Go, and therefore etcd, sends. */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
 /**
- * etcd's KV service by path. Calls carry no signal: what is proposed cannot be taken back, and
- * reads are short.
+ * Returns the RPC methods of etcd's KV service. They pass no abort signal, because a proposal
+ * cannot be withdrawn and reads are short.
  */
 export function kvMethods(backend: Backend, kv: KvService): readonly RpcMethod[] {
   return [
@@ -87,7 +87,7 @@ export function kvMethods(backend: Backend, kv: KvService): readonly RpcMethod[]
   ];
 }
 
-/** A large answer: fields of a protobuf message may come in any cut, so that its parts make one. */
+/** Encodes a large response in pieces. Concatenated protobuf messages decode as one. */
 async function encodeChunks(
   backend: Backend,
   chunks: AsyncIterable<RangeChunk>,

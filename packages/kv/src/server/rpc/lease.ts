@@ -15,7 +15,7 @@ import type { LeaseService } from "../services/lease-service.js";
 import { readMessage } from "./messages.js";
 import type { RpcMethod } from "./rpc.js";
 
-/** etcd's Lease service by path, but for the keep-alive stream. */
+/** Returns the RPC methods of etcd's Lease service, except the keep-alive stream. */
 export function leaseMethods(backend: Backend, lease: LeaseService): readonly RpcMethod[] {
   return [
     {

@@ -5,7 +5,7 @@ import type { LimitService } from "../services/limit-service.js";
 import { unary, wireHeader } from "./messages.js";
 import type { RpcMethod } from "./rpc.js";
 
-/** The limits by prefix, by path. */
+/** Returns the RPC methods for prefix limits. */
 export function limitMethods(backend: Backend, service: LimitService): readonly RpcMethod[] {
   return [
     unary("/limitspb.Limits/Set", pb.SetRequestSchema, pb.SetResponseSchema, async (q, caller) => {

@@ -6,7 +6,7 @@ import type { RpcCall, RpcMethod } from "./rpc.js";
 
 const NOTHING = new Uint8Array(0);
 
-/** etcd's Lock service by path: a queue of keys, in the caller's name. */
+/** Returns the RPC methods of etcd's Lock service. They access keys as the caller. */
 export function lockMethods(backend: Backend, storeFor: StoreFor): readonly RpcMethod[] {
   const header = (revision?: number) => wireHeader(backend.header(revision));
   return [

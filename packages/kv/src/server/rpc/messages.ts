@@ -5,9 +5,9 @@ import { malformed } from "../../codec/index.js";
 import type * as pb from "../../gen/etcdserverpb/rpc_pb.js";
 import type { RpcCall, RpcMethod } from "./rpc.js";
 
-/** Methods whose messages go through generated code: all that are not on a hot path. */
+/** Helpers for methods that use generated protobuf code: all those not on a hot path. */
 
-/** Throws KvError for bytes that are no such message. */
+/** Decodes a message. Throws KvError if it is malformed. */
 export function readMessage<S extends DescMessage>(schema: S, bytes: Uint8Array): MessageShape<S> {
   try {
     return fromBinary(schema, bytes);

@@ -16,7 +16,7 @@ import type { StoreFor } from "./queue-entry.js";
 import type { RpcCall, RpcMethod } from "./rpc.js";
 import { keepAliveMethod, watchMethod } from "./streams.js";
 
-/** Everything a member answers, by path, for a binding to serve. */
+/** Returns all of a member's RPC methods, for a binding to serve. */
 export function rpcMethods(
   backend: Backend,
   services: Services,
@@ -43,14 +43,14 @@ export function rpcMethods(
   return [...methods, ...HEALTH_METHODS.map((method) => counts.counted(method))];
 }
 
-/** What a learner answers, as etcd: the range only if it is serializable, which it checks; one stream. */
+/** Methods that a learner serves, as in etcd. Range itself rejects non-serializable reads. */
 const LEARNER_PATHS: ReadonlySet<string> = new Set([
   "/etcdserverpb.Maintenance/Status",
   "/etcdserverpb.Maintenance/Snapshot",
   "/etcdserverpb.KV/Range",
 ]);
 
-/** The same method, with a look at each call before it. */
+/** Wraps a method so that `check` runs before each call. */
 function checked(method: RpcMethod, check: (call: RpcCall) => void): RpcMethod {
   if (method.kind === "unary") {
     return {
@@ -93,12 +93,12 @@ function requireVoter(backend: Backend, method: RpcMethod): RpcMethod {
   return checked(method, () => backend.checkNotLearner());
 }
 
-/** Refuses callers that want a leader while there is none, and ends their streams when it is gone. */
+/** For callers that require a leader, rejects calls and ends streams while there is none. */
 function requireLeader({ leadership }: Backend, method: RpcMethod): RpcMethod {
   const asks = (call: RpcCall): boolean => call.metadata(HAS_LEADER) === "true";
   if (method.kind === "unary" || method.kind === "server-stream") {
     return checked(method, (call) => {
-      // Metadata is only looked at when it matters: this is on the way of every request.
+      // This runs for every request, so read the metadata only if there is no leader.
       if (leadership.leader === 0 && asks(call)) leadership.check();
     });
   }

@@ -5,26 +5,26 @@ import type { Caller } from "../../auth/auth-guard.js";
 import type { KeyValue } from "../../client/key-value.js";
 import { waitForTurn } from "./turn.js";
 
-/** The store as somebody may use it. */
+/** Returns the store with a caller's permissions. */
 export type StoreFor = (caller: Caller) => KeyValue;
 
-/** etcd's: of a lease that is granted because none was given. */
+/** TTL of the lease that is granted if the request has none, as in etcd. */
 const OWN_LEASE_SECONDS = 60;
 
 /** A place in the queue of a lock or an election. */
 export interface QueueEntry {
   readonly key: Bytes;
   readonly lease: LeaseId;
-  /** A fencing token: the later holder has the greater one. */
+  /** A fencing token, which increases with each holder. */
   readonly createRevision: number;
   /** Revision at which it was first in the queue. */
   readonly revision: number;
 }
 
 /**
- * Takes a place in the queue `name` and waits until it is the first, as etcd's `concurrency` package
- * does: keys `name/lease` in order of their creation. One lease has one place; who comes again with it
- * keeps that. When the wait ends otherwise the place is given up.
+ * Joins the queue `name` and waits to be first, like etcd's `concurrency` package. The queue is the
+ * keys `name/lease` in creation order. A lease that already has an entry keeps it. If the wait
+ * fails, the entry is deleted.
  */
 export async function enterQueue(
   store: KeyValue,
@@ -50,7 +50,7 @@ export async function enterQueue(
     await waitForTurn(store, prefix, createRevision - 1, signal);
   } catch (error) {
     await store.delete(key).catch(() => {
-      // The lease ends it.
+      // The key is deleted when its lease ends.
     });
     throw error;
   }
@@ -59,7 +59,7 @@ export async function enterQueue(
   return { key, lease, createRevision, revision };
 }
 
-/** The place that a lease has already; its value becomes the new one. */
+/** Updates the value of a lease's existing entry and returns its create revision. */
 async function known(
   store: KeyValue,
   { responses }: Awaited<ReturnType<KeyValue["txn"]>>,

@@ -2,13 +2,13 @@ import type { AccessPolicy } from "../../access/types.js";
 import type { KvError } from "../../api/errors.js";
 
 /**
- * The port between the services and an RPC library: methods by path, messages as bytes. A binding
- * (`grpc/`) carries them; services and codecs know nothing of it.
+ * One call, independent of its transport. This module is the interface between the services and a
+ * binding (`grpc/`): methods are identified by path, and messages are bytes.
  */
 export interface RpcCall {
-  /** Aborted when the caller cancels or goes away; made when first asked for. */
+  /** Aborts when the client cancels or disconnects. Created on first use. */
   readonly signal: AbortSignal;
-  /** The common name of the caller's certificate, where that names a user. */
+  /** The common name of the client certificate, if it is used as the user name. */
   readonly commonName: string | undefined;
   /** The limits that the member's authorizer set for the connection; undefined for none. */
   readonly policy: AccessPolicy | undefined;
@@ -18,7 +18,7 @@ export interface RpcCall {
   metadata(name: string): string | undefined;
 }
 
-/** A message; one of many MiB comes in pieces, so that nobody has to copy it as a whole. */
+/** An encoded message. One of many MiB is split into pieces, to avoid copying it whole. */
 export type RpcMessage = Uint8Array | readonly Uint8Array[];
 
 export interface UnaryMethod {
@@ -36,17 +36,17 @@ export interface ServerStreamMethod {
 
 /** The server's side of a bidirectional stream, given by the binding. */
 export interface RpcStream extends RpcCall {
-  /** Takes the message, always; false when the transport is full until `drained`. */
+  /** Always accepts the message. Returns false if the transport is full; wait for `drained`. */
   write(message: Uint8Array): boolean;
-  /** Tells, from within `message`, what the method keeps in memory for the stream, so that it is bounded. */
+  /** Reports the memory that the method holds, so that it can be limited. Call from `message`. */
   keeps(bytes: number): void;
   end(error?: KvError): void;
-  /** Stop and start reading: the back-pressure on who sends faster than is answered. */
+  /** Pause and resume reading, as backpressure on a client that sends too fast. */
   pause(): void;
   resume(): void;
 }
 
-/** The method's side of it. None of these throw but for KvErrors from `message`, which end the stream. */
+/** The method's side of a stream. Only `message` may throw: a KvError, which ends the stream. */
 export interface RpcStreamHandler {
   message(bytes: Uint8Array): void;
   drained(): void;

@@ -13,9 +13,9 @@ import { wireHeader, writeMessage } from "./messages.js";
 const PIECE_BYTES = 64 * 1024;
 
 /**
- * A snapshot as etcd sends one: a database file of etcd's own format (bbolt), then the SHA-256 of it.
- * All of one moment, in steps of a few milliseconds, never the whole in memory. What is written
- * meanwhile is not in it; what is compacted meanwhile is kept until it is sent or given up.
+ * Streams a snapshot as etcd does: a bbolt database file, followed by its SHA-256. It is a
+ * point-in-time view, produced in steps of a few milliseconds and never held in memory whole. Later
+ * writes are excluded. Versions compacted meanwhile are kept until the stream ends.
  */
 export async function* snapshotMessages(backend: Backend): AsyncGenerator<Uint8Array> {
   const header = wireHeader(backend.header());
@@ -26,7 +26,7 @@ export async function* snapshotMessages(backend: Backend): AsyncGenerator<Uint8A
     return writeMessage(pb.SnapshotResponseSchema, snapshotFields(header, blob, left, backend));
   };
   for await (const chunk of databaseFile(backend)) {
-    // The first chunk begins with the page that tells how many there are.
+    // The first chunk starts with the meta page, which has the page count.
     if (left === 0) left = (decodeMeta(Buffer.from(chunk))?.pages ?? 0) * PAGE_BYTES + 32;
     hash.update(chunk);
     for (let at = 0; at < chunk.length; at += PIECE_BYTES) {
@@ -45,7 +45,7 @@ function snapshotFields(
   return { header, blob: Uint8Array.from(blob), remainingBytes: BigInt(left), version };
 }
 
-/** The file's bytes, without the steps in which nothing is written. */
+/** Yields the database file, skipping empty chunks. */
 async function* databaseFile({ store, log, version }: Backend): AsyncGenerator<Uint8Array> {
   const cluster = { members: log.members().map(memberInfo), version: clusterVersion(version) };
   const file = store.snapshotBy((keyspace, moment) => writeEtcdFile(keyspace, moment, cluster));

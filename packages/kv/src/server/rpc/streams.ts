@@ -14,7 +14,7 @@ import type { LeaseOptions, LeaseService } from "../services/lease-service.js";
 import { WatchStream } from "../watch/watch-stream.js";
 import type { RpcMethod, RpcStream, RpcStreamHandler } from "./rpc.js";
 
-/** Keep-alives of one stream that wait for their answer at most; then it is not read. */
+/** Maximum pending keep-alives per stream. Reading pauses at this limit. */
 const KEEP_ALIVES_MAX = 1000;
 
 export function watchMethod(backend: Backend, audit: AuditTrail | null): RpcMethod {
@@ -40,7 +40,7 @@ export function watchMethod(backend: Backend, audit: AuditTrail | null): RpcMeth
         },
         drained: () => watches.drained(),
         halfClosed: () => {
-          // The watchers go on: etcd ends them only with the stream.
+          // The watchers continue. etcd ends them only when the stream closes.
         },
         closed: () => watches.close(),
       };
@@ -56,7 +56,7 @@ export function keepAliveMethod(backend: Backend, lease: LeaseService): RpcMetho
   };
 }
 
-/** Answers keep-alives as they are done, so that many leases of one client share read barriers. */
+/** Renews concurrently and responds in completion order, so that leases share read barriers. */
 class KeepAliveStream implements RpcStreamHandler {
   readonly #backend: Backend;
   readonly #lease: LeaseService;
@@ -78,7 +78,7 @@ class KeepAliveStream implements RpcStreamHandler {
     const id = readLeaseId(new Reader(bytes));
     this.#waiting += 1;
     this.#throttle();
-    // As etcd, of before the renewal: who hears that a lease lived at a revision may rely on its keys there.
+    // As in etcd, take the header before renewing, so the lease's keys exist at that revision.
     const header = this.#backend.header();
     this.#renew(id).then(
       (ttl) => this.#answer(header, id, ttl),
@@ -87,7 +87,7 @@ class KeepAliveStream implements RpcStreamHandler {
   }
 
   drained(): void {
-    // Answers are small and as many as the requests: reading them is what is held back.
+    // Responses are small and one per request, so only reading is throttled.
   }
 
   halfClosed(): void {

@@ -4,9 +4,9 @@ import type { KeyValue } from "../../client/key-value.js";
 import { prefixEnd } from "../../client/keys.js";
 
 /**
- * Waits until no key with the prefix is left that was created at `maxCreateRevision` or before:
- * etcd's queue of locks and elections. It looks at the youngest of those only, so that each one that
- * leaves wakes one.
+ * Waits until no key with the prefix has a create revision of `maxCreateRevision` or less, as in
+ * etcd's lock and election queues. It watches only the newest such key, so each deletion wakes one
+ * waiter.
  */
 export async function waitForTurn(
   store: KeyValue,

@@ -5,14 +5,14 @@ import type { Backend } from "../backend.js";
 /** etcd's Maintenance.Alarm, free of any RPC library. Methods reject with KvError. */
 export class AlarmService {
   readonly #backend: Backend;
-  /** By type: being raised at this moment. */
+  /** Pending proposals that raise an alarm, by type. */
   readonly #raising = new Map<AlarmType, Promise<unknown>>();
 
   constructor(backend: Backend) {
     this.#backend = backend;
   }
 
-  /** All alarms, or one member's, or those of one type; as of after everything acknowledged. */
+  /** Lists alarms linearizably. A `member` of 0n or a null `type` matches all. */
   async list(member: bigint, type: AlarmType | null): Promise<readonly RaisedAlarm[]> {
     await this.#backend.readBarrier();
     return this.#backend.store.alarms
@@ -21,13 +21,13 @@ export class AlarmService {
       .filter((alarm) => type === null || alarm.type === type);
   }
 
-  /** Resolves to what it has changed. */
+  /** Resolves to the alarms that changed. */
   async change(action: AlarmAction): Promise<readonly RaisedAlarm[]> {
     const { alarms } = await this.#backend.propose({ type: "alarm", change: action });
     return alarms;
   }
 
-  /** Raises an alarm of this member; once, however many ask for it at a time. */
+  /** Raises an alarm for this member. Concurrent calls share one proposal. */
   async raise(alarm: AlarmType): Promise<void> {
     const { store, memberId: member } = this.#backend;
     if (store.alarms.has(alarm, member)) return;
@@ -41,7 +41,7 @@ export class AlarmService {
     await raising;
   }
 
-  /** Refuses what would grow the store beyond its quota, once every member knows of it. */
+  /** Raises the NOSPACE alarm, then rejects with `no-space`. */
   async refuseGrowth(): Promise<never> {
     const full = new KvError("no-space");
     await this.raise("no-space").catch((cause: unknown) => {
@@ -51,8 +51,8 @@ export class AlarmService {
   }
 
   /**
-   * Unlike etcd's, this member's own alarm goes when it is started with a quota that has room again:
-   * with a greater one, or after a compaction.
+   * Unlike etcd, clears this member's NOSPACE alarm at startup if it is below its quota again,
+   * after a compaction or with a larger quota.
    */
   async liftAtStart(): Promise<void> {
     const { store, limits, memberId: member } = this.#backend;

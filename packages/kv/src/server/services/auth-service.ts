@@ -12,14 +12,14 @@ type AuthResult = Extract<CommandResult, { type: "auth" }>;
 /** A password, or bcrypt's hash of one. */
 export type Password = string | { readonly hash: string };
 
-/** What the root role stands for, whatever was granted to it. */
+/** The permission reported for the root role, regardless of its grants. */
 const EVERYTHING: Permission = {
   type: "readwrite",
   key: new Uint8Array(0),
   rangeEnd: new Uint8Array(1),
 };
 
-/** How often a login is tried again because users or roles changed meanwhile. */
+/** Maximum login attempts while users or roles change concurrently. */
 const LOGINS_MAX = 10;
 
 /** etcd's Auth service, free of any RPC library. Every method rejects with KvError. */
@@ -40,7 +40,7 @@ export class AuthService {
     return await this.#backend.proposeFor({ type: "auth", change }, options);
   }
 
-  /** `password` null: only a certificate opens the user. */
+  /** With a null `password`, the user can authenticate only with a certificate. */
   async addUser(
     user: string,
     password: Password | null,
@@ -61,8 +61,8 @@ export class AuthService {
   }
 
   /**
-   * A token for a user and password. The password is checked here and never in the log; should users
-   * or roles change meanwhile, it is checked again.
+   * Returns a token for a user and password. The password is checked here and never enters the log.
+   * If users or roles change meanwhile, it is checked again.
    */
   async authenticate(user: string, password: string, options?: RequestOptions): Promise<string> {
     this.#backend.checkNotLearner();
@@ -85,7 +85,7 @@ export class AuthService {
     return { enabled, revision };
   }
 
-  /** A user's roles; everybody may ask for their own. */
+  /** Returns a user's roles. Users other than root may query only their own. */
   async userRoles(name: string, options?: RequestOptions): Promise<readonly string[]> {
     const author = await this.#reader(options);
     const { auth } = this.#backend.store;
@@ -102,7 +102,7 @@ export class AuthService {
     return auth.users().map(({ name }) => name);
   }
 
-  /** A role's permissions; everybody may ask for the roles they have. */
+  /** Returns a role's permissions. Users other than root may query only their own roles. */
   async permissions(name: string, options?: RequestOptions): Promise<readonly Permission[]> {
     const author = await this.#reader(options);
     const { auth } = this.#backend.store;
@@ -119,7 +119,7 @@ export class AuthService {
     return auth.roles().map(({ name }) => name);
   }
 
-  /** Resolves, once everything committed is applied here, to who asks. */
+  /** Waits for a read barrier, then identifies the caller. */
   async #reader(options: RequestOptions | undefined): Promise<Author> {
     this.#backend.checkNotLearner();
     await this.#backend.readBarrier(options?.signal);
@@ -131,7 +131,7 @@ export class AuthService {
     return await hashPassword(password, this.#bcryptCost);
   }
 
-  /** Resolves to the revision by which the password holds. */
+  /** Verifies the password and resolves to the auth revision at which it was valid. */
   async #checkPassword(name: string, password: string): Promise<number> {
     const { auth } = this.#backend.store;
     if (!auth.enabled) throw new KvError("auth-not-enabled");

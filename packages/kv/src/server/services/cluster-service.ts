@@ -23,15 +23,15 @@ import {
   silentVoters,
 } from "./reconfiguration.js";
 
-/** How long one attempt at a change of membership waits: the leader drops what comes at a bad time. */
+/** Timeout per attempt of a membership change, which the leader may drop. */
 const ATTEMPT_MS = 1000;
 const RETRY_MS = 50;
-/** How long members that have not told their name may take to, in milliseconds. */
+/** Time allowed for newly started members to publish their names. */
 const STARTING_MS = 1000;
-/** Failures after which the same change may be asked for again. */
+/** Errors after which the change may be retried. */
 const AGAIN: ReadonlySet<RaftErrorCode> = new Set(["proposal-dropped", "proposal-uncertain"]);
 
-/** Asks the leader, which alone knows how far a learner has come. Rejects with KvError. */
+/** Forwards a promotion to the leader, which knows the learner's progress. Rejects with KvError. */
 export interface PromotionPort {
   promote(id: bigint, options?: RequestOptions): Promise<void>;
 }
@@ -107,8 +107,8 @@ export class ClusterService {
   }
 
   /**
-   * A learner becomes a voter, if it has nearly all of the leader's log: other members pass it on to the
-   * leader, which alone knows that. Rejects with `learner-not-ready`.
+   * Makes a learner a voter. Only the leader knows whether it has caught up, so other members
+   * forward the request. Rejects with `learner-not-ready` if it has not.
    */
   async promote(
     id: bigint,
@@ -155,7 +155,7 @@ export class ClusterService {
     if (!mayRemove(id, voters, await this.#silent())) throw new KvError("unhealthy-cluster");
   }
 
-  /** Refuses only after a while: a member that has just started is about to tell its name. */
+  /** Retries `check` briefly, because a member that has just started may not have a name yet. */
   async #started(check: (members: ReconfigurationCheck) => void): Promise<void> {
     const { log, memberId } = this.#backend;
     const deadline = performance.now() + STARTING_MS;
@@ -171,8 +171,8 @@ export class ClusterService {
   }
 
   /**
-   * Voters that do not answer; only the leader knows of any. Right after it has looked at its quorum it
-   * has heard of nobody: who is silent is looked at again after a while.
+   * Returns the unresponsive voters, which only the leader knows. Its quorum check resets all
+   * activity flags, so silent voters are checked a second time after a delay.
    */
   async #silent(): Promise<readonly number[]> {
     const { log, electionMs } = this.#backend;
@@ -187,7 +187,7 @@ export class ClusterService {
     return this.#backend.log.members().map(memberInfo);
   }
 
-  /** Only root may change who is a member. */
+  /** Only root may change the membership. */
   async #checkCaller(options: RequestOptions | undefined): Promise<void> {
     this.#backend.checkNotLearner();
     await this.#backend.guard.checkAdmin(options?.caller);
@@ -209,9 +209,10 @@ export class ClusterService {
   }
 
   /**
-   * Makes one change of membership. The log takes one at a time, and a member's own announcement of
-   * its name is one: what was dropped is tried again until it shows among the members. What `change` checks
-   * before it asks for something holds on all members: should others have changed meanwhile, it is dropped.
+   * Makes one membership change. The log accepts one at a time, and a member publishing its name
+   * counts as one, so a dropped change is retried until it appears in the member list. The proposal
+   * is dropped if the membership has changed since `change` checked it, so those checks apply on
+   * all members.
    */
   async #change(
     change: (options: MembershipOptions) => Promise<unknown>,

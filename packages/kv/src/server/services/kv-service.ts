@@ -28,12 +28,12 @@ import type { Backend } from "../backend.js";
 
 type Result<T extends CommandResult["type"]> = Extract<CommandResult, { type: T }>;
 
-/** What a caller may give along with a request. */
+/** Per-request options. */
 export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
-  /** Its size on the wire, for the limit. */
+  /** The request's encoded size, for the size limit. */
   readonly bytes?: number;
-  /** Who asks; absent: the process itself, which may everything. */
+  /** Absent for the embedding process, which has full access. */
   readonly caller?: Caller | undefined;
 }
 
@@ -54,7 +54,7 @@ export class KvService {
     return "chunks" in answer ? await gathered(answer.chunks) : answer;
   }
 
-  /** As `range`: at once where that takes no more than a moment, else in parts of one moment. */
+  /** Like `range`, but a large result is returned in chunks, all at one revision. */
   async rangeAnswer(
     request: RangeRequest,
     options?: RequestOptions,
@@ -72,8 +72,8 @@ export class KvService {
   }
 
   /**
-   * As `range`, in parts of one moment. As etcd's it gives keys in their own order only: rejects with
-   * `unsupported-sort` for another.
+   * Like `range`, in chunks at one revision. As in etcd, only ascending key order is supported.
+   * Other orders fail with `unsupported-sort`.
    */
   async *rangeStream(
     request: RangeRequest,
@@ -87,7 +87,7 @@ export class KvService {
     yield* masking === undefined ? chunks : masked(masking, chunks);
   }
 
-  /** Waits until a read may be answered here, and refuses it to who may not. */
+  /** Validates and authorizes a read, and waits for a read barrier unless it is serializable. */
   async #admitRead(request: RangeRequest, options: RequestOptions | undefined): Promise<void> {
     checkRange(request);
     if (options?.caller?.policy !== undefined) allowRange(options.caller.policy, request);
@@ -141,7 +141,7 @@ export class KvService {
     });
   }
 
-  /** As etcd: a transaction that changes nothing is a read, and costs the log nothing. */
+  /** As in etcd, a read-only transaction bypasses the log. */
   async #read(request: TxnRequest, options: RequestOptions | undefined): Promise<Result<"txn">> {
     const { guard, store } = this.#backend;
     if (!isSerializable(request)) await this.#backend.readBarrier(options?.signal);
@@ -151,7 +151,7 @@ export class KvService {
     return { type: "txn", revision: store.revision, result: store.readTxn(request) };
   }
 
-  /** Only root may. */
+  /** Requires the root role. */
   compact(request: CompactionRequest, options?: RequestOptions): Promise<Result<"compact">> {
     return this.#write(options, async () => {
       await this.#backend.guard.checkAdmin(options?.caller);
@@ -226,13 +226,13 @@ function readsOnly({ success, failure }: TxnRequest): boolean {
   return success.every(reads) && failure.every(reads);
 }
 
-/** Whether all that it reads may be of the past. Conditions alone never say so. */
+/** Whether every operation is a serializable range. False if there are only comparisons. */
 function isSerializable({ success, failure }: TxnRequest): boolean {
   const ops = [...success, ...failure];
   return ops.length > 0 && ops.every((op) => op.type === "range" && op.request.serializable);
 }
 
-/** The bytes that a transaction carries, for a caller that did not get it from the wire. */
+/** Estimates the size of a transaction that did not arrive encoded. */
 function txnBytes(request: TxnRequest): number {
   let bytes = 0;
   for (const compare of request.compare) {

@@ -9,20 +9,20 @@ import type { Backend } from "../backend.js";
 import { toKvError } from "../backend.js";
 import type { RequestOptions } from "./kv-service.js";
 
-/** What a lease has left. */
+/** A lease's remaining time and keys. */
 export interface LeaseLife extends LeaseTime {
-  /** Only when asked for. */
+  /** Empty unless requested. */
   readonly keys: readonly Bytes[];
 }
 
-/** Asks the leader, which alone keeps the time of leases. Rejects with KvError. */
+/** Forwards requests to the leader, which alone tracks lease expiry. Rejects with KvError. */
 export interface LeaderPort {
-  /** Seconds granted anew; rejects with `lease-not-found`. */
+  /** Resolves to the renewed TTL in seconds. Rejects with `lease-not-found`. */
   keepAlive(id: LeaseId, signal?: AbortSignal): Promise<number>;
   timeToLive(id: LeaseId, signal?: AbortSignal): Promise<LeaseTime>;
 }
 
-/** How a lease request came: one that a member has forwarded is not forwarded again. */
+/** Options of a lease request. A forwarded request is not forwarded again. */
 export interface LeaseOptions extends RequestOptions {
   readonly forwarded?: boolean;
 }
@@ -39,7 +39,7 @@ export class LeaseService {
     this.#access = new LeaseAccess(backend);
   }
 
-  /** `id` 0n: one is chosen, positive and below 2^53 so that every client's numbers hold it. */
+  /** If `id` is 0n, chooses a positive ID below 2^53, which fits every client's number type. */
   async grant(
     request: LeaseGrantRequest,
     options?: RequestOptions,
@@ -69,9 +69,9 @@ export class LeaseService {
   }
 
   /**
-   * Renews once; resolves to the seconds granted anew, rejects with `lease-not-found`. Leadership
-   * is confirmed by a quorum first: a leader that was deposed and does not know it yet must not
-   * promise what the new one does not keep. It is for users who may write all keys on the lease.
+   * Renews a lease once and resolves to its TTL in seconds, or rejects with `lease-not-found`. A
+   * quorum confirms leadership first, so that a deposed leader cannot acknowledge a renewal that
+   * its successor would not honour. The user needs write access to all the lease's keys.
    */
   async keepAlive(id: LeaseId, options?: LeaseOptions): Promise<number> {
     const policy = options?.caller?.policy;
@@ -101,7 +101,7 @@ export class LeaseService {
     return { id, ttl, grantedTtl, keys: keys && ttl >= 0 ? await this.#keys(id, options) : [] };
   }
 
-  /** Of every lease that exists, the ID: for users who may read all keys on them. */
+  /** Lists all lease IDs. The user needs read access to all their keys. */
   async leases(options?: RequestOptions): Promise<readonly LeaseId[]> {
     this.#backend.checkNotLearner();
     await this.#backend.readBarrier(options?.signal);
@@ -130,7 +130,7 @@ export class LeaseService {
     return await there();
   }
 
-  /** Renews a lease on the leader, and takes back what a checkpoint told the leaders to come. */
+  /** Renews a lease on the leader, and clears its checkpoint for future leaders. */
   async #renew(id: LeaseId): Promise<number> {
     const { lessor, log } = this.#backend;
     const ttl = lessor.renew(id);
@@ -158,7 +158,7 @@ export class LeaseService {
     }
   }
 
-  /** The keys on a lease, as this member has them: each must be the caller's to read. */
+  /** Returns a lease's keys. The caller needs read access to each. */
   async #keys(id: LeaseId, options: LeaseOptions | undefined): Promise<readonly Bytes[]> {
     const { guard, store } = this.#backend;
     await this.#backend.readBarrier(options?.signal);
@@ -170,7 +170,7 @@ export class LeaseService {
     return keys;
   }
 
-  /** The caller must be a user, and all keys on these leases theirs to read or write, as etcd asks of them. */
+  /** As in etcd, requires a user with the given access to all keys of these leases. */
   async #checkKeys(
     right: "read" | "write",
     ids: readonly LeaseId[],

@@ -11,14 +11,14 @@ export class LimitService {
     this.#backend = backend;
   }
 
-  /** In place of what the prefix had before; without any number it has none. */
+  /** Replaces a prefix's limits. If no limit is set, they are removed. */
   async set(change: LimitChange, options?: RequestOptions): Promise<void> {
     checkLimits(change.limits);
     this.#backend.checkNotLearner();
     await this.#backend.proposeFor({ type: "limit", change }, options);
   }
 
-  /** In order of prefixes. */
+  /** Lists the limits and usage, sorted by prefix. */
   async list(options?: RequestOptions): Promise<readonly PrefixUsage[]> {
     this.#backend.checkNotLearner();
     await this.#backend.guard.checkAdmin(options?.caller);

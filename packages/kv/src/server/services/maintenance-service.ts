@@ -4,10 +4,10 @@ import type { Backend } from "../backend.js";
 import { toKvError } from "../backend.js";
 import { publicId } from "../member-record.js";
 
-/** What is said of a member whose log has no space left on its disk. */
+/** The error that status and health report while the log disk is full. */
 export const DISK_FULL = "the log disk is full";
 
-/** What a member tells of itself. */
+/** The status that a member reports. */
 export interface MemberStatus {
   readonly version: string;
   readonly dbSize: number;
@@ -29,7 +29,7 @@ export class MaintenanceService {
     this.#backend = backend;
   }
 
-  /** Of this member alone; answered without a leader too. */
+  /** Returns this member's local status. It does not require a leader. */
   status(): MemberStatus {
     const { store, log, learner, version } = this.#backend;
     const status = log.status();
@@ -52,12 +52,12 @@ export class MaintenanceService {
     };
   }
 
-  /** Gathers this member's memory, beside all else; resolves when that is done. */
+  /** Defragments this member's memory while it keeps serving. Resolves when that is done. */
   defragment(): Promise<void> {
     return this.#backend.store.defragment();
   }
 
-  /** The same on every member at the same revision; 0 means the newest. */
+  /** Returns a hash that is equal on all members at the same revision. 0 means the newest. */
   hashKv(revision: number): Promise<{
     readonly hash: number;
     readonly revision: number;
@@ -67,7 +67,7 @@ export class MaintenanceService {
     return store.hash(revision > 0 ? revision : store.revision);
   }
 
-  /** Only the leader can; resolves once the other one leads. */
+  /** Transfers leadership and resolves once `target` leads. Only the leader can do this. */
   async moveLeader(target: bigint): Promise<void> {
     const { log } = this.#backend;
     if (!log.isLeader) throw new KvError("not-leader");

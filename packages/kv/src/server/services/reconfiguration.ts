@@ -2,13 +2,13 @@ import type { GroupStatus, Member } from "@flotilla/raft/node";
 import { KvError } from "../../api/errors.js";
 import { attributesOf } from "../member-record.js";
 
-/** Of the leader's log a learner must have this part before it is promoted; etcd's. */
+/** Fraction of the leader's log that a learner needs before promotion, as in etcd. */
 const READY_PART = 0.9;
 
 /**
- * etcd's `--strict-reconfig-check`: refuses changes of membership after which there would be no quorum
- * of members that have started. A member has started once its name is known; who asks (`self`) has.
- * All throw KvError `not-enough-started`.
+ * Implements etcd's `--strict-reconfig-check`: rejects membership changes that would leave no
+ * quorum of started members. A member counts as started if it has a name or is `self`. All checks
+ * throw KvError `not-enough-started`.
  */
 export class ReconfigurationCheck {
   readonly #voters: readonly Member[];
@@ -19,10 +19,10 @@ export class ReconfigurationCheck {
     this.#self = self;
   }
 
-  /** For one more voter, which has not started. */
+  /** Checks the addition of a voter that has not started yet. */
   add(): void {
     const started = this.#started(this.#voters);
-    // How a cluster of one is made whole again: it may always get a second.
+    // A single member may always add a second, so that a cluster can be rebuilt.
     if (started === 1 && this.#voters.length === 1) return;
     requireQuorum(started, this.#voters.length + 1);
   }
@@ -32,7 +32,7 @@ export class ReconfigurationCheck {
     requireQuorum(this.#started(left), left.length);
   }
 
-  /** For a learner that becomes a voter: it runs, for it has the log. */
+  /** Checks a promotion. The learner counts as started, because it has the log. */
   promote(): void {
     requireQuorum(this.#started(this.#voters) + 1, this.#voters.length + 1);
   }
@@ -46,23 +46,26 @@ function requireQuorum(started: number, members: number): void {
   if (started < Math.floor(members / 2) + 1) throw new KvError("not-enough-started");
 }
 
-/** The voters that the leader has not heard from since its last look at its quorum; empty on others. */
+/**
+ * Returns the voters that the leader has not heard from since its last quorum check. Empty on a
+ * follower.
+ */
 export function silentVoters({ id, confState, progress }: GroupStatus): number[] {
   return confState.voters.filter(
     (voter) => voter !== id && progress?.get(voter)?.recentActive === false,
   );
 }
 
-/** Whether one more voter, which does not answer yet, leaves a quorum of those that do. */
+/** Whether the responsive voters still form a quorum after adding one that is not running yet. */
 export function mayAdd(voters: readonly number[], silent: readonly number[]): boolean {
-  // How a cluster of one is made whole again: it may always get a second.
+  // A single member may always add a second, so that a cluster can be rebuilt.
   if (voters.length === 1) return true;
   return voters.length - silent.length >= 1 + Math.floor((voters.length + 1) / 2);
 }
 
 /**
- * Whether a voter can be removed without losing the quorum of those that answer: one that is silent
- * can, another only if enough are left.
+ * Whether the responsive voters still form a quorum without `id`. A silent voter can always be
+ * removed.
  */
 export function mayRemove(
   id: number,

@@ -18,7 +18,7 @@ export interface Services {
   readonly limits: LimitService;
 }
 
-/** One of each, for the binding of every protocol and for the process itself. */
+/** Creates the services, which all protocol bindings and the embedding process share. */
 export function createServices(
   backend: Backend,
   leader: LeaderPort & PromotionPort,

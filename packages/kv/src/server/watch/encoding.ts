@@ -4,17 +4,17 @@ import type { WatchResponseHead } from "../../codec/index.js";
 import { encode, encodeEvents, writeWatchResponse } from "../../codec/index.js";
 import type { WatchBatch } from "../../watch/types.js";
 
-/** The encodings of one batch that were asked for. */
+/** The cached encodings of one batch. */
 interface Encoded {
   readonly events: Uint8Array;
-  /** Whole responses by watcher's id: streams count their watchers from 0, so that many share an id. */
+  /** Complete responses by watch ID. IDs start at 0 in each stream, so many watchers share one. */
   readonly messages: Map<number, Buffer>;
 }
 
-/** Responses kept of one batch at most; the others are put together anew from the events. */
+/** Maximum cached responses per batch. Others are rebuilt from the encoded events. */
 const MESSAGES_MAX = 1_000;
 
-/** One encoding with the previous values and one without, kept as long as the hub's batch is. */
+/** Caches without and with previous values. An entry lives as long as the hub's batch. */
 const encodings = [new WeakMap<WatchBatch, Encoded>(), new WeakMap<WatchBatch, Encoded>()];
 
 function encodedOf(batch: WatchBatch, prevKv: boolean): Encoded {
@@ -28,8 +28,8 @@ function encodedOf(batch: WatchBatch, prevKv: boolean): Encoded {
 }
 
 /**
- * The response that carries a batch. The hub gives the same batch object to every watcher that
- * wants the same, so the events are encoded once for all of them.
+ * Encodes the response for a batch. The hub gives equivalent watchers the same batch object, so its
+ * events are encoded once for all of them.
  */
 export function watchMessage(batch: WatchBatch, prevKv: boolean, head: WatchResponseHead): Buffer {
   if (batch.events.length === 0) return encode(writeWatchResponse, head);
@@ -42,15 +42,15 @@ export function watchMessage(batch: WatchBatch, prevKv: boolean, head: WatchResp
   return message;
 }
 
-/** Without previous values, and with them. */
+/** Caches of split batches, without and with previous values. */
 const splits = [
   new WeakMap<WatchBatch, readonly WatchBatch[]>(),
   new WeakMap<WatchBatch, readonly WatchBatch[]>(),
 ] as const;
 
 /**
- * A batch as one or more of at most about `maxBytes` each, cut between revisions: one revision is
- * never split here, however large it is. Worked out once for all watchers that get the batch.
+ * Splits a batch between revisions into parts of about `maxBytes` at most. A single revision is
+ * never split here, however large. The result is cached for all watchers of the batch.
  */
 export function splitBatch(
   batch: WatchBatch,
@@ -91,7 +91,7 @@ function cutBetweenRevisions(
   return parts;
 }
 
-/** A batch's events in pieces of at most `maxBytes` each, or of one event where that is larger. */
+/** Encodes a batch's events in pieces of at most `maxBytes`. A larger event gets its own piece. */
 export function eventPieces(batch: WatchBatch, prevKv: boolean, maxBytes: number): Buffer[] {
   const pieces: Buffer[] = [];
   let piece: WatchEvent[] = [];
@@ -110,7 +110,7 @@ export function eventPieces(batch: WatchBatch, prevKv: boolean, maxBytes: number
   return pieces;
 }
 
-/** At most what the event takes on the wire: its bytes and a bound on its numbers and tags. */
+/** Returns an upper bound of the event's encoded size. */
 function eventBytes(event: WatchEvent, withPrevKv: boolean): number {
   const previous = withPrevKv ? event.prevKv : null;
   const previousBytes = previous === null ? 0 : previous.key.length + previous.value.length + 80;

@@ -14,28 +14,28 @@ import { eventPieces, splitBatch, watchMessage } from "./encoding.js";
 
 /** Where a stream's responses go. */
 export interface WatchOutput {
-  /** Takes the bytes, always; false when the transport's buffer is full until {@link WatchStream.drained}. */
+  /** Always accepts the message. Returns false if full, until {@link WatchStream.drained}. */
   write(message: Uint8Array): boolean;
-  /** The server ends the stream. */
+  /** Ends the stream with an error. */
   fail(error: KvError): void;
 }
 
-/** etcd's id for what concerns no single watcher: a failed creation, a progress that was asked for. */
+/** etcd's watch ID for stream-level responses: a failed create, or a requested progress report. */
 const NO_WATCH_ID = -1;
-/** Requests of one stream that wait for the check of their caller at most. */
+/** Maximum requests per stream that are waiting for authorization. */
 const WAITING_MAX = 10_000;
 const ZERO = Uint8Array.of(0);
-/** What a watch takes in memory beside its keys, about. */
+/** Estimated memory per watch, excluding its keys. */
 const WATCH_BYTES = 1024;
 
-/** Hears of a watch that was begun, or refused with an error. */
+/** Called when a watch is created or rejected. */
 export type WatchTold = (
   keys: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined },
   user: string,
   error: KvError | null,
 ) => void;
 
-/** What a stream of watches needs of whoever serves it. */
+/** The dependencies of a watch stream, provided by a member or a proxy. */
 export interface WatchBackend {
   readonly hub: Pick<WatchHub, "watch">;
   readonly guard: Pick<AuthGuard, "author" | "checkRead" | "enabled" | "mayRead" | "stamp">;
@@ -48,39 +48,42 @@ interface Entry {
   readonly id: number;
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array;
-  /** State of users and roles by which its events may be read. */
+  /** The guard's `stamp` when this watch was last authorized. */
   allowedBy: number;
   readonly prevKv: boolean;
   readonly fragment: boolean;
   readonly watcher: Watcher;
-  /** Tells the gate that the watch is over. */
+  /** Releases the watch's slot in the request gate. */
   readonly left: () => void;
 }
 
 /**
- * One stream of the Watch service: any number of watchers, each under an id. What is in flight is
- * bounded by the transport: once it is full every watcher with something to say delivers one more
- * batch and then waits in history for {@link WatchStream.drained}.
+ * One stream of the Watch service, with any number of watchers identified by ID. The transport
+ * bounds the data in flight: once it is full, each watcher delivers at most one more batch, then
+ * waits for {@link WatchStream.drained} and catches up from history.
  */
 export class WatchStream {
   readonly #backend: WatchBackend;
   readonly #output: WatchOutput;
   readonly #caller: Caller | undefined;
   readonly #told: WatchTold | null;
-  /** Who watches; empty for nobody who has told who they are. */
+  /** The user name; empty for an unauthenticated client. */
   #user: string;
-  /** While authentication is on, requests wait for the check of those before: their order counts. */
+  /** While authentication is on, requests are chained here to keep them in order. */
   #checked: Promise<void> | null = null;
   #waiting = 0;
   readonly #entries = new Map<number, Entry>();
   readonly #full = new Set<Entry>();
   #nextId = 0;
   #bytes = 0;
-  /** Watchers whose progress a request for progress of the whole stream still waits for. */
+  /** The watchers that a pending stream-wide progress request is still waiting for. */
   #awaited: Set<number> | null = null;
   #open = true;
 
-  /** Without a `caller` everything may be watched. `told` hears of each watch and its refusal. */
+  /**
+   * Without a `caller`, any key may be watched. `told` is called for each created or rejected
+   * watch.
+   */
   constructor(
     backend: WatchBackend,
     output: WatchOutput,
@@ -98,7 +101,7 @@ export class WatchStream {
     return this.#entries.size;
   }
 
-  /** What its watches take in memory, about, with those that wait to begin. */
+  /** Estimated memory of the stream's watches, including those waiting to start. */
   get bytes(): number {
     return this.#bytes;
   }
@@ -157,7 +160,7 @@ export class WatchStream {
     for (const entry of full) entry.watcher.resume();
   }
 
-  /** Ends every watcher; nothing is written any more. */
+  /** Cancels every watcher and stops writing. */
   close(): void {
     this.#open = false;
     for (const entry of this.#entries.values()) {
@@ -183,14 +186,14 @@ export class WatchStream {
     }
   }
 
-  /** The hub calls no sink before `watch` returns, so the creation is told first. */
+  /** The hub calls no sink before `watch` returns, so the `created` response is sent first. */
   #start(id: number, request: WatchCreateRequest): void {
     const range = watchedRange(request);
     if (range === null) {
       this.#refuse("mvcc: watcher range is empty");
       return;
     }
-    // As etcd, though a range takes it for the newest.
+    // As in etcd, although a range treats a negative revision as the newest.
     if (request.startRevision < 0) throw new KvError("compacted");
     if (this.#caller?.policy !== undefined) allowRange(this.#caller.policy, range);
     const { noPut, noDelete } = request;
@@ -265,7 +268,7 @@ export class WatchStream {
     return hasRoom;
   }
 
-  /** Better than etcd: a permission that was taken away ends the watch before it tells anything more. */
+  /** Rechecks permissions. Unlike in etcd, a revocation ends the watch before its next event. */
   #isStillAllowed(entry: Entry): boolean {
     const { guard } = this.#backend;
     entry.allowedBy = guard.stamp;
@@ -326,8 +329,8 @@ export class WatchStream {
   }
 
   /**
-   * Progress of the whole stream: told once every watcher has everything up to the store's
-   * revision, under the id −1. One that comes while another waits is answered with it.
+   * Requests stream-wide progress. The response has ID −1 and is sent once every watcher has caught
+   * up with the store. Concurrent requests share one response.
    */
   #askProgress(): void {
     if (this.#awaited !== null) return;
@@ -337,8 +340,8 @@ export class WatchStream {
   }
 
   /**
-   * True when the watcher's progress was awaited; the last one answers the request, unless others have fallen
-   * behind meanwhile: a client takes the revision for that of all.
+   * Records a watcher's progress and returns true if it was awaited. The last one triggers the
+   * response, unless others have fallen behind again: clients apply its revision to every watcher.
    */
   #answered(id: number): boolean {
     if (this.#awaited === null) return false;
@@ -353,19 +356,19 @@ export class WatchStream {
   }
 }
 
-/** The hub has the keys once more. */
+/** Estimates a watch's memory. Keys count twice, because the hub has its own copy. */
 function costOf({ key, rangeEnd }: Pick<WatchCreateRequest, "key" | "rangeEnd">): number {
   return WATCH_BYTES + 2 * (key.length + (rangeEnd?.length ?? 0));
 }
 
-/** A request that outlives the bytes it was read from. */
+/** Copies a request, so that it does not reference the buffer it was decoded from. */
 export function copied(request: WatchCreateRequest): Extract<WatchRequest, { type: "create" }> {
   const { key, rangeEnd } = request;
   const own = rangeEnd === undefined ? {} : { rangeEnd: Uint8Array.from(rangeEnd) };
   return { type: "create", request: { ...request, key: Uint8Array.from(key), ...own } };
 }
 
-/** etcd's reading of a watched range; null where nothing could ever be in it. */
+/** Interprets a watched range as etcd does. Returns null if the range is empty. */
 function watchedRange(
   request: WatchCreateRequest,
 ): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } | null {
@@ -376,7 +379,7 @@ function watchedRange(
   return all || Buffer.compare(key, rangeEnd) < 0 ? { key, rangeEnd } : null;
 }
 
-/** As Go's gRPC prints an error: etcd's client logs in anew only for a reason that reads so. */
+/** Formats an error like gRPC for Go. etcd's client logs in again only for this exact format. */
 function grpcText({ status, message }: KvError): string {
   return `rpc error: code = ${status} desc = ${message}`;
 }

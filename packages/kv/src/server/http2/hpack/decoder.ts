@@ -4,27 +4,30 @@ import { HpackError } from "./hpack-error.js";
 import { decodeHuffman } from "./huffman.js";
 import { STATIC_TABLE } from "./static-table.js";
 
-/** SETTINGS_HEADER_TABLE_SIZE as it is until somebody says otherwise, which this server does not. */
+/** The default SETTINGS_HEADER_TABLE_SIZE, which this server does not change. */
 const TABLE_BYTES = 4096;
-/** Beyond this a number is no honest index or length. */
+/** No valid index or length is this large. */
 const INTEGER_MAX = 2 ** 28;
 
 const STATIC_FIELDS = STATIC_TABLE.map(([name, value]) => new HeaderField(name, value));
 
-/** Reads the header blocks of one connection (RFC 7541), which share a table: each must be read, in order. */
+/**
+ * Decodes one connection's header blocks (RFC 7541). They share the dynamic table, so every block
+ * must be decoded, in order.
+ */
 export class HpackDecoder {
   /** Newest first. */
   readonly #table: HeaderField[] = [];
   #size = 0;
   #maxSize = TABLE_BYTES;
-  /** How often the table has changed: a block of indexes means the same as long as it has not. */
+  /** Counts table changes. While it is unchanged, identical blocks decode identically. */
   changes = 0;
 
   #bytes!: Buffer;
   #at = 0;
   #end = 0;
 
-  /** Hands on each field of the block `bytes[start, end)`. @throws HpackError */
+  /** Calls `take` for each field of the block `bytes[start, end)`. Throws HpackError. */
   decode(bytes: Buffer, start: number, end: number, take: (field: HeaderField) => void): void {
     this.#bytes = bytes;
     this.#at = start;

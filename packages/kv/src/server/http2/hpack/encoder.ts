@@ -1,15 +1,15 @@
 import { Buffer } from "node:buffer";
 import { STATIC_TABLE } from "./static-table.js";
 
-/** Literals that go into no table (RFC 7541 §6.2.2). */
+/** Prefix length of a literal without indexing (RFC 7541 §6.2.2). */
 const PREFIX_BITS = 4;
 
-/** Takes the table away that the peer keeps for this side (RFC 7541 §6.3): with it begins the first block. */
+/** Sets the dynamic table size to 0 (RFC 7541 §6.3). It starts the first header block. */
 export const NO_TABLE: Uint8Array = Uint8Array.of(0x20);
 
 /**
- * A header block that means the same at any place of any connection, because it names nothing but the
- * static table: it is made once and sent again and again. Values are latin1.
+ * Encodes headers using only the static table, so the block can be reused on any connection. Values
+ * are latin1.
  */
 export function encodeHeaders(fields: Readonly<Record<string, string>>): Buffer {
   const parts: Uint8Array[] = [];
@@ -31,7 +31,7 @@ function string(text: string): Uint8Array[] {
   return [integer(text.length, 7), Buffer.from(text, "latin1")];
 }
 
-/** RFC 7541 §5.1, with zeros in the bits before it. */
+/** Encodes an integer (RFC 7541 §5.1), leaving the bits before the prefix zero. */
 function integer(value: number, prefixBits: number): Uint8Array {
   const mask = (1 << prefixBits) - 1;
   if (value < mask) return Uint8Array.of(value);

@@ -1,10 +1,10 @@
-/** RFC 9113 §8.2.1: what a name may be, and what a value may not hold or begin and end with. */
+/** Valid field names and invalid field values (RFC 9113 §8.2.1). */
 const NAME = /^:?[!#$%&'*+\-.^_`|~0-9a-z]+$/;
 const NOT_A_VALUE = /[\0\r\n]|^[ \t]|[ \t]$/;
-/** RFC 7541 §4.1: what an entry costs beside its text. */
+/** Per-entry overhead in the table size (RFC 7541 §4.1). */
 const OVERHEAD_BYTES = 32;
 
-/** A header's name and value, looked at once however often they are named by an index. */
+/** A header name and value. It is validated once, however often its index is used. */
 export class HeaderField {
   readonly name: string;
   readonly value: string;

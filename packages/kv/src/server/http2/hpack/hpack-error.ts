@@ -1,2 +1,2 @@
-/** A header block that cannot be read: what follows on its connection cannot be, either. */
+/** An undecodable header block. Later blocks on the connection cannot be decoded either. */
 export class HpackError extends Error {}

@@ -2,8 +2,8 @@ import { Buffer } from "node:buffer";
 import { HpackError } from "./hpack-error.js";
 
 /**
- * Bits of each byte's code, and of the end of a string (RFC 7541, Appendix B). The codes themselves
- * follow: in the order of their lengths, then of their bytes, each is the one before plus one.
+ * Code length of each byte and of EOS (RFC 7541, Appendix B). The code is canonical: codes are
+ * assigned consecutively by length, then by symbol.
  */
 // biome-ignore format: a table
 const LENGTHS: readonly number[] = [
@@ -26,11 +26,11 @@ const LENGTHS: readonly number[] = [
   30,
 ];
 const END_OF_STRING = 256;
-/** The shortest code: no text is longer than its code's bits by this. */
+/** The shortest code length, which bounds the decoded size. */
 const LENGTH_MIN = 5;
 const PADDING_BITS_MAX = 7;
 
-/** Two branches a node: the index of the next node, or a symbol as its complement, which is negative. */
+/** Decoding tree with two entries per node: the next node's index, or `~symbol` (negative). */
 const TREE: Int16Array = tree();
 
 function tree(): Int16Array {
@@ -57,7 +57,7 @@ function tree(): Int16Array {
 
 let scratch: Buffer = Buffer.allocUnsafe(1024);
 
-/** The text that `bytes[start, end)` is the code of. @throws HpackError */
+/** Decodes the Huffman string in `bytes[start, end)`. Throws HpackError. */
 export function decodeHuffman(bytes: Uint8Array, start: number, end: number): string {
   const most = Math.ceil(((end - start) * 8) / LENGTH_MIN);
   if (scratch.length < most) scratch = Buffer.allocUnsafe(most);
