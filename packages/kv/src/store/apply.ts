@@ -19,16 +19,16 @@ export const MAX_LEASE_TTL = 9_000_000_000;
 
 type TellLease = ((change: LeaseChange) => void) | undefined;
 
-/** What commands meet beside the data. */
+/** Optional limits and lease listener for applying a command. */
 interface ApplyContext {
   readonly limits?: LimitState;
   readonly tellLease?: TellLease;
 }
 
 /**
- * Applies one command: one revision if it changes keys, none if not. Throws KvError before anything
- * changed. The number of operations is not checked here: it is each server's own setting, and what
- * is in the log must do the same on all.
+ * Applies one command. It creates one revision if it changes keys, and otherwise none. If it throws
+ * KvError, nothing has changed. The number of operations is not checked, because that limit is a
+ * per-member setting and all members must apply the log identically.
  */
 export function applyCommand(
   keyspace: Keyspace,
@@ -66,14 +66,14 @@ export function applyCommand(
     case "lease-checkpoint":
       return checkpoint(keyspace, command, term);
     case "lease-revoke":
-      // An expiry that a deposed leader proposed: the lease may have been renewed by the next.
+      // Reject an expiry from a deposed leader, because its successor may have renewed the lease.
       if (command.term !== undefined && command.term !== term) throw new KvError("leader-changed");
       return revoke(keyspace, command.id, tellLease);
   }
 }
 
 function compact(keyspace: Keyspace, revision: number): CommandResult {
-  // As etcd: where nothing was compacted yet, revision 0 may be, though it is none.
+  // As in etcd, compacting to revision 0 is allowed until the first compaction.
   if (revision <= (keyspace.compactRevision || -1)) throw new KvError("compacted");
   if (revision > keyspace.revision) throw new KvError("future-revision");
   keyspace.compact(revision);
@@ -90,14 +90,14 @@ function grant(keyspace: Keyspace, id: LeaseId, ttl: number, tell: TellLease): C
   return { type: "lease-grant", revision: keyspace.revision, id, ttl };
 }
 
-/** As an expiry it counts only in its leader's own term: a lease may have been renewed by the next. */
+/** Like an expiry, a checkpoint is valid only in its own term: a later leader may have renewed. */
 function checkpoint(keyspace: Keyspace, command: LeaseCheckpoint, term: number): CommandResult {
   if (command.term !== term) throw new KvError("leader-changed");
   for (const { id, remaining } of command.leases) keyspace.leases.checkpoint(id, remaining);
   return { type: "lease-checkpoint", revision: keyspace.revision };
 }
 
-/** The lease's keys go in one revision. */
+/** Revokes a lease and deletes its keys in one revision. */
 function revoke(keyspace: Keyspace, id: LeaseId, tell: TellLease): CommandResult {
   if (!keyspace.leases.has(id)) throw new KvError("lease-not-found");
   for (const key of keyspace.leases.keys(id)) keyspace.remove(key);

@@ -12,31 +12,31 @@ import { isSingle, type Key, type KeyRange, toKey, toRange } from "./key-range.j
 import { RangeSet } from "./range-set.js";
 
 /**
- * What is wrong with a request by itself, whatever the store holds. Servers call these before they
- * read or propose; `MvccStore` calls them again for what comes out of the log. All throw KvError.
+ * Request validation that does not depend on the store's contents. Servers call these functions
+ * before reading or proposing, and `MvccStore` calls them again for log entries. All throw KvError.
  */
 
-/** `empty-key`. */
+/** Throws `empty-key`. */
 export function checkRange(request: RangeRequest): void {
   if (request.key.length === 0) throw new KvError("empty-key");
 }
 
-/** `empty-key`, `value-provided`, `lease-provided`. */
+/** Throws `empty-key`, `value-provided` or `lease-provided`. */
 export function checkPut(request: PutRequest): void {
   if (request.key.length === 0) throw new KvError("empty-key");
   if (request.ignoreValue && request.value.length > 0) throw new KvError("value-provided");
   if (request.ignoreLease && (request.lease ?? 0n) !== 0n) throw new KvError("lease-provided");
 }
 
-/** `empty-key`. */
+/** Throws `empty-key`. */
 export function checkDelete(request: DeleteRangeRequest): void {
   if (request.key.length === 0) throw new KvError("empty-key");
 }
 
 /**
- * `too-many-ops` when the longest of compare, success and failure is over `maxOps`, nested
- * transactions having what is left, and when they are nested so deeply that the log could not be read; `duplicate-key` when a key would be put twice, or put and
- * deleted; and what the single requests can throw.
+ * Throws `too-many-ops` if the longest of compare, success and failure exceeds `maxOps` (nested
+ * transactions get the remainder), or if the nesting is too deep to decode from the log. Throws
+ * `duplicate-key` if a key would be put twice, or put and deleted. Also validates each operation.
  */
 export function checkTxn(request: TxnRequest, maxOps: number): void {
   checkOps(request, maxOps, 0);
@@ -44,14 +44,14 @@ export function checkTxn(request: TxnRequest, maxOps: number): void {
   checkOverlaps(request.failure);
 }
 
-/** The check for a command's type. */
+/** Validates a command according to its type. */
 export function checkCommand(command: PlainCommand, maxOps: number): void {
   if (command.type === "put") checkPut(command.request);
   else if (command.type === "delete") checkDelete(command.request);
   else if (command.type === "txn") checkTxn(command.request, maxOps);
 }
 
-/** `depth` counts messages as the codec does: one for an operation, and one for what it asks for. */
+/** `depth` counts nested messages like the codec: one for an operation, one for its request. */
 function checkOps(request: TxnRequest, maxOps: number, depth: number): void {
   const { compare, success, failure } = request;
   const ops = Math.max(compare.length, success.length, failure.length);
@@ -94,8 +94,8 @@ function checkOverlaps(ops: readonly RequestOp[]): Touched {
 }
 
 /**
- * The keys that a delete keeps from being put. etcd takes an end of one zero byte literally here, so
- * that a delete of everything from a key on claims nothing; so do we, for clients may rely on it.
+ * Returns the range in which a delete conflicts with puts. etcd takes a range end of one zero byte
+ * literally here, so an open-ended delete conflicts with nothing. Clients may rely on that.
  */
 function claimed({ key, rangeEnd }: DeleteRangeRequest): KeyRange {
   if (rangeEnd === undefined || isSingle(rangeEnd)) return toRange(key, undefined);

@@ -5,8 +5,8 @@ import type { Keyspace } from "./keyspace.js";
 import { NO_ROW, type Row } from "./versions/version-table.js";
 
 /**
- * A condition of a transaction: it must hold for every live key it names. A key that does not exist
- * has version, revisions and lease 0 and no value that anything could be compared with.
+ * Evaluates a comparison, which must be true for every live key in its range. A missing key has
+ * version, revisions and lease 0, and fails any value comparison.
  */
 export function holds(keyspace: Keyspace, compare: Compare): boolean {
   if (isSingle(compare.rangeEnd)) {

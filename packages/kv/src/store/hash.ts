@@ -5,9 +5,9 @@ import { versionFrames } from "./snapshot/writer.js";
 import type { Steps } from "./turns.js";
 
 /**
- * CRC-32 over every version of a pinned moment, as a snapshot holds them, about 64 KiB a step. It reads
- * what is stored, not what should be, so it also finds bytes that went bad in memory; members
- * agree on it whatever their rows and however far their scrubbing came.
+ * Computes a CRC-32 over every version of a pinned view, in snapshot format and about 64 KiB per
+ * step. It hashes the stored bytes, so it also detects memory corruption. The result does not
+ * depend on a member's row numbers or scrubbing progress.
  */
 export function* hashSteps(
   keyspace: Keyspace,

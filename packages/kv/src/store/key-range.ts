@@ -16,22 +16,22 @@ interface Latin1 {
   latin1Slice(this: Uint8Array, start: number, end: number): string;
 }
 
-// On the prototype since Node 0.x and fit for any Uint8Array; `Buffer.from(view)` first costs 4 ×.
+// An old Buffer method that works on any Uint8Array. Using `Buffer.from(view)` is 4× slower.
 const { latin1Slice } = Buffer.prototype as unknown as Latin1;
 
-/** Bytes as the store orders and maps them. */
+/** Converts bytes to a {@link Key}. */
 export function toKey(bytes: Bytes): Key {
   return latin1Slice.call(bytes, 0, bytes.length);
 }
 
-/** The bytes of a key, fresh. */
+/** Returns a key's bytes in a new array. */
 export function keyBytes(key: Key): Bytes {
   const bytes = new Uint8Array(key.length);
   for (let i = 0; i < key.length; i++) bytes[i] = key.charCodeAt(i);
   return bytes;
 }
 
-/** True when `rangeEnd` makes a request mean one key: none, or an empty one. */
+/** Whether `rangeEnd` selects a single key, by being absent or empty. */
 export function isSingle(rangeEnd: Bytes | undefined): boolean {
   return rangeEnd === undefined || rangeEnd.length === 0;
 }

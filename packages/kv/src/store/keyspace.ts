@@ -8,13 +8,13 @@ import { Pins } from "./pins.js";
 import type { Steps } from "./turns.js";
 import { type NewVersion, NO_ROW, type Row, VersionTable } from "./versions/version-table.js";
 
-/** Versions that are brought in order in one step, when a snapshot was read. */
+/** Versions processed per step when ordering a loaded snapshot. */
 const LOAD_STEP = 16_384;
 
 /**
- * The whole data of a store: every kept version of every key, in order by key (`index`) and by
- * revision (`log`), with the leases. Writes go straight in, all under the next revision, which counts
- * once `commit()` is called; whoever writes has checked before that the write cannot fail.
+ * The store's keys and leases: every retained version, ordered by key (`index`) and by revision
+ * (`log`). Writes are applied directly under the next revision, which `commit()` makes current.
+ * There is no rollback, so callers must check first that a write cannot fail.
  */
 export class Keyspace {
   readonly table: VersionTable = new VersionTable();
@@ -23,7 +23,7 @@ export class Keyspace {
   readonly leases: LeaseTable = new LeaseTable();
   revision = 1;
   compactRevision = 0;
-  /** Asked for and written since this keyspace was made. */
+  /** Operation counts since this keyspace was created. */
   ranges = 0;
   puts = 0;
   deletes = 0;
@@ -33,10 +33,10 @@ export class Keyspace {
   leasesRevoked = 0;
   /** Changes made under the next revision. */
   #changes = 0;
-  /** The next place of the log whose predecessors compaction has to free, and for which revision. */
+  /** The next log position to scrub, and the revision up to which scrubbing frees versions. */
   #scrubbed = 0;
   #scrubFloor = 0;
-  /** Called when a reader over many turns has ended, so that more can be freed. */
+  /** Called when a pin is released, so that more can be freed. */
   onUnpinned: (() => void) | undefined;
   readonly pins: Pins = new Pins(() => this.onUnpinned?.());
 
@@ -51,7 +51,7 @@ export class Keyspace {
     return entry !== undefined && isLive(entry) ? entry : NO_ROW;
   }
 
-  /** The row that was the key's at `revision`, starting from its newest; NO_ROW if it did not exist. */
+  /** Returns the key's row at `revision`, searching back from `newest`, or NO_ROW if none. */
   rowAt(newest: Row, revision: number): Row {
     const { table } = this;
     let row = newest;
@@ -104,23 +104,23 @@ export class Keyspace {
     this.#changes = 0;
   }
 
-  /** Reads under `revision` fail from now on; `scrub` then frees what only they could see. */
+  /** Makes reads before `revision` fail. `scrub` later frees the versions that only they saw. */
   compact(revision: number): void {
     this.compactRevision = revision;
   }
 
-  /** True while there is something that no reader can see any more, or memory to gather. */
+  /** True while there are unreachable versions to free or sparse memory to compact. */
   get needsScrub(): boolean {
     this.#aim();
     return this.#hasGarbage || this.table.hasSparse;
   }
 
-  /** True when nothing is left of what compaction gave up, and no reader holds any of it. */
+  /** True once all compacted versions are freed and none is pinned. */
   get isScrubbed(): boolean {
     return !this.needsScrub && this.#scrubFloor === this.compactRevision;
   }
 
-  /** Frees what compaction left over: about `changes` changes, or half a MiB of moving. */
+  /** Does one scrubbing step: frees about `changes` changes, or moves up to half a MiB. */
   scrub(changes: number): void {
     this.#aim();
     if (!this.#hasGarbage) {
@@ -131,8 +131,8 @@ export class Keyspace {
   }
 
   /**
-   * Takes a version as it was, of changes in order of revisions, once `compactRevision` is set: what that hides
-   * is left out.
+   * Loads a stored version, dropping those that compaction hides. Set `compactRevision` first, and
+   * pass the changes in revision order.
    */
   loadChange(version: NewVersion): void {
     const { table, log, compactRevision } = this;
@@ -148,8 +148,8 @@ export class Keyspace {
   }
 
   /**
-   * Brings the versions of a snapshot, which `VersionLoader` has put in, in order of revision, in linear time.
-   * False when changes that the log must hold are missing.
+   * Builds the revision log from the versions that `VersionLoader` added, in linear time. Returns
+   * false if required changes are missing.
    */
   *finishLoad(revision: number, compactRevision: number): Steps<boolean> {
     this.revision = revision;
@@ -160,13 +160,13 @@ export class Keyspace {
     return true;
   }
 
-  /** What the version replaces is found here. */
+  /** Adds a version and links it to the one that it replaces. */
   #load(version: NewVersion): Row {
     const { index, table } = this;
     const entry = index.seek(version.key);
     const previous = entry === undefined ? NO_ROW : rowOf(entry);
     const key = index.soughtKey;
-    // Written into what was given, for there may be millions.
+    // Mutate the argument instead of copying it, because there may be millions.
     version.key = key;
     version.previous = previous;
     const row =
@@ -179,7 +179,7 @@ export class Keyspace {
     return row;
   }
 
-  /** The rows of [compactRevision, revision], each at its place; null where one is not claimed. */
+  /** Returns the rows of [compactRevision, revision] in log order, or null if there is a gap. */
   *#loggedRows(): Steps<Int32Array | null> {
     const { table, compactRevision, revision } = this;
     const span = revision - compactRevision + 1;
@@ -204,7 +204,7 @@ export class Keyspace {
     return rows.includes(NO_ROW) ? null : rows;
   }
 
-  /** Takes the compacted revision, or the older one that somebody still reads, for what is freed up to. */
+  /** Sets the scrub floor to the compacted revision, or to an older one that is still pinned. */
   #aim(): void {
     const floor = this.pins.floor(this.compactRevision);
     if (floor === this.#scrubFloor) return;
@@ -219,8 +219,8 @@ export class Keyspace {
   }
 
   /**
-   * One change at or before the revision that is freed up to: what it replaced is gone. Changes at
-   * that very revision stay in the log, for a watcher may start there.
+   * Frees the version replaced by one change at or below the scrub floor. Changes at the floor
+   * itself stay in the log, because a watcher may start there.
    */
   #scrubOne(): void {
     const { log, table } = this;
@@ -241,14 +241,14 @@ export class Keyspace {
     if (table.isTombstone(row)) this.#forgetDeleted(row);
   }
 
-  /** A deletion that is still the newest of its key; else it goes with whatever follows it. */
+  /** Removes a tombstone that is its key's newest row. Otherwise its successor frees it. */
   #forgetDeleted(row: Row): void {
     if (this.index.seek(this.table.key(row)) !== ~row) return;
     this.index.remove();
     this.table.free(row);
   }
 
-  /** The mark that `previous` is deleted. */
+  /** Adds a tombstone that replaces `previous`. */
   #bury(previous: Row, key: Key): Row {
     const row = this.table.addTombstone(key, this.revision + 1, this.#changes, previous);
     this.#detach(previous, key);

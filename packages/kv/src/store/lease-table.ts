@@ -6,7 +6,7 @@ interface Lease {
   /** Seconds left at the last checkpoint; 0 without one. */
   remaining: number;
   readonly keys: Set<Key>;
-  /** Grows from lease to lease. */
+  /** Sequence number in grant order. */
   readonly place: number;
 }
 
@@ -17,7 +17,7 @@ export interface LeaseTtl {
   readonly remaining: number;
 }
 
-/** Which leases exist and which keys hang on them; it knows no time. */
+/** The existing leases and their attached keys. It does not track time. */
 export class LeaseTable {
   readonly #leases = new Map<LeaseId, Lease>();
   readonly #views = new Set<LeaseView>();
@@ -40,7 +40,10 @@ export class LeaseTable {
     this.#leases.set(id, { ttl, remaining: 0, keys: new Set(), place: this.#places++ });
   }
 
-  /** What is left of a lease, for the next leader; 0 is all of it. Of one that is gone it is nothing. */
+  /**
+   * Records a lease's remaining seconds for the next leader; 0 is the full TTL. Ignores unknown
+   * IDs.
+   */
   checkpoint(id: LeaseId, remaining: number): void {
     const lease = this.#leases.get(id);
     if (lease === undefined) return;
@@ -82,7 +85,7 @@ export class LeaseTable {
     for (const [id, { ttl, remaining }] of this.#leases) yield { id, ttl, remaining };
   }
 
-  /** All leases of this moment, to be read however slowly; `close()` ends it. */
+  /** Returns a point-in-time view of all leases. Release it with `close()`. */
   view(): LeaseView {
     const view = new LeaseView(this, this.#leases, this.#places, () => this.#views.delete(view));
     this.#views.add(view);
@@ -91,8 +94,8 @@ export class LeaseTable {
 }
 
 /**
- * The leases of one moment, without a copy of them: the table itself is walked along, in the order in
- * which they were granted, and what is revoked before its turn is put aside.
+ * A point-in-time view of the leases, without a copy. It iterates the live table in grant order,
+ * and saves any lease that is revoked before the iterator reaches it.
  */
 export class LeaseView implements Iterable<LeaseTtl> {
   readonly size: number;
@@ -116,12 +119,12 @@ export class LeaseView implements Iterable<LeaseTtl> {
     this.size = leases.size;
   }
 
-  /** A lease is about to change or to go. */
+  /** Saves a lease that is about to be revoked, if the iterator has not reached it. */
   keep(id: LeaseId, { place, ttl, remaining }: Lease): void {
     if (place >= this.#next && place < this.#end) this.#revoked.push({ id, ttl, remaining });
   }
 
-  /** To be gone through once. */
+  /** Can be iterated only once. */
   *[Symbol.iterator](): Generator<LeaseTtl> {
     try {
       for (const [id, { ttl, remaining, place }] of this.#leases) {

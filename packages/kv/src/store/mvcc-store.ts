@@ -40,19 +40,19 @@ import type { LeaseChange, LeaseRecord, RevisionEvents, Store } from "./types.js
 import { VersionPlaces } from "./versions/version-places.js";
 import { applyDecided, checkDecided, decide } from "./write.js";
 
-/** Changes of the history shown in one step where values may have to be read from the disk, two for each. */
+/** History changes per step if values may be on disk. Each change can need two reads. */
 const DISK_CHANGES = 50;
 
 /** Changes scrubbed in one step: a quarter of a millisecond. */
 const SCRUB_CHANGES = 200;
 
-/** What the index takes for a key, about: its string, and a place in a node. */
+/** Estimated index memory per key: its string and its slot in a node. */
 const KEY_BYTES = 96;
 
-/** Keys and values in memory, where nothing else is said. */
+/** Default memory budget for keys and values. */
 const MEMORY_BYTES = 1024 ** 3;
 
-/** Tuning of a store: how long works take their turns, and how much memory it takes. */
+/** Store options: scheduling of long-running work, and the memory budget. */
 export interface MvccStoreOptions extends TurnsOptions {
   /**
    * Bytes of keys and values that are kept in memory; 1 GiB by default. Beyond it values of 64 bytes and more
@@ -61,16 +61,17 @@ export interface MvccStoreOptions extends TurnsOptions {
   readonly memoryBytes?: number;
 }
 
-/** Where `null` entries of the log (the leader's marks) have no result; nobody looks at it. */
+/** Placeholder result for log entries without a command, such as a leader's no-op. Unused. */
 const NOTHING: CommandResult = { type: "error", error: new KvError("internal", "no command") };
 
 /**
- * The store in memory, with etcd's semantics: deterministic, synchronous, without a clock.
+ * The in-memory store with etcd's semantics. It is deterministic and synchronous, and has no clock.
  *
- * - Keys and values it returns are views of its own memory, good for as long as one likes but not to
- *   be written to, nor to be transferred to a worker: copy them before handing them to strangers.
- * - A compaction takes effect at once; what it frees is freed in later turns of a few milliseconds,
- *   but for what a snapshot, a range or a hash that began before it still reads.
+ * Returned keys and values are views of its memory. They stay valid indefinitely, but must not be
+ * modified or transferred to a worker. Copy them before passing them to outside code.
+ *
+ * A compaction takes effect immediately. Its memory is freed later, in turns of a few milliseconds,
+ * except for versions that an earlier snapshot, range or hash is still reading.
  *
  * @example
  * ```ts
@@ -84,11 +85,11 @@ const NOTHING: CommandResult = { type: "error", error: new KvError("internal", "
 export class MvccStore implements Store, WatchSource, LeaseSource {
   onCommit: ((revisions: readonly RevisionEvents[]) => void) | undefined;
   onLease: ((change: LeaseChange) => void) | undefined;
-  /** The token provider's: a change of users, roles or logins was applied. */
+  /** For the token provider: called after a change of users, roles or logins is applied. */
   onAuth: ((change: AuthAction, index: number) => void) | undefined;
-  /** The watch hub's: as `onCommit`, but events are made only when looked at. */
+  /** For the watch hub: like `onCommit`, but events are built lazily. */
   onChanges: ((revisions: readonly RevisionChanges[]) => void) | undefined;
-  /** The watch hub's: a snapshot replaced everything. */
+  /** For the watch hub: called after a snapshot has replaced the state. */
   onRestore: (() => void) | undefined;
 
   readonly #turns: Turns;
@@ -124,22 +125,22 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
     return this.#appliedTerm;
   }
 
-  /** Users and roles; not to be changed but by commands. */
+  /** Users and roles. Only commands may change them. */
   get auth(): AuthState {
     return this.#auth;
   }
 
-  /** What members have raised; not to be changed but by commands. */
+  /** The active alarms. Only commands may change them. */
   get alarms(): AlarmState {
     return this.#alarms;
   }
 
-  /** What prefixes may take; not to be changed but by commands. */
+  /** Per-prefix limits. Only commands may change them. */
   get limits(): LimitState {
     return this.#limits;
   }
 
-  /** The limited prefixes in order, with what they take now. */
+  /** Returns the limited prefixes in order, with their current usage. */
   limitUsages(): readonly PrefixUsage[] {
     return this.#limits.list().map((limited) => usageOf(this.#keyspace, limited));
   }
@@ -148,14 +149,17 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
     return this.#keyspace.table.bytes;
   }
 
-  /** Memory and disk set aside for keys and versions, in bytes: etcd's `dbSize`. What is freed in it is used again. */
+  /**
+   * Bytes of memory and disk reserved for keys and versions (etcd's `dbSize`), including free
+   * space.
+   */
   get dbSize(): number {
     return this.#keyspace.table.reservedBytes + this.#indexBytes;
   }
 
   /**
-   * Bytes of it that hold something: etcd's `dbSizeInUse`, and what counts for the quota. Beside its key and value
-   * a version takes up to 63, and each key {@link KEY_BYTES}.
+   * The part of `dbSize` in use (etcd's `dbSizeInUse`), which counts towards the quota. The
+   * overhead is up to 63 bytes per version and {@link KEY_BYTES} per key.
    */
   get dbSizeInUse(): number {
     return this.#keyspace.table.usedBytes + this.#indexBytes;
@@ -169,11 +173,11 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
   get stats(): {
     readonly keys: number;
     readonly versions: number;
-    /** What this member did since it started, or since it was last restored. */
+    /** Operation counts since this member started or was last restored. */
     readonly ranges: number;
     readonly puts: number;
     readonly deletes: number;
-    /** Of more than one operation. */
+    /** Transactions with more than one operation. */
     readonly txns: number;
     readonly leasesGranted: number;
     readonly leasesRevoked: number;
@@ -205,7 +209,7 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
     return evaluateRange(this.#keyspace, request);
   }
 
-  /** As `range` where the answer is short and quickly found; null where `rangeChunks` is to be used. */
+  /** Like `range`, for small, fast results. Returns null if `rangeChunks` must be used instead. */
   shortRange(request: RangeRequest): RangeResult | null {
     checkRange(request);
     const result = shortRange(this.#keyspace, request);
@@ -214,8 +218,8 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
   }
 
   /**
-   * As `range`, part by part, for answers of any size: see {@link RangeChunk}. All parts are of the
-   * moment at which the first was asked for.
+   * Like `range`, in chunks, for results of any size. All chunks reflect the state when the first
+   * was requested. See {@link RangeChunk}.
    */
   rangeChunks(
     request: RangeRequest,
@@ -320,10 +324,10 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
   }
 
   /**
-   * A snapshot in the format of `write`: the state as of this call, whatever is applied while it is
-   * read, one chunk a step. Any number may be read at a time; each holds back what compactions after it
-   * would free, until it is read or given up. Rejects with KvError `cancelled` once `restore` has
-   * replaced the state.
+   * Streams the current state in the format of `write`, one chunk per step. Later commands do not
+   * affect it. Several snapshots may be read at once. Each prevents later compactions from freeing
+   * its versions until it is finished or abandoned. Rejects with KvError `cancelled` once `restore`
+   * has replaced the state.
    */
   snapshotBy(write: SnapshotWriter): AsyncIterableIterator<Uint8Array> {
     return this.#stream(write);
@@ -355,7 +359,7 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
     });
   }
 
-  /** What lies in a snapshot that is durable now needs no memory. */
+  /** Releases the memory of versions that can now be read from a durable snapshot. */
   async #leaveOnDisk(
     keyspace: Keyspace,
     places: VersionPlaces,
@@ -373,8 +377,8 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
   }
 
   /**
-   * The new state is built aside and takes over when it is whole: when this rejects (KvError
-   * `corrupt`), the old state is still there.
+   * Builds the new state separately and swaps it in when complete. If this rejects (KvError
+   * `corrupt`), the old state is intact.
    */
   async restore(
     chunks: AsyncIterable<Uint8Array>,
@@ -407,8 +411,8 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
   }
 
   /**
-   * Gathers memory: after it at most a quarter of the bytes set aside for keys and values is unused, but
-   * for what is being read. Nothing stands still meanwhile.
+   * Compacts memory without blocking other work. Afterwards at most a quarter of the bytes reserved
+   * for keys and values is unused, apart from pinned data.
    */
   async defragment(): Promise<void> {
     this.#keyspace.table.gather();
@@ -457,7 +461,7 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
     );
   }
 
-  /** Takes a keyspace for the state; who reads another one is told. */
+  /** Switches to a new keyspace and cancels the readers of the old one. */
   #use(keyspace: Keyspace): void {
     this.#keyspace.onUnpinned = undefined;
     this.#keyspace.pins.break();

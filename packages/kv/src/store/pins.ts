@@ -1,9 +1,9 @@
 import { KvError } from "../api/errors.js";
 
-/** Readers that may hold history at a time. */
+/** Maximum number of concurrent pins. */
 export const PINS_MAX = 10_000;
 
-/** A reader's claim: what can be read at `floor` and later stays until it is released. */
+/** Keeps revisions from `floor` onwards readable until it is released. */
 export class Pin {
   readonly floor: number;
   readonly #ended: (pin: Pin) => void;
@@ -20,34 +20,34 @@ export class Pin {
     this.#ended(this);
   }
 
-  /** The state that it holds is replaced: its reader cannot go on. */
+  /** Invalidates the pin, because its state has been replaced. */
   break(): void {
     if (this.#state === "open") this.#state = "broken";
   }
 
-  /** Throws KvError `cancelled` where the state was replaced. */
+  /** Throws KvError `cancelled` if the state was replaced. */
   check(): void {
     if (this.#state === "broken") throw replaced();
   }
 }
 
-/** What ends whoever still reads a state that is gone. */
+/** Returns the error for a reader whose state has been replaced. */
 export function replaced(): KvError {
   return new KvError("cancelled", "a snapshot from the leader replaced the state");
 }
 
 /**
- * The moments that are being read over many turns. Compaction takes effect at once, but frees
- * nothing that one of them shows: history grows as long as the slowest reader reads.
+ * The revisions held by long-running readers. Compaction takes effect immediately but frees no
+ * pinned version, so history grows until the slowest reader finishes.
  */
 export class Pins {
   readonly #pins = new Set<Pin>();
-  /** Pins at each floor: thousands may hold one revision. */
+  /** Number of pins per floor. Thousands may hold the same revision. */
   readonly #floors = new Map<number, number>();
   readonly #released: () => void;
   #lowest = Number.POSITIVE_INFINITY;
 
-  /** `released`: one went, so that more may be freed. */
+  /** `released` is called after a pin is released, so that more can be freed. */
   constructor(released: () => void) {
     this.#released = released;
   }
@@ -62,12 +62,12 @@ export class Pins {
     return pin;
   }
 
-  /** The revision up to which history may be freed, where compaction allows `compactRevision`. */
+  /** Returns the revision up to which history may be freed: at most `compactRevision`. */
   floor(compactRevision: number): number {
     return Math.min(compactRevision, this.#lowest);
   }
 
-  /** Ends all. */
+  /** Invalidates all pins. */
   break(): void {
     for (const pin of this.#pins) pin.break();
     this.#pins.clear();

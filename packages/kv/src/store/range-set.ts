@@ -15,7 +15,7 @@ export class RangeSet {
     for (const range of other.#ranges) this.add(range);
   }
 
-  /** True when one of the united intervals holds all of `range`. */
+  /** Whether the union contains all of `range`. */
   covers(range: KeyRange): boolean {
     const around = this.#around(range.from);
     if (around === undefined) return false;
@@ -27,7 +27,7 @@ export class RangeSet {
     return this.#around(key) !== undefined;
   }
 
-  /** The united interval that a key is in. */
+  /** Returns the merged interval that contains a key. */
   #around(key: Key): KeyRange | undefined {
     if (!this.#isMerged) this.#merge();
     const ranges = this.#ranges;
@@ -43,7 +43,7 @@ export class RangeSet {
     return range.to === null || key < range.to ? range : undefined;
   }
 
-  /** Sorted and without overlaps. */
+  /** Sorts the intervals and merges those that overlap or touch. */
   #merge(): void {
     this.#ranges.sort((a, b) => (a.from < b.from ? -1 : a.from > b.from ? 1 : 0));
     const merged: KeyRange[] = [];

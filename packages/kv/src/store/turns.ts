@@ -1,34 +1,33 @@
 /**
- * What the next step may have to wait for, such as a disk: begins to fetch it, and gives null where all is
- * there. It never rejects. Whoever does not wait has the step do so, with the whole thread.
+ * Prefetches the data for the next step, such as disk reads. Returns null if it is already
+ * available, and never rejects. If the caller does not wait, the step blocks the thread instead.
  */
 export type Ahead = () => Promise<void> | null;
 
 /**
- * A long piece of work, cut into steps that each cost a bounded time (about a millisecond at most). A step may
- * end with what is to be waited for before the next.
+ * A long-running task, split into steps of about a millisecond at most. A step may yield a prefetch
+ * to await before the next.
  */
 export type Steps<T> = Generator<Ahead | undefined, T, undefined>;
 
-/** How {@link Turns} are taken; all by default from the process. */
+/** Scheduling options of {@link Turns}. The defaults use the process's event loop and clock. */
 export interface TurnsOptions {
-  /** Runs a turn once sockets and timers had theirs; `setImmediate` by default. */
+  /** Schedules a turn after pending I/O and timers; `setImmediate` by default. */
   readonly schedule?: (turn: () => void) => void;
-  /** Milliseconds that never go back. */
+  /** Monotonic milliseconds. */
   readonly now?: () => number;
-  /** Milliseconds that one turn goes on beginning steps: 4 by default; 0 makes it one step. */
+  /** Milliseconds for which a turn keeps starting steps; 4 by default. 0 runs one step. */
   readonly turnMs?: number;
 }
 
 interface Work {
-  /** Makes one step; false after the last, or what is to be waited for before the next. */
+  /** Runs one step. Returns false after the last, or a promise to await before the next. */
   readonly step: () => boolean | Promise<void>;
 }
 
 /**
- * Lets long works share the event loop: whatever their number, all together take one turn of a few
- * milliseconds and then let everything else have its own. Works take steps by turns, so none waits
- * for the end of another.
+ * A cooperative scheduler for long-running tasks. All tasks together get a few milliseconds per
+ * event loop turn. Their steps run round-robin, so no task waits for another to finish.
  */
 export class Turns {
   readonly #schedule: (turn: () => void) => void;
@@ -43,12 +42,14 @@ export class Turns {
     this.#turnMs = options.turnMs ?? 4;
   }
 
-  /** Takes the steps, the first in a later turn; resolves with what the last one returns. */
+  /** Runs the steps, starting in a later turn, and resolves with their result. */
   run<T>(steps: Steps<T>): Promise<T> {
     return new Promise<T>((resolve, reject) => this.start(steps, resolve, reject));
   }
 
-  /** As `run`; `done` is called within the last step's turn, and what a step throws goes to `failed`. */
+  /**
+   * Like `run`, with callbacks. `done` is called in the last step's turn, and `failed` on error.
+   */
   start<T>(
     steps: Steps<T>,
     done: (result: T) => void,
@@ -68,8 +69,8 @@ export class Turns {
   }
 
   /**
-   * For a long work that comes piece by piece from elsewhere: what this returns is to be awaited between two
-   * pieces. It resolves at once while a turn's time lasts, and else once everything else had its own.
+   * Paces a task that is driven from elsewhere. Await the returned function between pieces. It
+   * resolves immediately while the time slice lasts, and otherwise yields to the event loop.
    */
   pace(): () => Promise<void> {
     let until = this.#now() + this.#turnMs;
@@ -96,7 +97,7 @@ export class Turns {
     const until = this.#now() + this.#turnMs;
     do {
       const work = this.#works.shift();
-      // What a step began may have ended in the same turn, and has asked for this one.
+      // A task started by a step may have scheduled this turn and already finished.
       if (work === undefined) return;
       const goesOn = work.step();
       if (goesOn === true) this.#works.push(work);
@@ -110,7 +111,7 @@ function rethrow(error: unknown): never {
   throw error;
 }
 
-/** Takes all steps at once. */
+/** Runs all steps synchronously. */
 export function finish<T>(steps: Steps<T>): T {
   for (;;) {
     const next = steps.next();

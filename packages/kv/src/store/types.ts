@@ -9,13 +9,13 @@ import type {
   WatchEvent,
 } from "../api/types.js";
 
-/** What changed at one revision, in order of the writes within it. */
+/** The changes of one revision, in write order. */
 export interface RevisionEvents {
   readonly revision: number;
   readonly events: readonly WatchEvent[];
 }
 
-/** A lease as the store keeps it; expiry is the leader's business (`Lessor`). */
+/** A stored lease. The leader's `Lessor` tracks its expiry. */
 export interface LeaseRecord {
   readonly id: LeaseId;
   /** Granted seconds. */
@@ -30,7 +30,7 @@ export interface LeaseRecord {
 export interface Store extends StateMachine<Command, CommandResult> {
   /** Revision of the newest write; 1 for an empty store, as etcd's. */
   readonly revision: number;
-  /** Reads at this revision or below (but for the compacted one itself) fail; 0 when never compacted. */
+  /** Reads before this revision fail. It is 0 until the first compaction. */
   readonly compactRevision: number;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
@@ -39,8 +39,8 @@ export interface Store extends StateMachine<Command, CommandResult> {
   lease(id: LeaseId): LeaseRecord | undefined;
   leases(): readonly LeaseRecord[];
   /**
-   * Events of [startRevision, newest] in an interval, oldest first, at most `maxRevisions`
-   * revisions a call: the history that a watcher resumes from. Throws `compacted`.
+   * Returns the events in a key range from `startRevision` on, oldest first, for at most
+   * `maxRevisions` revisions. Watchers resume from this history. Throws `compacted`.
    */
   history(
     key: Bytes,
@@ -53,8 +53,8 @@ export interface Store extends StateMachine<Command, CommandResult> {
   /** Called when leases are granted or revoked, with each new term, and after `restore`. */
   onLease: ((change: LeaseChange) => void) | undefined;
   /**
-   * etcd's HashKV: over every key revision ≤ `revision` (0: now) that compaction keeps, of the moment of
-   * the call. Rejects with KvError `compacted`, `future-revision`.
+   * Computes etcd's HashKV over all retained versions up to `revision` (0 for the newest), as of
+   * the call. Rejects with KvError `compacted` or `future-revision`.
    */
   hash(revision: number): Promise<{
     readonly hash: number;

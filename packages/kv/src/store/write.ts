@@ -16,11 +16,11 @@ import { evaluateRange, readRevision } from "./range/range.js";
 import { NO_ROW } from "./versions/version-table.js";
 
 /**
- * The writes of one command, in two steps: `check…` throws KvError and changes nothing, the step after
- * it cannot fail. The caller commits.
+ * Writes run in two phases. A `check…` function throws KvError and changes nothing. The `apply…`
+ * function that follows cannot fail. The caller commits.
  */
 
-/** `lease-not-found`; `key-not-found` when the value or lease of a key that is not there is to stay. */
+/** Throws `lease-not-found`, or `key-not-found` if asked to keep a missing key's value or lease. */
 export function checkPutAgainst(keyspace: Keyspace, request: PutRequest): void {
   const lease = request.lease ?? 0n;
   if (lease !== 0n && !keyspace.leases.has(lease)) throw new KvError("lease-not-found");
@@ -34,8 +34,7 @@ export function applyPut(keyspace: Keyspace, request: PutRequest): PutResult {
   const needsPrevious = request.prevKv || request.ignoreValue || request.ignoreLease;
   const previous = needsPrevious ? keyspace.newest(key) : NO_ROW;
   const prevKv = request.prevKv && previous !== NO_ROW ? table.pair(previous) : null;
-  // Gone all the same when the transaction itself deleted it before (etcd panics on that): then there
-  // is nothing to keep.
+  // The key may be missing if this transaction deleted it (etcd panics). Then nothing is kept.
   const isKept = previous !== NO_ROW;
   const value = request.ignoreValue && isKept ? table.value(previous) : request.value;
   const lease = request.ignoreLease && isKept ? table.lease(previous) : (request.lease ?? 0n);
@@ -66,7 +65,7 @@ export function decide(keyspace: Keyspace, request: TxnRequest): Decided {
   return { succeeded, ops };
 }
 
-/** Everything that a put or range of the branch could fail of; as in etcd first of all puts. */
+/** Checks everything that could fail in the chosen branch. As in etcd, puts are checked first. */
 export function checkDecided(keyspace: Keyspace, decided: Decided): void {
   for (const put of decidedPuts(decided)) checkPutAgainst(keyspace, put);
   checkRanges(keyspace, decided);
@@ -87,7 +86,7 @@ export function decidedPuts({ ops }: Decided): PutRequest[] {
   });
 }
 
-/** Within transactions, unlike elsewhere, etcd takes a negative revision for one long compacted. */
+/** In transactions, unlike elsewhere, etcd treats a negative revision as compacted. */
 function checkRevision(keyspace: Keyspace, revision: number): void {
   const first = keyspace.compactRevision || -1;
   if (revision < 0 && revision < first) throw new KvError("compacted");

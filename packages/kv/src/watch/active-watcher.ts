@@ -13,16 +13,16 @@ export type WatcherState = "synced" | "behind" | "full" | "ended";
 const NO_PUT = 1;
 const NO_DELETE = 2;
 
-/** What the hub keeps of a watcher: no events, only how far it came. */
+/** The hub's record of a watcher. It holds a position, but no events. */
 export class ActiveWatcher {
   readonly range: KeyRange;
   readonly sink: WatchSink;
-  /** Bits of its filters; watchers of one group with the same mask share batches. */
+  /** Filter bits. Watchers in one group with the same mask share batches. */
   readonly mask: number;
   readonly progress: boolean;
   readonly startRevision: number;
   state: WatcherState = "synced";
-  /** First revision it may see; everything before it was delivered or is not wanted. */
+  /** The next revision to deliver. Earlier ones were delivered or not requested. */
   next: number;
   /** Nothing was delivered since the last round of progress. */
   quiet = false;

@@ -4,15 +4,16 @@ interface Node<Value> {
   readonly range: KeyRange;
   readonly value: Value;
   readonly priority: number;
-  /** The furthest end in this subtree; null is no end. */
+  /** The highest range end in this subtree; null if unbounded. */
   reach: Key | null;
   left: Node<Value> | undefined;
   right: Node<Value> | undefined;
 }
 
 /**
- * Distinct intervals of keys, found by a key inside them: a treap by start, each node knowing how
- * far its subtree reaches. Insert and remove take O(log n), a search O(log n) and O(log n) a hit.
+ * Finds the key ranges that contain a key. It is a treap of distinct ranges, ordered by start, in
+ * which each node stores its subtree's highest end. Insert and remove take O(log n). A search takes
+ * O(log n), plus O(log n) per match.
  */
 export class IntervalTree<Value> {
   #root: Node<Value> | undefined;
@@ -33,7 +34,7 @@ export class IntervalTree<Value> {
     search(this.#root, key, visit);
   }
 
-  /** xorshift32: the shape needs spread, not secrecy. */
+  /** Draws a priority with xorshift32. It must be well distributed, but need not be secure. */
   #draw(): number {
     let x = this.#random;
     x ^= x << 13;

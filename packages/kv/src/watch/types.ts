@@ -5,12 +5,12 @@ import type { RevisionChanges } from "../store/history/revision-changes.js";
 /** Which events a watcher does not want. */
 export type WatchFilter = "no-put" | "no-delete";
 
-/** What to watch. `key` and `rangeEnd` mean what they mean in `RangeRequest`. */
+/** A watch request. `key` and `rangeEnd` have the same meaning as in `RangeRequest`. */
 export interface WatchRequest {
   /** At least one byte (etcd's API turns an empty key into one zero byte before it comes here). */
   readonly key: Bytes;
   readonly rangeEnd?: Bytes;
-  /** First revision to see; 0 or less (the default) is the next one after now. */
+  /** First revision to deliver. 0 or less (the default) means the next revision. */
   readonly startRevision?: number;
   readonly filters?: readonly WatchFilter[];
   /** Asks for an empty batch when nothing happened for `progressIntervalMs`. */
@@ -18,13 +18,13 @@ export interface WatchRequest {
 }
 
 /**
- * Whole revisions in order. Watchers that want the same keys with the same filters get the *same*
- * batch object, and every watcher gets the same event objects: a server may keep their encoding
- * in a `WeakMap` (one for each way to encode it) and write it to many. Nobody may change them: their
- * bytes are views of the store's own memory.
+ * The events of whole revisions, in order. Watchers with the same range and filters get the same
+ * batch object, and all watchers share the event objects. A server may therefore cache each
+ * encoding in a `WeakMap`. Batches must not be modified, because their bytes are views of the
+ * store's memory.
  *
- * Events always carry `prevKv`, where it is not compacted: leave it out for a watcher that did not
- * ask for it. It may be read from the disk, so it is to be looked at before `deliver` returns, or not at all.
+ * Events always have `prevKv` unless it was compacted, so omit it for watchers that did not request
+ * it. It may be loaded from disk, so read it before `deliver` returns or not at all.
  */
 export interface WatchBatch {
   /** Everything up to this revision was delivered with this batch: resume from `revision + 1`. */
@@ -37,7 +37,7 @@ export interface WatchBatch {
 export type WatchEnd =
   /** The next revision the watcher needs is compacted away; it can only start over. */
   | { readonly reason: "compacted"; readonly compactRevision: number }
-  /** Of a watch that is passed on: what the server that it is passed on to says. */
+  /** For a proxied watch: the upstream server's error. */
   | { readonly reason: "refused"; readonly error: KvError }
   /** `deliver` threw. */
   | { readonly reason: "sink-failed"; readonly error: unknown }
@@ -46,11 +46,12 @@ export type WatchEnd =
 /** Where a watcher's events go. Called synchronously, never from within `hub.watch()` itself. */
 export interface WatchSink {
   /**
-   * Takes the batch, always; must not write to the store. Answers false when it is full: the hub then holds nothing for this
-   * watcher (it falls back to history) until `resume()`, so a slow watcher costs no memory.
+   * Always accepts the batch, and must not write to the store. Returns false if the sink is full.
+   * The hub then buffers nothing, and catches up from history after `resume()`, so a slow watcher
+   * costs no memory.
    */
   deliver(batch: WatchBatch): boolean;
-  /** The last call: the hub forgot the watcher. Not called after `cancel()`. */
+  /** The final call, after the hub has removed the watcher. Not called after `cancel()`. */
   ended(end: WatchEnd): void;
 }
 
@@ -65,16 +66,16 @@ export interface Watcher {
   readonly synced: boolean;
   /** Ends it; no call to the sink follows. */
   cancel(): void;
-  /** The sink has room again. Delivery goes on in a later turn, never within this call. */
+  /** Signals that the sink has room. Delivery resumes in a later turn, never during this call. */
   resume(): void;
   /**
-   * Asks for an empty batch with the store's revision; delivered at once when synced (within this
-   * call), else as soon as it is.
+   * Requests an empty batch with the store's revision. It is delivered during this call if the
+   * watcher is synced, and otherwise as soon as it is.
    */
   requestProgress(): void;
 }
 
-/** What the hub needs of a store; `MvccStore` fulfils it. */
+/** The store interface that the hub needs. `MvccStore` implements it. */
 export interface WatchSource {
   readonly revision: number;
   readonly compactRevision: number;
@@ -83,9 +84,9 @@ export interface WatchSource {
   /** Called after a snapshot replaced the whole state. */
   onRestore: (() => void) | undefined;
   /**
-   * Shows the changes from `startRevision` on, whole revisions, stopping after about `maxChanges`;
-   * returns the first revision that it did not show, the store's revision + 1 at the end.
-   * Throws KvError `compacted`.
+   * Visits whole revisions from `startRevision`, stopping after about `maxChanges` changes. Returns
+   * the first revision not visited, which is the store's revision + 1 at the end. Throws KvError
+   * `compacted`.
    */
   scanHistory(
     startRevision: number,
@@ -98,7 +99,7 @@ export interface WatchSource {
 export interface WatchHubOptions {
   /** Silence after which a watcher with `progress` gets an empty batch; 600,000 (etcd's 10 min). */
   readonly progressIntervalMs?: number;
-  /** Changes of history looked at in one turn of the event loop; 2,000 by default. */
+  /** History changes scanned per event loop turn; 2,000 by default. */
   readonly catchUpChanges?: number;
   /** Runs a turn later; `setImmediate` by default. */
   readonly schedule?: (turn: () => void) => void;

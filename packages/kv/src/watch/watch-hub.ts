@@ -15,13 +15,14 @@ import type {
 import { type WatcherGroup, WatcherIndex } from "./watcher-index.js";
 
 /**
- * Fans the store's changes out to watchers: each sees every event of its keys from its start
- * revision on exactly once, in order of revision, all events of a revision together. A watcher
- * that starts in the past or whose sink is full reads history, `catchUpChanges` a turn of the event
- * loop and in turn with the others, until it has caught up; then it is live without a gap.
+ * Fans the store's changes out to watchers. Each receives every event for its keys from its start
+ * revision exactly once, in revision order, with a revision's events together.
  *
- * The hub holds no events between two turns: its memory is a record for each watcher. It owns
- * `store.onChanges` and `store.onRestore`.
+ * A watcher that starts in the past or whose sink was full catches up from history, round-robin
+ * with the others and `catchUpChanges` per event loop turn. It then receives live events without a
+ * gap. The hub buffers no events between turns, so it needs only one record per watcher.
+ *
+ * The hub owns `store.onChanges` and `store.onRestore`.
  *
  * @example
  * ```ts
@@ -40,11 +41,11 @@ export class WatchHub {
   readonly #watchers = new Set<ActiveWatcher>();
   readonly #synced = new WatcherIndex();
   readonly #behind = new WatcherIndex();
-  /** The watchers of `#behind`; whoever had a turn goes to the end. */
+  /** The watchers of `#behind`, in round-robin order. */
   readonly #queue = new Set<ActiveWatcher>();
-  /** Who asked for progress while they were not synced, or during a dispatch. */
+  /** Watchers that requested progress while unsynced or during a dispatch. */
   readonly #waitForProgress = new Set<ActiveWatcher>();
-  /** Everything up to this revision was dispatched to the synced. */
+  /** All events up to this revision were dispatched to the synced watchers. */
   #seen: number;
   #dispatching = false;
   #turnScheduled = false;
@@ -61,15 +62,15 @@ export class WatchHub {
     source.onRestore = () => this.#restored();
   }
 
-  /** Watchers that live, and how many of them are not synced (behind or full). */
+  /** The number of watchers, and how many of them are unsynced (behind or full). */
   get size(): { readonly watchers: number; readonly unsynced: number } {
     return { watchers: this.#watchers.size, unsynced: this.#watchers.size - this.#synced.size };
   }
 
   /**
-   * Starts a watcher. Its sink is not called before this returns, so that the caller can tell of
-   * the creation first; a start that is compacted away ends the watcher in a later turn.
-   * Throws KvError `empty-key`. An interval whose end is not after its start never sees anything.
+   * Starts a watcher. Its sink is not called before this returns, so the caller can report the
+   * creation first. A compacted start revision ends the watcher in a later turn. An empty range
+   * matches nothing. Throws KvError `empty-key`.
    */
   watch(request: WatchRequest, sink: WatchSink): Watcher {
     if (request.key.length === 0) throw new KvError("empty-key");
@@ -83,7 +84,7 @@ export class WatchHub {
     return this.#handle(watcher);
   }
 
-  /** Ends every watcher with `closed` and lets go of the store. */
+  /** Ends every watcher with `closed` and detaches from the store. */
   close(): void {
     clearInterval(this.#progressTimer);
     for (const watcher of this.#watchers) this.#end(watcher, { reason: "closed" });
@@ -104,7 +105,7 @@ export class WatchHub {
     };
   }
 
-  /** Live: the changes of one applied batch, to all who are synced. */
+  /** Dispatches the changes of one applied batch to the synced watchers. */
   #changed(revisions: readonly RevisionChanges[]): void {
     assert(!this.#dispatching, "a sink must not write to the store from within deliver()");
     const last = revisions.at(-1)!.revision;
@@ -153,7 +154,7 @@ export class WatchHub {
     }
   }
 
-  /** One turn of reading history: whoever waits longest, and all who need the same stretch. */
+  /** Reads history for the longest-waiting watcher, and for others that need the same revisions. */
   #turn(): void {
     this.#turnScheduled = false;
     const [first] = this.#queue;
@@ -164,7 +165,7 @@ export class WatchHub {
       else if (start > this.#source.revision) this.#catchUp(first, start);
       else this.#readHistory(start);
     } catch (error) {
-      // History lies on a disk that cannot be read: the member ends by that, in its own order.
+      // The history on disk is unreadable. The member shuts down separately for that error.
       for (const watcher of [...this.#queue]) this.#end(watcher, { reason: "sink-failed", error });
     }
     this.#flushProgress();
@@ -184,7 +185,7 @@ export class WatchHub {
     }
   }
 
-  /** Everything before `next` is delivered to a watcher that was behind. */
+  /** Advances a lagging watcher to `next`, and marks it synced if it has caught up. */
   #catchUp(watcher: ActiveWatcher, next: number): void {
     watcher.next = next;
     this.#queue.delete(watcher);
@@ -206,7 +207,7 @@ export class WatchHub {
     }
   }
 
-  /** After a restore history tells what the synced have not seen. */
+  /** After a restore, synced watchers catch up on the missed revisions from history. */
   #restored(): void {
     for (const watcher of this.#watchers) {
       if (watcher.state !== "synced") continue;
@@ -261,8 +262,8 @@ export class WatchHub {
   }
 
   /**
-   * True when it was told everything up to the store's revision, and that is not before its start: a client
-   * that resumes from there would see what it did not ask for.
+   * Whether the watcher has received everything up to the store's revision. False if its start is
+   * still in the future: a client that resumed from that progress would get unrequested events.
    */
   #isCurrent({ state, startRevision }: ActiveWatcher): boolean {
     const isAhead = startRevision > this.#source.revision + 1;

@@ -4,7 +4,7 @@ import { type ActiveWatcher, passes } from "./active-watcher.js";
 import { IntervalTree } from "./interval-tree.js";
 import type { WatchBatch } from "./types.js";
 
-/** All watchers of exactly the same keys, and what the dispatch under way found for them. */
+/** The watchers of one exact key range, and their events in the current dispatch. */
 export class WatcherGroup {
   readonly range: KeyRange;
   readonly members: Set<ActiveWatcher> = new Set();
@@ -23,7 +23,7 @@ export class WatcherGroup {
     return this.#events.length === 1;
   }
 
-  /** All events were added; batches will say that everything up to `revision` is in them. */
+  /** Completes the dispatch's events. Its batches will report `revision` as their progress. */
   seal(revision: number): void {
     this.#revision = revision;
   }
@@ -33,7 +33,7 @@ export class WatcherGroup {
     this.#batches.clear();
   }
 
-  /** What `watcher` is to get: the same object for all who want the same; null for nothing. */
+  /** Returns a watcher's batch, shared with equivalent watchers, or null if it has no events. */
   batchFor(watcher: ActiveWatcher): WatchBatch | null {
     if (watcher.next > this.#events[0]!.kv.modRevision) {
       return this.#batch(watcher.mask, watcher.next);
@@ -53,7 +53,7 @@ export class WatcherGroup {
   }
 }
 
-/** Watchers found by key: those of single keys by a map, those of intervals by a tree. */
+/** Finds watchers by key, using a map for single keys and an interval tree for ranges. */
 export class WatcherIndex {
   readonly #single = new Map<Key, WatcherGroup>();
   readonly #intervals = new Map<string, WatcherGroup>();

@@ -4,7 +4,7 @@ import type { Keyspace } from "../keyspace.js";
 import { NO_ROW } from "../versions/version-table.js";
 import type { RevisionChanges } from "./revision-changes.js";
 
-/** Changes that lie side by side in the log. */
+/** One revision's changes, which are contiguous in the log. */
 class LoggedChanges implements RevisionChanges {
   readonly revision: number;
   readonly size: number;
@@ -33,7 +33,7 @@ class LoggedChanges implements RevisionChanges {
   #event(index: number): WatchEvent {
     const { table, log } = this.#keyspace;
     const row = log.at(this.#first + index);
-    // etcd tells what was there before the revision, not what the same transaction wrote first.
+    // Like etcd, report the value from before the revision, not an earlier write within it.
     let previous = this.#hidesPrevious ? NO_ROW : table.previous(row);
     while (previous !== NO_ROW && table.mod(previous) === this.revision) {
       previous = table.previous(previous);
@@ -42,7 +42,7 @@ class LoggedChanges implements RevisionChanges {
     const kv = table.pair(row);
     if (previous === NO_ROW || table.isTombstone(previous)) return { type, kv, prevKv: null };
     if (!table.isOnDisk(previous)) return { type, kv, prevKv: table.pair(previous) };
-    // Few watchers want it, and each change of an old key would wait for the disk.
+    // Load it lazily: few watchers need it, and every change of an old key would wait for the disk.
     let read: KeyValuePair | undefined;
     return {
       type,
@@ -56,11 +56,9 @@ class LoggedChanges implements RevisionChanges {
 }
 
 /**
- * Shows the changes of the log from place `start` on, revision by revision, until `maxChanges` were
- * shown and the revision is whole; returns the place after the last.
- *
- * What a change at or before the compacted revision replaced is not told, whether it is freed yet or
- * not: members must not differ by how far their scrubbing came.
+ * Visits whole revisions from log position `start` until at least `maxChanges` changes were
+ * visited. Returns the next position. Changes at or before the compacted revision have no `prevKv`,
+ * even if it is not yet freed, so that results do not depend on a member's scrubbing progress.
  */
 export function visitHistory(
   keyspace: Keyspace,
@@ -79,7 +77,7 @@ export function visitHistory(
   return place;
 }
 
-/** The changes from place `start` of the log on, just made: what they replaced is all still there. */
+/** Returns the new changes from log position `start`. Their previous values all still exist. */
 export function newChanges(keyspace: Keyspace, start: number): RevisionChanges[] {
   const all: RevisionChanges[] = [];
   for (let place = start; place < keyspace.log.end; ) {

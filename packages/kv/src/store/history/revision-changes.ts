@@ -2,14 +2,14 @@ import type { WatchEvent } from "../../api/types.js";
 import type { Key } from "../key-range.js";
 
 /**
- * The changes of one revision, whose events are made only when someone looks at them: most keys
- * have no watcher. Valid only during the call it is passed to; the events stay valid for good, but for
- * `prevKv`, which is to be looked at during that call, too.
+ * The changes of one revision. Events are built lazily, because most keys have no watcher. The
+ * object is valid only during the call that receives it. Its events stay valid afterwards, but
+ * `prevKv` must first be read during that call.
  */
 export interface RevisionChanges {
   readonly revision: number;
   readonly size: number;
   keyAt(index: number): Key;
-  /** With `prevKv` wherever the previous value is not compacted. The same object at each call. */
+  /** Returns the event, with `prevKv` unless that was compacted. The result is cached. */
   eventAt(index: number): WatchEvent;
 }

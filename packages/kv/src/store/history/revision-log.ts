@@ -1,12 +1,11 @@
 import type { Row, VersionTable } from "../versions/version-table.js";
 
-/** Places pass 2³² within days of heavy writing, so they are divided, not shifted. */
+/** Positions exceed 2³² within days of heavy writing, so use division instead of shifts. */
 const CHUNK_ROWS = 16_384;
 
 /**
- * Every change since the compacted revision in the order it was made, as rows of the version table: a
- * queue that grows at the end and is dropped from the front. Places are numbered for good: a place
- * is one change, `start` ≤ place < `end`.
+ * A queue of all changes since the compacted revision, in order, as rows of the version table. Each
+ * change has a permanent position, with `start` ≤ position < `end`.
  */
 export class RevisionLog {
   readonly #chunks: (Int32Array | undefined)[] = [];
@@ -28,11 +27,11 @@ export class RevisionLog {
     return this.#end;
   }
 
-  /** Takes all changes at once, into an empty log. */
+  /** Bulk-loads rows into an empty log. */
   load(rows: Int32Array): void {
     for (let from = 0; from < rows.length; from += CHUNK_ROWS) {
       const chunk = rows.subarray(from, from + CHUNK_ROWS);
-      // The last one goes on.
+      // The last chunk needs room for appends.
       if (chunk.length < CHUNK_ROWS) this.#chunks.push(withRoom(chunk));
       else this.#chunks.push(chunk);
     }
@@ -61,7 +60,7 @@ export class RevisionLog {
     this.#dropped++;
   }
 
-  /** The first place whose revision is at least `revision`. */
+  /** Returns the first position whose revision is at least `revision`. */
   find(revision: number): number {
     let low = this.#start;
     let high = this.#end;

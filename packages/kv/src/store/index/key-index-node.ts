@@ -2,7 +2,7 @@ import type { Key } from "../key-range.js";
 import type { Row } from "../versions/version-table.js";
 import type { KeyEntries, PackedKeys } from "./packed-keys.js";
 
-/** Most entries of a leaf and most children of an inner node. */
+/** Maximum entries of a leaf, and maximum children of an inner node. */
 export const NODE_MAX = 64;
 
 /** Bytes of a row's key and value. */
@@ -10,7 +10,7 @@ export type SizeOf = (row: Row) => number;
 
 const NOTHING: KeyEntries = { keys: [], rows: [] };
 
-/** A run of keys with what the index says of each. Those of a snapshot are packed until they are asked for. */
+/** A sorted run of keys and their entries. Keys from a snapshot stay packed until first use. */
 export class LeafNode {
   parent: InnerNode | null = null;
   next: LeafNode | null = null;
@@ -20,7 +20,7 @@ export class LeafNode {
   #rows: number[];
   /** Keys that are not deleted. */
   live = 0;
-  /** Of those, with their values. */
+  /** Total size of the live keys and their values. */
   bytes = 0;
 
   constructor(keys: Key[], rows: number[]) {
@@ -28,7 +28,7 @@ export class LeafNode {
     this.#rows = rows;
   }
 
-  /** A leaf of what was just loaded, of which so many keys, of so many bytes with their values, are live. */
+  /** Creates a leaf from loaded keys, given the number of live keys and their size with values. */
   static of(packed: PackedKeys, live: number, bytes: number): LeafNode {
     const leaf = new LeafNode(NOTHING.keys, NOTHING.rows);
     leaf.#packed = packed;
@@ -48,18 +48,18 @@ export class LeafNode {
     return this.#rows;
   }
 
-  /** Keys and rows for who only passes: what is packed stays so. */
+  /** Returns keys and rows for a one-time scan, leaving a packed leaf packed. */
   peek(): KeyEntries {
     return this.#packed === null ? this : this.#packed.read(false);
   }
 
-  /** Its keys are another leaf's now. */
+  /** Empties the leaf after its keys have moved to another. */
   clear(): void {
     this.#keys = [];
     this.#rows = [];
   }
 
-  /** Makes strings of its keys, for the rows, too, if they are not made yet. */
+  /** Converts packed keys to strings, which the rows then share. */
   unpack(): void {
     if (this.#packed === null) return;
     const { keys, rows } = this.#packed.read(true);
@@ -68,7 +68,7 @@ export class LeafNode {
     this.#rows = rows;
   }
 
-  /** Counts anew what is live in it. */
+  /** Recomputes `live` and `bytes`. */
   count(sizeOf: SizeOf): void {
     this.live = 0;
     this.bytes = 0;
@@ -79,13 +79,13 @@ export class LeafNode {
     }
   }
 
-  /** Place of the first key that is not before `key`. */
+  /** Returns the index of the first key that is ≥ `key`. */
   lowerBound(key: Key): number {
     return lowerBound(this.keys, key);
   }
 }
 
-/** Place of the first key that is not before `key`. */
+/** Returns the index of the first key that is ≥ `key`. */
 export function lowerBound(keys: readonly Key[], key: Key): number {
   let low = 0;
   let high = keys.length;
@@ -122,7 +122,7 @@ export class InnerNode {
     }
   }
 
-  /** Place of the child that `key` belongs to. */
+  /** Returns the index of the child that covers `key`. */
   childFor(key: Key): number {
     const { bounds } = this;
     let low = 0;

@@ -9,21 +9,21 @@ import {
   type TreeNode,
 } from "./key-index-node.js";
 
-/** Under this many entries a node joins its neighbour, when both then fill at most ¾ of one. */
+/** A node with fewer entries merges with a neighbour, if together they fill at most ¾ of a node. */
 const JOIN_BELOW = NODE_MAX / 4;
 const JOINED_MAX = (NODE_MAX * 3) / 4;
 
 /**
- * All keys in order, each with its newest row: a B+ tree whose nodes know how many live keys are under
- * them and of how many bytes, so that measuring an interval and finding its nth key take O(log n). Deleted keys stay in it,
- * uncounted, until compaction removes them.
+ * A B+ tree from each key to its newest row. Nodes track the number and size of the live keys below
+ * them, so measuring a range and finding the nth key take O(log n). Deleted keys remain, uncounted,
+ * until compaction removes them.
  *
- * An entry is a row number, or `~row` where the newest row is a deletion (`isLive`, `rowOf`).
+ * An entry is a row number, or `~row` if the newest row is a tombstone (`isLive`, `rowOf`).
  */
 export class KeyIndex {
   #root: TreeNode = new LeafNode([], []);
   #size = 0;
-  /** Where the last `seek` came to, for `place` and `remove`. */
+  /** The position found by the last `seek`, used by `place` and `remove`. */
   #leaf: LeafNode = this.#root as LeafNode;
   #at = 0;
   #found = false;
@@ -34,7 +34,7 @@ export class KeyIndex {
     this.#sizeOf = sizeOf;
   }
 
-  /** Takes the leaves of a snapshot, in order, into an empty index. `bounds[i]` is the first key of leaf i + 1. */
+  /** Bulk-loads sorted leaves into an empty index. `bounds[i]` is the first key of leaf i + 1. */
   build(leaves: readonly LeafNode[], bounds: readonly Key[], size: number): void {
     for (const [at, leaf] of leaves.entries()) {
       leaf.previous = leaves[at - 1] ?? null;
@@ -58,12 +58,12 @@ export class KeyIndex {
     this.#size = size;
   }
 
-  /** Keys, deleted ones too. */
+  /** Number of keys, including deleted ones. */
   get size(): number {
     return this.#size;
   }
 
-  /** Keys that are not deleted. */
+  /** Number of keys that are not deleted. */
   get live(): number {
     return this.#root.live;
   }
@@ -75,7 +75,7 @@ export class KeyIndex {
     return leaf.keys[at] === key ? leaf.rows[at] : undefined;
   }
 
-  /** As `get`, and keeps the place for the `place` or `remove` that follows. */
+  /** Like `get`, but remembers the position for a following `place` or `remove`. */
   seek(key: Key): number | undefined {
     if (!this.#isBehindLast(key)) this.#leaf = this.#leafFor(key);
     this.#at = this.#leaf.lowerBound(key);
@@ -84,12 +84,12 @@ export class KeyIndex {
     return this.#found ? this.#leaf.rows[this.#at] : undefined;
   }
 
-  /** The index's own string for the key just sought: sharing it saves the other copy. */
+  /** The index's string for the key of the last `seek`. Sharing it avoids a second copy. */
   get soughtKey(): Key {
     return this.#sought;
   }
 
-  /** Sets the entry of the key just sought. */
+  /** Sets the entry for the key of the last `seek`. */
   place(entry: number): void {
     const leaf = this.#leaf;
     if (this.#found) {
@@ -111,7 +111,7 @@ export class KeyIndex {
     if (leaf.keys.length > NODE_MAX) this.#splitLeaf(leaf);
   }
 
-  /** Takes the key just sought out; it must have been found. */
+  /** Removes the key of the last `seek`, which must have been found. */
   remove(): void {
     const leaf = this.#leaf;
     const entry = leaf.rows[this.#at]!;
@@ -123,8 +123,8 @@ export class KeyIndex {
   }
 
   /**
-   * Calls `visit` for each key of the interval in order until it answers false. With `onlyLive` leaves
-   * of nothing but deleted keys are passed over; single deleted keys are not.
+   * Calls `visit` for each key of the range in order, until it returns false. `onlyLive` skips
+   * leaves that have only deleted keys, but not individual deleted keys.
    */
   scan(
     range: KeyRange,
@@ -147,10 +147,7 @@ export class KeyIndex {
     }
   }
 
-  /**
-   * As `scan` of all keys from `from` on, for who looks at each once: keys that were loaded and not asked for
-   * since are not kept as strings by it.
-   */
+  /** Like `scan` over all keys from `from`, for one-time traversals: packed leaves stay packed. */
   pass(from: Key, visit: (entry: number, key: Key) => boolean): void {
     let leaf: LeafNode | null = this.#leafFor(from);
     let at = -1;
@@ -161,7 +158,7 @@ export class KeyIndex {
     }
   }
 
-  /** As `scan`, from the last key of the interval to its first. */
+  /** Like `scan`, in descending key order. */
   scanBack(range: KeyRange, visit: (entry: number, key: Key) => boolean): void {
     const { from, to } = range;
     let leaf: LeafNode | null = to === null ? this.#lastLeaf() : this.#leafFor(to);
@@ -179,8 +176,8 @@ export class KeyIndex {
   }
 
   /**
-   * Makes every live key of the interval a deleted one, with the row that `deleted` gives for it: leaf by
-   * leaf, for there may be millions. Returns their number.
+   * Marks every live key of the range as deleted, with the row that `deleted` returns. It works per
+   * leaf, because there may be millions. Returns the number of keys.
    */
   deleteLive(range: KeyRange, deleted: (row: Row, key: Key) => Row): number {
     const { from, to } = range;
@@ -232,7 +229,7 @@ export class KeyIndex {
     return node.keys.find((_, at) => (node as LeafNode).rows[at]! >= 0 && left-- === 0);
   }
 
-  /** Keys that come in order, as those of a snapshot do, need no way through the tree. */
+  /** Fast path for keys inserted in order, as from a snapshot: they need no tree descent. */
   #isBehindLast(key: Key): boolean {
     const { keys, next } = this.#leaf;
     return next === null && keys.length > 0 && key > keys[keys.length - 1]!;
@@ -281,7 +278,9 @@ export class KeyIndex {
     return node;
   }
 
-  /** Keys that come in order fill their leaves instead of leaving halves behind. */
+  /**
+   * Starts a new last leaf, so that sequential inserts leave full leaves instead of half-full ones.
+   */
   #append(leaf: LeafNode, entry: number): void {
     const right = new LeafNode([this.#sought], [entry]);
     this.#addLeafAfter(leaf, right);
@@ -305,7 +304,7 @@ export class KeyIndex {
     this.#addAfter(leaf, right, right.keys[0]!);
   }
 
-  /** Hangs `right` in after `left`; the counts above both stay what they are. */
+  /** Inserts `right` after `left`. The ancestors' counts do not change. */
   #addAfter(left: TreeNode, right: TreeNode, bound: Key): void {
     const { parent } = left;
     if (parent === null) {
@@ -381,7 +380,7 @@ export class KeyIndex {
     this.#dropChild(parent, first + 1);
   }
 
-  /** A root with one child gives way to it. */
+  /** Replaces a root that has one child with that child. */
   #rise(node: InnerNode): void {
     this.#root = node.children[0]!;
     this.#root.parent = null;
@@ -389,7 +388,7 @@ export class KeyIndex {
   }
 }
 
-/** Adds to what is live in a node and in all above it. */
+/** Adds to the live key and byte counts of a node and its ancestors. */
 function count(node: TreeNode, keys: number, bytes: number): void {
   for (let at: TreeNode | null = node; at !== null; at = at.parent) {
     at.live += keys;
@@ -397,7 +396,9 @@ function count(node: TreeNode, keys: number, bytes: number): void {
   }
 }
 
-/** Takes a leaf out. It knows nobody any more: whoever still has it would keep all that come after it, too. */
+/**
+ * Unlinks a leaf and clears its pointers, so that a stale reference does not retain other leaves.
+ */
 function unlink(leaf: LeafNode): void {
   if (leaf.previous !== null) leaf.previous.next = leaf.next;
   if (leaf.next !== null) leaf.next.previous = leaf.previous;

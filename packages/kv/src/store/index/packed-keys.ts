@@ -1,27 +1,28 @@
 import { type Key, toKey } from "../key-range.js";
 import type { Row, VersionTable } from "../versions/version-table.js";
 
-/** Memory that keys are packed into, a stretch at a time. */
+/** Size of each block that keys are packed into. */
 const STRETCH_BYTES = 1024 * 1024;
 /** Two lengths of up to five bytes. */
 const LENGTHS_BYTES_MAX = 10;
 
-/** What the index says of a run of keys. */
+/** A run of keys and their index entries. */
 export interface KeyEntries {
   readonly keys: Key[];
   /** The newest row of each key; `~row` when that is a deletion. */
   readonly rows: number[];
 }
 
-/** Where a key is put together; as long as the longest so far. */
+/** Scratch buffer for decoding a key. It grows to the longest key seen. */
 let whole = new Uint8Array(256);
 
 /**
- * The keys of consecutive rows, in order, as they came from a snapshot: of each row how many bytes its key
- * shares with the one before, how many follow, and these; none where it is one more version of the same key.
+ * The prefix-compressed keys of consecutive rows, as loaded from a snapshot. Each row stores the
+ * length shared with the previous key, the suffix length and the suffix. An empty suffix means
+ * another version of the same key.
  *
- * Ten million keys take some 100 MB like this, and no object each. As strings they are 600 MB of the JS heap
- * and take seconds: only those are made that somebody asks for.
+ * Ten million keys take about 100 MB this way, with no object per key. As strings they take 600 MB
+ * of JS heap and seconds to create, so strings are created only on demand.
  */
 export class PackedKeys {
   readonly firstRow: Row;
@@ -38,7 +39,7 @@ export class PackedKeys {
     this.endRow = endRow;
   }
 
-  /** Makes the strings. With `isKept` the table's rows share them from now on. */
+  /** Decodes the keys. With `isKept`, the table's rows share the strings from then on. */
   read(isKept: boolean): KeyEntries {
     const bytes = this.#bytes;
     const table = this.#table;
@@ -71,7 +72,7 @@ export class PackedKeys {
   }
 }
 
-/** Packs keys that come in order, run by run. */
+/** Packs sorted keys into runs. */
 export class KeyPacker {
   readonly #table: VersionTable;
   #bytes: Uint8Array = new Uint8Array(STRETCH_BYTES);
@@ -82,7 +83,10 @@ export class KeyPacker {
     this.#table = table;
   }
 
-  /** The next row's key is `from[start, end)`, of which `shared` bytes are as in the key before in this run. */
+  /**
+   * Adds the next row's key, `from[start, end)`. Its first `shared` bytes match the previous key in
+   * this run.
+   */
   add(from: Uint8Array, start: number, end: number, shared: number): void {
     const own = end - start - shared;
     if (this.#at + LENGTHS_BYTES_MAX + own > this.#bytes.length) this.#move(own);
@@ -107,7 +111,7 @@ export class KeyPacker {
     this.#bytes[this.#at++] = rest;
   }
 
-  /** A run lies in one stretch: what there is of it goes on in a new one, which has room for `own` bytes more. */
+  /** Moves the current run to a new block with room for `own` more bytes. Runs are contiguous. */
   #move(own: number): void {
     const run = this.#bytes.subarray(this.#start, this.#at);
     const needed = run.length + LENGTHS_BYTES_MAX + own;
@@ -118,7 +122,7 @@ export class KeyPacker {
   }
 }
 
-/** Makes room for a key of `length` bytes, and keeps the first `kept`. */
+/** Grows the scratch buffer to at least `length` bytes, preserving the first `kept`. */
 function reserve(length: number, kept: number): void {
   if (length <= whole.length) return;
   const longer = new Uint8Array(2 * length);

@@ -5,25 +5,24 @@ import type { Steps, Turns } from "../turns.js";
 import type { Row } from "../versions/version-table.js";
 import { answerSteps, type RangeEnd, readRevision } from "./range.js";
 
-/** Bytes of keys and values that a chunk is cut at; one pair may be longer by itself. */
+/** Target bytes of keys and values per chunk. A single pair may exceed it. */
 export const CHUNK_BYTES: number = 256 * 1024;
 
-/** A part of a range's answer. */
+/** One part of a range result. */
 export interface RangeChunk {
-  /** In the answer's order; views of the store's memory. */
+  /** In result order. Keys and values are views of the store's memory. */
   readonly kvs: readonly KeyValuePair[];
-  /** The store's revision that all parts are of (the newest when the first was asked for). */
+  /** The store's revision when the first chunk was requested. It is the same in all chunks. */
   readonly revision: number;
-  /** With the last part: what is known only then; null before. */
+  /** Null except in the last chunk. */
   readonly end: RangeEnd | null;
 }
 
 /**
- * Answers a range part by part, for answers of any size: about `chunkBytes` and at most a few
- * milliseconds of work each, all at one revision, whatever is written or compacted meanwhile. History
- * that the reader still needs is kept until it is done: `return()` gives it up.
- *
- * Throws as `evaluateRange` does, with the first part; `cancelled` when the state was replaced.
+ * Evaluates a range of any size in chunks, each of about `chunkBytes` and a few milliseconds of
+ * work at most. All are at one revision, regardless of later writes and compactions. That revision
+ * stays pinned until the reader finishes or calls `return()`. The first chunk throws like
+ * `evaluateRange`. Any chunk throws `cancelled` if the state was replaced.
  */
 export async function* rangeChunks(
   keyspace: Keyspace,
@@ -56,7 +55,7 @@ export async function* rangeChunks(
   }
 }
 
-/** Steps until a chunk is full, or the end. */
+/** Runs steps until the chunk is full or the range ends. */
 function* untilFull(answer: Steps<RangeEnd>, isFull: () => boolean): Steps<RangeEnd | null> {
   for (;;) {
     const next = answer.next();

@@ -7,26 +7,25 @@ import { NO_ROW, type Row } from "../versions/version-table.js";
 import { countSteps, hasFilter, rowFilter, rowGroups, visible } from "./rows.js";
 import { comparer, sortSteps } from "./sort.js";
 
-/** Rows of a sorted answer that are given at a time. */
+/** Rows of a sorted result that are yielded at a time. */
 const SORTED_GROUP_ROWS = 100;
 
-/** Keys and bytes of what is answered at once. */
+/** Maximum keys and bytes of a range that is evaluated synchronously. */
 const SHORT_KEYS = 1000;
 const SHORT_BYTES = 1024 * 1024;
 
-/** What ends an answer. */
+/** The result fields that are known only at the end of a range. */
 export interface RangeEnd {
   readonly more: boolean;
-  /** Keys of the interval, whatever limit and filters leave of them. */
+  /** Number of keys in the range, ignoring the limit and filters. */
   readonly count: number;
 }
 
 /**
- * Answers a range as etcd does, at once. Sorted by key, either way, it costs O(log n) and the keys that
- * are looked at until the limit is reached; at an older revision, for the count, also the changes
- * since then, or the keys of the interval if there are fewer. Any other sort looks at every key.
- *
- * Throws KvError `compacted` and `future-revision`.
+ * Evaluates a range synchronously, with etcd's semantics. In ascending or descending key order, it
+ * costs O(log n) plus the keys visited up to the limit. At an older revision, the count also scans
+ * the changes since then, or the range's keys if that is cheaper. Any other sort visits every key.
+ * Throws KvError `compacted` or `future-revision`.
  */
 export function evaluateRange(keyspace: Keyspace, request: RangeRequest): RangeResult {
   const revision = readRevision(keyspace, request.revision ?? 0);
@@ -39,8 +38,8 @@ export function evaluateRange(keyspace: Keyspace, request: RangeRequest): RangeR
 }
 
 /**
- * As `evaluateRange` where that takes about a millisecond at most; null where it may take longer, as what
- * has to come from the disk does, or the answer be over {@link SHORT_BYTES}.
+ * Like `evaluateRange`, for ranges that take about a millisecond at most. Returns null if the range
+ * may take longer, needs the disk, or exceeds {@link SHORT_BYTES}.
  */
 export function shortRange(keyspace: Keyspace, request: RangeRequest): RangeResult | null {
   const { log, index, table } = keyspace;
@@ -72,18 +71,18 @@ function answered(
   return { kvs: rows.map((row) => table.pair(row, keysOnly)), ...end };
 }
 
-/** True where no more is looked at than a limit says, whatever the interval holds. */
+/** Whether the request itself bounds the work, regardless of the range's size. */
 function isLimited(request: RangeRequest, revision: number): boolean {
   if (request.countOnly) return revision === 0;
   return !hasFilter(request) && !isSorted(request) && limitOf(request) <= SHORT_KEYS;
 }
 
-/** True when the whole interval has to be looked at before the first pair is known. */
+/** Whether the whole range must be scanned before the first pair is known. */
 function isSorted({ sortOrder = "none", sortTarget = "key" }: RangeRequest): boolean {
   return sortTarget !== "key" && sortOrder !== "none";
 }
 
-/** The revision asked for, checked; 0 for the newest, what a transaction under way wrote included. */
+/** Validates a requested revision. Returns 0 for the newest, which includes uncommitted writes. */
 export function readRevision(keyspace: Keyspace, asked: number): number {
   if (asked > keyspace.revision) throw new KvError("future-revision");
   if (asked <= 0) return 0;
@@ -92,8 +91,8 @@ export function readRevision(keyspace: Keyspace, asked: number): number {
 }
 
 /**
- * The answer in steps of a few rows each; `take` gets the rows in their order, once what they hold was waited
- * for. Between two steps the keyspace may change when a `revision` is given and pinned.
+ * Evaluates a range in steps of a few rows. `take` receives the rows in order, after their data has
+ * been prefetched. The keyspace may change between steps if `revision` is given and pinned.
  */
 export function* answerSteps(
   keyspace: Keyspace,
@@ -130,7 +129,7 @@ function readOne(keyspace: Keyspace, request: RangeRequest, row: Row): RangeResu
   return { kvs, more: false, count: 1 };
 }
 
-/** The rows that the request wants, in its order, but not yet cut at its limit. */
+/** Yields the matching rows in the requested order, without applying the limit. */
 function* orderedGroups(
   keyspace: Keyspace,
   request: RangeRequest,
@@ -149,7 +148,7 @@ function* orderedGroups(
     yield* groups;
     return;
   }
-  // A target without an order sorts upwards, but only what the limit let through: etcd's way.
+  // As in etcd, a target without an order sorts ascending, but only the rows within the limit.
   const most =
     order === "none" && !hasFilter(request) ? limitOf(request) + 1 : Number.POSITIVE_INFINITY;
   const rows: Row[] = [];

@@ -5,15 +5,15 @@ import type { Keyspace } from "../keyspace.js";
 import type { Steps } from "../turns.js";
 import { NO_ROW, type Row } from "../versions/version-table.js";
 
-/** Entries of the index, or changes of the log, that are looked at in one step. */
+/** Index entries or log changes visited per step. */
 const STEP_ENTRIES = 1000;
-/** Bytes of keys and values after which a group of rows is cut. */
+/** Target bytes of keys and values per group of rows. */
 const GROUP_BYTES = 128 * 1024;
 
-/** Which rows of an interval are wanted, and in which order of keys. */
+/** Selects the rows of a range and their key order. */
 export interface RowSearch {
   readonly range: KeyRange;
-  /** 0: the newest, what a transaction under way wrote included. */
+  /** 0 means the newest, including the writes of a transaction in progress. */
   readonly revision: number;
   readonly descending: boolean;
   readonly wants: (row: Row) => boolean;
@@ -27,8 +27,8 @@ export function visible(keyspace: Keyspace, entry: number, revision: number): Ro
 }
 
 /**
- * The rows of an interval, group by group; a group may be empty, where many keys had nothing. Between
- * two groups the index may change, as long as what `revision` shows is pinned.
+ * Yields a range's rows in groups. A group is empty if none of its keys matched. The index may
+ * change between groups, provided that `revision` is pinned.
  */
 export function* rowGroups(
   keyspace: Keyspace,
@@ -70,8 +70,8 @@ function nextGroup(
 }
 
 /**
- * Keys of the interval at `revision` (0: now): O(log n) at the newest; at an older one the changes since
- * then are gone through, or the keys of the interval where there are fewer of those.
+ * Counts a range's keys at `revision` (0 for the newest). The newest takes O(log n). An older one
+ * scans the changes since then, or the range's keys if that is cheaper.
  */
 export function* countSteps(keyspace: Keyspace, range: KeyRange, revision: number): Steps<number> {
   const { index, log } = keyspace;
@@ -89,7 +89,7 @@ export function* countSteps(keyspace: Keyspace, range: KeyRange, revision: numbe
   return count;
 }
 
-/** How many more keys live after place `end` of the log than before place `since`. */
+/** Returns the net number of keys created in the range between log positions `since` and `end`. */
 function* bornSteps(
   { log, table }: Keyspace,
   range: KeyRange,

@@ -2,7 +2,7 @@ import type { Bytes, SortTarget } from "../../api/types.js";
 import type { Steps } from "../turns.js";
 import type { Row, VersionTable } from "../versions/version-table.js";
 
-/** Rows that are sorted at once, and those that are merged in one step. */
+/** Rows sorted or merged per step. */
 const RUN_ROWS = 1024;
 
 /** Bytes of a value that are compared first. */
@@ -10,7 +10,7 @@ const BEGINNING_BYTES = 128;
 
 type Comparer = (a: Row, b: Row) => number;
 
-/** How rows compare by what a range is sorted by. */
+/** Returns the row comparator for a sort target. */
 export function comparer(table: VersionTable, target: SortTarget): Comparer {
   switch (target) {
     case "version":
@@ -26,7 +26,7 @@ export function comparer(table: VersionTable, target: SortTarget): Comparer {
   }
 }
 
-/** Of values on the disk the beginnings are kept: each comparison would read two of them anew. */
+/** Caches the prefixes of on-disk values, so that each comparison need not read two values. */
 function valueComparer(table: VersionTable): Comparer {
   const compare: Comparer = (a, b) => Buffer.compare(table.value(a), table.value(b));
   if (table.disk.isEmpty) return compare;
@@ -43,7 +43,7 @@ function valueComparer(table: VersionTable): Comparer {
   return (a, b) => Buffer.compare(beginning(a), beginning(b)) || compare(a, b);
 }
 
-/** A stable sort by merging, in steps of about a thousand comparisons. */
+/** A stable merge sort, in steps of about a thousand comparisons. */
 export function* sortSteps(rows: Row[], compare: Comparer): Steps<Row[]> {
   if (rows.length <= RUN_ROWS) return rows.sort(compare);
   const middle = Math.ceil(rows.length / 2 / RUN_ROWS) * RUN_ROWS;

@@ -2,22 +2,23 @@ import { KvError } from "../../api/errors.js";
 import type { Bytes } from "../../api/types.js";
 
 /**
- * A snapshot is a stream of frames, all numbers little-endian. Whoever keeps or sends it has checksums of
- * its own, so that each byte is summed up once:
+ * A snapshot is a stream of frames, with all numbers little-endian. It has no checksums, because
+ * the layers that store and send it add their own, and each byte should be summed only once.
  *
- * - frame: type, payload length (u32 each), payload
+ * - Every frame: type and payload length (u32 each), then the payload.
  * - `header` (first): "flotilla-kv" and the format version (u32), then revision, compacted
- *   revision, applied index and applied term (f64 each, whole numbers)
- * - `leases`: ID (i64) and TTL in seconds (f64) of each; since version 8 a second record of one, with
- *   the seconds left at its last checkpoint, negative
- * - `versions`: of each version, those of one key side by side, oldest first, keys in order: modified,
- *   created, version (f64 each; version 0 is a deletion), lease (i64), place within its revision, key length,
- *   value length (u32 each), key, value, zeros up to a multiple of 4. From the place on it is a record as
- *   `ByteArena` has them
- * - `auth`, since version 7: users and roles as commands on the log are, each after its length (u32)
- * - `alarms`, since version 9: etcd's `AlarmMember`s, each after its length (u32)
- * - `limits`, since version 10: what prefixes may take, as commands on the log are, each after its length
- * - `end` (last): number of leases, of versions and of frames before it (f64 each)
+ *   revision, applied index and applied term (f64 each, whole numbers).
+ * - `leases`: each lease's ID (i64) and TTL in seconds (f64). Since version 8, a checkpointed lease
+ *   has a second record with its remaining seconds, negated.
+ * - `versions`: one record per version, in key order and oldest first within a key. A record has
+ *   mod revision, create revision and version (f64 each; version 0 is a tombstone), lease (i64),
+ *   index within the revision, key length and value length (u32 each), key, value, and zero padding
+ *   to a multiple of 4. From the index onwards, it has the layout of a `ByteArena` record.
+ * - `auth` (since version 7): users and roles, encoded like log commands, each after its length
+ *   (u32).
+ * - `alarms` (since version 9): etcd's `AlarmMember` messages, each after its length (u32).
+ * - `limits` (since version 10): prefix limits, encoded like log commands, each after its length.
+ * - `end` (last): the numbers of leases, versions and preceding frames (f64 each).
  */
 export const FRAME = {
   header: 1,
@@ -30,7 +31,7 @@ export const FRAME = {
 } as const;
 export type FrameType = (typeof FRAME)[keyof typeof FRAME];
 
-/** What is written: the oldest that can hold it, so that members of the version before can read it. */
+/** A snapshot uses the oldest format that can hold its state, so that older members can read it. */
 export const FORMAT_VERSION = {
   plain: 6,
   withAuth: 7,
@@ -43,15 +44,15 @@ export const FRAME_HEAD = 8;
 export const LEASE_BYTES = 16;
 export const VERSION_HEAD = 44;
 
-/** Payload that a frame of many records is cut at; one record may be longer by itself. */
+/** Target payload size of a frame. A single record may exceed it. */
 export const FRAME_TARGET_BYTES = 65_536;
-/** What no frame of ours exceeds: the longest value consensus lets through is far below. */
+/** Upper bound of a valid frame, far above the largest value that consensus accepts. */
 const FRAME_MAX_BYTES = 1 << 30;
 
 /** Wraps payloads into frames and counts them. */
 export class FrameWriter {
   count = 0;
-  /** Of all frames so far. */
+  /** Total size of the frames so far. */
   bytes = 0;
 
   frame(type: FrameType, payload: Uint8Array): Uint8Array {
@@ -60,7 +61,7 @@ export class FrameWriter {
     return this.head(type, frame);
   }
 
-  /** Makes a frame of bytes that have room for its head before the payload. */
+  /** Fills in the header of a buffer that has room for it before the payload. */
   head(type: FrameType, frame: Uint8Array): Uint8Array {
     const view = new DataView(frame.buffer, frame.byteOffset, FRAME_HEAD);
     view.setUint32(0, type, true);
@@ -74,22 +75,22 @@ export class FrameWriter {
 export interface Frame {
   readonly type: number;
   readonly payload: Buffer;
-  /** Of the payload in the stream. */
+  /** Offset of the payload in the stream. */
   readonly position: number;
-  /** How many there were before this one. */
+  /** Number of preceding frames. */
   readonly before: number;
 }
 
-/** Bytes of a version whose key and value have so many. */
+/** Returns a version record's size, given the length of its key and value. */
 export function versionSize(contentLength: number): number {
   return (VERSION_HEAD + contentLength + 3) & ~3;
 }
 
-/** Cuts a stream, whatever its chunks, into frames. Throws KvError `corrupt`. */
+/** Splits a byte stream into frames. Throws KvError `corrupt`. */
 export async function* readFrames(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Frame, void, undefined> {
-  /** Chunks that are not read yet, of so many bytes: joined once there is a whole frame, or a length. */
+  /** Unparsed chunks. They are joined once they hold a frame header or a complete frame. */
   let pending: Uint8Array[] = [];
   let bytes = 0;
   let needed = FRAME_HEAD;
@@ -117,7 +118,7 @@ export async function* readFrames(
       bytes = rest.length;
       needed = size <= joined.length ? FRAME_HEAD : size;
     }
-    // The chunk's memory may be used again for the next one.
+    // Copy the chunk, because the source may reuse its buffer.
     const last = pending.pop();
     if (last !== undefined) pending.push(new Uint8Array(last));
   }
@@ -129,7 +130,7 @@ export function corrupt(what: string): KvError {
   return new KvError("corrupt", `etcdserver: corrupt cluster: snapshot refused: ${what}`);
 }
 
-/** Of the frame that begins here, by its head. */
+/** Returns the size of the frame at the start of `bytes`, from its header. */
 function frameSize(bytes: Buffer): number {
   const length = bytes.readUInt32LE(4);
   if (length > FRAME_MAX_BYTES) throw corrupt(`invalid frame length ${length}`);

@@ -29,15 +29,15 @@ interface Header {
   readonly appliedTerm: number;
 }
 
-/** Where what does not fit into memory is left. */
+/** Lets a restore leave values on disk if they do not fit in memory. */
 export interface DiskRoom {
-  /** Memory that keys and values may take before. */
+  /** Memory budget for keys and values. Beyond it, values stay in the file. */
   readonly memoryBytes: number;
   /** Opens the file that the snapshot is read from. */
   readonly open: OpenStoredState;
 }
 
-/** Reads a whole snapshot into a keyspace of its own, in turns. Throws KvError `corrupt`. */
+/** Reads a snapshot into a new keyspace, yielding to the event loop. Throws KvError `corrupt`. */
 export async function readSnapshot(
   chunks: AsyncIterable<Uint8Array>,
   turns: Turns,

@@ -4,23 +4,23 @@ import type { Steps, Turns } from "../turns.js";
 import type { SnapshotChunks } from "./writer.js";
 
 /**
- * Made ahead: on a busy event loop whoever reads one chunk after the other waits for a whole turn of it each
- * time, and a snapshot that is slower than the writes leaves a long log.
+ * Bytes produced in advance. Otherwise each chunk would wait for a whole turn of a busy event loop,
+ * and a snapshot that is slower than the writes leaves a long log.
  */
 const AHEAD_BYTES = 2 * 1024 * 1024;
 
-/** What a snapshot is read from, and what has to be given back after it. */
+/** A snapshot's chunks, and the resources to release afterwards. */
 export interface SnapshotSource {
   /** Each chunk costs about a millisecond. */
   readonly chunks: SnapshotChunks;
   readonly pin: Pin;
   readonly turns: Turns;
   readonly ended: () => void;
-  /** All of it is durable, in a file that `open` opens. */
+  /** Called once the snapshot is durable. `open` opens its file. */
   readonly stored?: (open: OpenStoredState) => Promise<void>;
 }
 
-/** A snapshot that is read once; its moment is held until it is read or given up. */
+/** A single-use snapshot stream. Its revision stays pinned until it is finished or abandoned. */
 export class SnapshotStream implements AsyncIterableIterator<Uint8Array>, StateChunks {
   readonly #source: SnapshotSource;
   #ahead: Uint8Array[] = [];
@@ -60,7 +60,7 @@ export class SnapshotStream implements AsyncIterableIterator<Uint8Array>, StateC
     await this.#source.stored?.(open);
   }
 
-  /** The next few chunks, each a step; none at the end. */
+  /** Produces the next few chunks, one per step. Returns none at the end. */
   *#make(): Steps<Uint8Array[]> {
     const made: Uint8Array[] = [];
     for (let bytes = 0; bytes < AHEAD_BYTES; ) {

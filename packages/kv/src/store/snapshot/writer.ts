@@ -18,35 +18,35 @@ import {
   versionSize,
 } from "./format.js";
 
-/** Entries of the index looked at for one chunk, so that deleted keys cannot make it long. */
+/** Maximum index entries visited per chunk, so that deleted keys cannot make a step slow. */
 const KEYS_PER_CHUNK = 2000;
 
-/** The moment a snapshot shows. */
+/** The point-in-time state that a snapshot records. */
 export interface SnapshotMoment {
   readonly revision: number;
   readonly compactRevision: number;
   readonly appliedIndex: number;
   readonly appliedTerm: number;
-  /** All of that moment, to be gone through once. */
+  /** The leases at that time. They can be iterated only once. */
   readonly leases: Iterable<LeaseTtl> & {
     readonly size: number;
     readonly hasCheckpoints: boolean;
   };
-  /** Users and roles, record by record; empty when there never were any. */
+  /** Encoded users and roles. Empty if there never were any. */
   readonly auth: readonly Uint8Array[];
-  /** Alarms that are raised, record by record. */
+  /** Encoded active alarms. */
   readonly alarms: readonly Uint8Array[];
-  /** What prefixes may take, record by record. */
+  /** Encoded prefix limits. */
   readonly limits: readonly Uint8Array[];
 }
 
 /**
- * The bytes of a snapshot, chunk by chunk; between two chunks writes go on. An empty chunk ends a step in which
- * there was only counting to do.
+ * A snapshot's bytes, in chunks. Writes may continue between chunks. An empty chunk marks a step
+ * without output.
  */
 export type SnapshotChunks = Generator<Uint8Array | Ahead, void, undefined>;
 
-/** The chunks alone: reading waits for the disk by itself where there is anything to wait for. */
+/** Drops the prefetch steps. Disk reads then block instead. */
 export function* withoutAhead(chunks: SnapshotChunks): Generator<Uint8Array, void, undefined> {
   for (const chunk of chunks) if (typeof chunk !== "function") yield chunk;
 }
@@ -55,9 +55,9 @@ export function* withoutAhead(chunks: SnapshotChunks): Generator<Uint8Array, voi
 export type SnapshotWriter = (keyspace: Keyspace, moment: SnapshotMoment) => SnapshotChunks;
 
 /**
- * The state of `moment`, chunk by chunk. Versions do not change and newer ones are left out, so
- * writes may go on between chunks; what must not happen is that a version is freed: the caller keeps
- * the moment pinned meanwhile. `places` is told where each version is.
+ * Yields the state at `moment` in chunks. Writes may continue between chunks, because versions are
+ * immutable and newer ones are skipped. The caller must keep the revision pinned, so that no
+ * version is freed. `places` records each version's position.
  */
 export function* writeSnapshot(
   keyspace: Keyspace,
@@ -84,13 +84,13 @@ export function* writeSnapshot(
   yield writer.frame(FRAME.end, endPayload(moment.leases.size, versions, writer.count));
 }
 
-/** Versions in the snapshot's format, after a frame's empty head. */
+/** Versions in snapshot format, preceded by room for the frame header. */
 export interface VersionFrame {
   readonly rows: readonly Row[];
   readonly frame: Uint8Array;
 }
 
-/** All versions that a moment keeps, about 64 KiB at a time. */
+/** Yields all versions retained at `moment`, about 64 KiB at a time. */
 export function* versionFrames(
   keyspace: Keyspace,
   moment: Pick<SnapshotMoment, "revision" | "compactRevision">,
@@ -121,7 +121,7 @@ function* splitChunk({ table }: Keyspace, chunk: Chunk): Generator<Omit<Chunk, "
   yield { rows: first === 0 ? rows : rows.slice(first), bytes: left };
 }
 
-/** The versions of a key that the moment keeps, oldest first. */
+/** Returns a key's versions retained at `moment`, oldest first. */
 function keptVersions(
   keyspace: Keyspace,
   newest: Row,
@@ -135,7 +135,7 @@ function keptVersions(
     rows.push(row);
     row = table.previous(row);
   }
-  // What a reader at the compacted revision sees, unless it was written at that very revision.
+  // Add the version visible at the compacted revision, unless that revision replaced it.
   const oldest = rows.at(-1);
   const isHidden = oldest !== undefined && table.mod(oldest) === moment.compactRevision;
   if (row !== NO_ROW && !isHidden && !table.isTombstone(row)) rows.push(row);
@@ -190,7 +190,7 @@ function versionOf({ auth, leases, alarms, limits }: SnapshotMoment): number {
   return auth.length > 0 ? FORMAT_VERSION.withAuth : FORMAT_VERSION.plain;
 }
 
-/** A lease's record, and that of its checkpoint where it has one. */
+/** Yields each lease's record, followed by its checkpoint record if it has one. */
 function* leaseRecords(leases: Iterable<LeaseTtl>): Generator<readonly [LeaseId, number]> {
   for (const { id, ttl, remaining } of leases) {
     yield [id, ttl];
@@ -212,7 +212,7 @@ function* leasePayloads({ leases }: SnapshotMoment): Generator<Uint8Array, void,
   if (at > 0) yield payload.subarray(0, at);
 }
 
-/** Records side by side, each after its length, in frames of about the usual size. */
+/** Yields payloads of length-prefixed records, each of about the target frame size. */
 function* recordPayloads(records: readonly Uint8Array[]): Generator<Uint8Array, void, undefined> {
   let parts: Uint8Array[] = [];
   let bytes = 0;
@@ -229,7 +229,9 @@ function* recordPayloads(records: readonly Uint8Array[]): Generator<Uint8Array, 
   if (parts.length > 0) yield Buffer.concat(parts);
 }
 
-/** DataView, for Buffer's own `writeDoubleLE` and `writeBigInt64LE` take several times as long. */
+/**
+ * Uses DataView, because Buffer's `writeDoubleLE` and `writeBigInt64LE` are several times slower.
+ */
 function versionsFrame({ table }: Keyspace, rows: readonly Row[], bytes: number): Uint8Array {
   const frame = new Uint8Array(FRAME_HEAD + bytes);
   const view = new DataView(frame.buffer);

@@ -2,10 +2,10 @@ import type { Bytes } from "../../api/types.js";
 
 /** Words (4 bytes) of a slab: 1 MiB. */
 const SLAB_WORDS = 262_144;
-/** A longer record gets a slab of its own, so that slabs end with little left over. */
+/** A larger record gets its own slab, so that shared slabs waste little space at the end. */
 const SHARED_WORDS_MAX = SLAB_WORDS / 4;
 const HEADER_WORDS = 3;
-/** Shorter records are copied: what lies between them would take as much as they do. */
+/** Shorter records are copied, because the gaps between them would take as much space. */
 const ADOPTED_BYTES_MIN = 64;
 
 interface Slab {
@@ -14,29 +14,29 @@ interface Slab {
   readonly bytes: Uint8Array;
   used: number;
   live: number;
-  /** Of memory that was taken over: its records are of the owners [first, end), among others. */
+  /** Set for an adopted buffer. The owners of its records lie within [first, end). */
   readonly adopted: { readonly first: number; end: number } | null;
 }
 
-/** Where a record is; −1 is nowhere. */
+/** A record's address, or −1 for none. */
 export type Location = number;
 
 /**
- * Keys and values outside of the JS heap: records appended to slabs of 1 MiB, never overwritten.
- * What is read is therefore a view, not a copy (30 ns instead of 2 µs), and stays valid however
- * long someone holds it: a slab that nothing of the store is in any more goes when the last view of it
- * goes. Slabs that are less than half alive are emptied by moving what lives, so the arena takes at
- * most about twice the bytes that live, plus a slab.
+ * Stores keys and values outside the JS heap, as records appended to 1 MiB slabs and never
+ * overwritten. Reads therefore return views instead of copies (30 ns instead of 2 µs). A view stays
+ * valid indefinitely: a dropped slab is garbage collected with its last view. Slabs that are less
+ * than half live are evacuated, so the arena takes at most about twice the live bytes, plus one
+ * slab.
  *
- * A record: owner (the row of `VersionTable` that it belongs to), key length, value length, key, value.
- * Large ones that were read from the disk are taken over where they lie (`adopt`).
+ * A record holds its owner (a `VersionTable` row), key length, value length, key and value. Large
+ * records read from disk are used in place (`adopt`).
  */
 export class ByteArena {
   readonly #slabs: (Slab | undefined)[] = [];
   readonly #freeSlots: number[] = [];
   readonly #sparse = new Set<number>();
   #current = -1;
-  /** The memory whose records are being taken over. */
+  /** The slot of the buffer that is being adopted. */
   #adopting = -1;
   #reserved = 0;
   #liveWords = 0;
@@ -46,7 +46,7 @@ export class ByteArena {
     return this.#reserved;
   }
 
-  /** Bytes of the records that live. */
+  /** Bytes of the live records. */
   get liveBytes(): number {
     return this.#liveWords * 4;
   }
@@ -75,8 +75,9 @@ export class ByteArena {
   }
 
   /**
-   * Takes over the record at a word of memory that nobody writes to any more: as `write` makes them, but for the
-   * owner, whose place may hold anything. Owners come in order. Null where it is to be copied.
+   * Uses the record at word `at` of an immutable buffer in place. It has the layout of `write`, but
+   * the owner field may hold anything. Owners must ascend. Returns null if it must be copied
+   * instead.
    */
   adopt(owner: number, words: Int32Array, at: number): Location | null {
     const length = words[at + 1]! + words[at + 2]!;
@@ -94,14 +95,14 @@ export class ByteArena {
     return this.#adopting * SLAB_WORDS + at;
   }
 
-  /** There is nothing more to take over. */
+  /** Finishes adopting the current buffer. */
   settle(): void {
     const slot = this.#adopting;
     this.#adopting = -1;
     if (slot >= 0) this.#review(slot);
   }
 
-  /** Gives a record up; its slab goes when it was the last. */
+  /** Frees a record, and drops its slab if it was the last. */
   free(location: Location): void {
     const slot = slotOf(location);
     const slab = this.#slabs[slot]!;
@@ -129,7 +130,7 @@ export class ByteArena {
     return new Uint8Array(slab.buffer, start, slab.words[at + 2]!);
   }
 
-  /** Key and value in one view: they lie side by side. */
+  /** Returns the adjacent key and value as one view. */
   keyAndValue(location: Location): Bytes {
     const slab = this.#slabs[slotOf(location)]!;
     const at = location % SLAB_WORDS;
@@ -145,8 +146,9 @@ export class ByteArena {
   }
 
   /**
-   * Empties one sparse slab: every record that is where `locationOf` its owner says is copied to the current
-   * slab, and `moved` is told where. Half a slab of copying at most: under a millisecond.
+   * Empties one sparse slab. Each live record, whose owner's `locationOf` still points to it, is
+   * copied to the current slab and reported to `moved`. It copies half a slab at most, in under a
+   * millisecond.
    */
   evacuate(
     locationOf: (owner: number) => Location,
@@ -172,7 +174,7 @@ export class ByteArena {
     this.#drop(slot);
   }
 
-  /** Has `evacuate` empty also the slabs that are less than three quarters alive. */
+  /** Also marks slabs that are less than three quarters live for `evacuate`. */
   gather(): void {
     for (const [slot, slab] of this.#slabs.entries()) {
       if (slab === undefined || slot === this.#current || slot === this.#adopting) continue;
@@ -202,7 +204,7 @@ export class ByteArena {
     return slot;
   }
 
-  /** A slab that is not written to any more goes, or is to be emptied, as soon as too little lives in it. */
+  /** Drops a closed slab if it is empty, or marks it for evacuation if less than half is live. */
   #review(slot: number): void {
     const { live, used } = this.#slabs[slot]!;
     if (live === 0) this.#drop(slot);

@@ -4,29 +4,29 @@ import { replaced } from "../pins.js";
 import type { Location } from "./byte-arena.js";
 
 /**
- * Files that versions lie in at a time: the newest, and older ones of which somebody still reads what was
- * compacted. Each takes its whole place on the disk.
+ * Maximum open snapshot files: the newest, and older ones with compacted versions that are still
+ * being read. Each keeps its full size on disk.
  */
 const FILES_MAX = 4;
-/** The greatest location on the disk; those of memory are 0 and up, and −1 is nowhere. */
+/** The highest disk location. Memory locations are 0 and up, and −1 means none. */
 const FIRST = -2;
 
 interface File {
   readonly state: StoredState;
-  /** Versions that lie in it. */
+  /** Number of versions located in this file. */
   versions: number;
 }
 
 /**
- * Keys and values in snapshot files, where a store that is larger than its memory keeps most of them. A
- * location is a file and the place of a key's first byte in its state; the value follows the key.
+ * Keys and values that are read from snapshot files, for a store larger than its memory budget. A
+ * location encodes a file and the offset of the key in its state. The value follows the key.
  */
 export class DiskVersions {
   readonly #files: (File | undefined)[] = [];
   #newest = -1;
   #isClosed = false;
 
-  /** Takes a file for versions to be put in; returns its number, or null where too many are still read. */
+  /** Registers a file and returns its number, or null if too many files are still in use. */
   open(state: StoredState): number | null {
     let file = this.#files.indexOf(undefined);
     if (file < 0) file = this.#files.length;
@@ -44,25 +44,25 @@ export class DiskVersions {
     return this.#files.every((file) => file === undefined || file.versions === 0);
   }
 
-  /** Nothing lies in the newest snapshot's file: the one that was opened last goes as the older ones do. */
+  /** Unmarks the newest file, so that it is closed like the older ones once it is unused. */
   release(): void {
     const before = this.#newest;
     this.#newest = -1;
     if (before >= 0) this.#review(before);
   }
 
-  /** True for what was opened last: only there is anything put. A file's number may be another's by now. */
+  /** Whether `state` is the newest file, which alone takes versions. File numbers are reused. */
   isNewest(state: StoredState): boolean {
     return this.#files[this.#newest]?.state === state;
   }
 
-  /** A version lies at `position` of a file's state from now on. */
+  /** Records that a version is at `position` of a file's state, and returns its location. */
   put(file: number, position: number): Location {
     this.#files[file]!.versions++;
     return FIRST - (position * FILES_MAX + file);
   }
 
-  /** Gives a version up; its file is closed when it was the last, unless it is the newest. */
+  /** Frees a version. Its file is closed if that was the last one, unless it is the newest file. */
   free(location: Location): void {
     const file = (FIRST - location) % FILES_MAX;
     this.#files[file]!.versions--;
@@ -70,9 +70,10 @@ export class DiskVersions {
   }
 
   /**
-   * The bytes [from, to) of key and value.
+   * Reads bytes [from, to) of the key and value.
    *
-   * @throws RaftError where it cannot be read as it was written: the member has ended by it; KvError `cancelled`
+   * @throws RaftError if the data is unreadable or damaged, which stops the member; KvError
+   * `cancelled` if the state was replaced
    */
   read(location: Location, from: number, to: number): Bytes {
     if (this.#isClosed) throw replaced();
@@ -81,7 +82,7 @@ export class DiskVersions {
     return state.read(Math.floor(place / FILES_MAX) + from, to - from);
   }
 
-  /** Fetches what `read` of these bytes would have to wait for; null where that is nothing. */
+  /** Prefetches the bytes for `read`. Returns null if there is nothing to wait for. */
   prefetch(location: Location, from: number, to: number): Promise<void> | null {
     if (this.#isClosed) return null;
     const place = FIRST - location;
@@ -89,7 +90,7 @@ export class DiskVersions {
     return state.prefetch(Math.floor(place / FILES_MAX) + from, to - from);
   }
 
-  /** Another state took the place of this one. */
+  /** Closes all files, after the state has been replaced. */
   close(): void {
     this.#isClosed = true;
     for (const file of this.#files) file?.state.close();

@@ -5,10 +5,10 @@ import type { Keyspace } from "../keyspace.js";
 import { corrupt, type Frame, VERSION_HEAD, versionSize } from "../snapshot/format.js";
 import { type LoadedFrame, NO_ROW, type Row } from "./version-table.js";
 
-/** Where a version has the lengths of its key and value, in words. */
+/** Word offset of the key and value lengths in a version record. */
 const LENGTHS = 9;
 
-/** A key where it was read. */
+/** A key's position in the buffer that it was read from. */
 interface KeyPlace {
   readonly bytes: Uint8Array;
   readonly words: Int32Array;
@@ -20,8 +20,8 @@ interface KeyPlace {
 const NO_KEY: KeyPlace = { bytes: new Uint8Array(0), words: new Int32Array(0), start: 0, end: 0 };
 
 /**
- * Fills an empty keyspace with the versions of a snapshot: they come in order of keys, so that the index is
- * built from its leaves up, without looking for a place, and no key becomes an object.
+ * Loads a snapshot's versions into an empty keyspace. They arrive in key order, so the index is
+ * built bottom-up, without searching and without an object per key.
  */
 export class VersionLoader {
   readonly #keyspace: Keyspace;
@@ -31,10 +31,10 @@ export class VersionLoader {
   /** The first key of each leaf but the first. */
   readonly #bounds: Key[] = [];
   #size = 0;
-  /** The key of the version before, and its newest row so far. */
+  /** The previous version's key, and its newest row so far. */
   #key = NO_KEY;
   #newest: Row = NO_ROW;
-  /** Of the leaf that is being filled. */
+  /** Counts for the leaf that is being filled. */
   #keys = 0;
   #live = 0;
   #bytes = 0;
@@ -44,9 +44,11 @@ export class VersionLoader {
     this.#packer = new KeyPacker(keyspace.table);
   }
 
-  /** Takes a frame of versions; `file` is where large ones are left, or −1. Throws KvError `corrupt`. */
+  /**
+   * Loads a frame of versions. Large ones stay in `file` unless it is −1. Throws KvError `corrupt`.
+   */
   add({ payload, position }: Pick<Frame, "payload" | "position">, file: number): void {
-    // Streams that were cut anywhere may have it at an odd place.
+    // The payload may be unaligned, depending on how the stream was chunked.
     const bytes = payload.byteOffset % 4 === 0 ? payload : Uint8Array.from(payload);
     const all = new Uint8Array(bytes.buffer);
     const words = new Int32Array(bytes.buffer, 0, bytes.buffer.byteLength >>> 2);
@@ -62,7 +64,7 @@ export class VersionLoader {
       this.#addVersion(frame, at >>> 2, { bytes: all, words, start, end: start + keyLength });
       at += versionSize(keyLength + valueLength);
     }
-    // The memory may be used again for the next one.
+    // Copy the last key, because the buffer may be reused for the next frame.
     const { start, end: keyEnd } = this.#key;
     const copy = new Uint8Array((keyEnd - start + 3) & ~3);
     copy.set(this.#key.bytes.subarray(start, keyEnd));
@@ -74,7 +76,7 @@ export class VersionLoader {
     };
   }
 
-  /** There are no more: the index is there now. */
+  /** Builds the index after the last frame. */
   finish(): void {
     const { index, table } = this.#keyspace;
     if (this.#newest !== NO_ROW) {
@@ -109,7 +111,7 @@ export class VersionLoader {
     this.#key = key;
   }
 
-  /** The newest version of the key is known. */
+  /** Completes the current key once its newest version is known. */
   #endKey(): void {
     const { table, leases } = this.#keyspace;
     const row = this.#newest;
@@ -132,7 +134,7 @@ export class VersionLoader {
   }
 }
 
-/** How many bytes two keys begin with that are the same: four at a time where there are so many. */
+/** Returns the length of two keys' common prefix, comparing four bytes at a time if possible. */
 function sharedBytes(one: KeyPlace, other: KeyPlace): number {
   const shorter = Math.min(one.end - one.start, other.end - other.start);
   const [oneWord, otherWord] = [one.start >>> 2, other.start >>> 2];
@@ -146,14 +148,14 @@ function sharedBytes(one: KeyPlace, other: KeyPlace): number {
   return shared;
 }
 
-/** True where `key`, which shares so many bytes with the one before, comes after it. */
+/** Whether `key` sorts after `before`, given the length of their common prefix. */
 function isAfter(before: KeyPlace, key: KeyPlace, shared: number): boolean {
   if (shared === before.end - before.start) return true;
   if (shared === key.end - key.start) return false;
   return key.bytes[key.start + shared]! > before.bytes[before.start + shared]!;
 }
 
-/** Place of the last number that is not above `row`. */
+/** Returns the index of the last number that is ≤ `row`. */
 function lastUpTo(sorted: Int32Array, row: Row): number {
   let [low, high] = [0, sorted.length];
   while (high - low > 1) {

@@ -4,16 +4,17 @@ import type { Steps } from "../turns.js";
 import { type Row, STORED_BYTES_MIN, type VersionTable } from "./version-table.js";
 
 interface Frame {
-  /** Of its first version in the snapshot's bytes. */
+  /** Offset of the frame's first version in the snapshot. */
   readonly position: number;
   readonly rows: Int32Array;
-  /** Of each row's key, from there. */
+  /** Offset of each row's key, relative to `position`. */
   readonly offsets: Uint32Array;
 }
 
 /**
- * Where the versions of a snapshot lie in it, so that their bytes need not be in memory once it is durable:
- * all of those that are on the disk already, for the snapshot before goes, and with `isFull` the others, too.
+ * Records the positions of versions in a snapshot, so that they can be read from it once it is
+ * durable. It covers all versions already on disk, because the previous snapshot will be deleted.
+ * With `isFull`, it covers those in memory too.
  */
 export class VersionPlaces {
   readonly #table: VersionTable;
@@ -54,13 +55,13 @@ export class VersionPlaces {
   }
 
   /**
-   * Gives up the memory, and the older files, of all that lie in `file`, which is `state`, now. `revision` is the snapshot's:
-   * a row that holds something newer was freed and used again since.
+   * Moves the recorded versions to `file`, whose contents are `state`, releasing memory and older
+   * files. A row newer than the snapshot's `revision` has been freed and reused, and is skipped.
    */
   *moveSteps(file: number, state: StoredState, revision: number): Steps<void> {
     const table = this.#table;
     for (const { position, rows, offsets } of this.#frames) {
-      // A newer snapshot has them all, too.
+      // A newer snapshot contains these versions too.
       if (!table.disk.isNewest(state)) return;
       for (const [at, row] of rows.entries()) {
         if (table.mod(row) > revision || !table.isHeld(row)) continue;

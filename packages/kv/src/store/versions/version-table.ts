@@ -8,23 +8,23 @@ const CHUNK_BITS = 14;
 const CHUNK_ROWS = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_ROWS - 1;
 
-/** A row of the table: one version of one key, or the mark of its deletion. */
+/** A row of the table: one version of a key, or a tombstone. */
 export type Row = number;
 export const NO_ROW: Row = -1;
 
-/** A shorter value is not worth the way to the disk. */
+/** Shorter values always stay in memory, because a disk read would cost too much. */
 export const STORED_BYTES_MIN = 64;
 
 const EMPTY: Bytes = new Uint8Array(0);
 
-/** What a new row holds. */
+/** The fields of a new row. */
 export interface NewVersion {
   /** The index's own string where it has one. */
   key: Key;
   readonly keyBytes: Bytes;
   readonly value: Bytes;
   readonly mod: number;
-  /** Place among the changes of its revision. */
+  /** Index among the changes of its revision. */
   readonly sub: number;
   readonly create: number;
   /** 0 for a deletion (a tombstone). */
@@ -34,17 +34,19 @@ export interface NewVersion {
   previous: Row;
 }
 
-/** Versions of a snapshot's frame: what `snapshot-format.ts` says of them, where numbers can be looked at. */
+/** A snapshot frame of versions (see `snapshot/format.ts`), with a word view of its buffer. */
 export interface LoadedFrame {
-  /** The frame's payload, which begins at such a byte of its buffer, a multiple of 4. */
+  /** The frame's payload. Its offset in the buffer is a multiple of 4. */
   readonly bytes: Bytes;
   readonly words: Int32Array;
-  /** The file of {@link VersionTable.disk} that large ones are left in, or −1, and where in it the payload is. */
+  /**
+   * The {@link VersionTable.disk} file that keeps large values, or −1, and the payload's offset.
+   */
   readonly file: number;
   readonly position: number;
 }
 
-/** Eight-byte fields of a row, side by side so that reading one costs one line of the CPU's cache. */
+/** Eight-byte fields per row. They are adjacent, so reading a row costs one CPU cache line. */
 const FIELDS = 6;
 const ROW_BYTES = FIELDS * 8;
 const MOD = 0;
@@ -52,30 +54,29 @@ const CREATE = 1;
 const VERSION = 2;
 const LEASE = 3;
 const LOCATION = 5;
-/** Four-byte fields, by their place among such. */
+/** Offsets of the four-byte fields, in four-byte words. */
 const SUB = 8;
 const PREVIOUS = 9;
-/** So many of them, from the first on, are as a snapshot has them. */
+/** Number of leading words that have the same layout in a snapshot. */
 const LOADED_WORDS = 9;
 
 /**
- * Where a deletion's key and value are: it has no value, and its key is the index's string. Locations below
- * are on the disk.
+ * The location of a tombstone, which has no value and uses the index's key. Lower ones are on disk.
  */
 const NOWHERE: Location = -1;
 
-/** Rows in typed arrays: a version costs 48 bytes beside its bytes and 8 for its key, and no object. */
+/** Rows in typed arrays. A version costs 48 bytes plus 8 for its key reference, and no object. */
 class Chunk {
   readonly doubles = new Float64Array(CHUNK_ROWS * FIELDS);
   readonly ints = new Int32Array(this.doubles.buffer);
   readonly leases = new BigInt64Array(this.doubles.buffer);
-  /** The index's own string, shared; none of what was loaded and not asked for since. */
+  /** The index's own strings, shared. Undefined for loaded rows whose key is still packed. */
   keys: (Key | undefined)[] = [];
-  /** Of those that are on the disk: bytes of key and value, and of the key. Made for the first. */
+  /** For rows on disk: the total length and the key length. Allocated on first use. */
   lengths: Uint32Array | null = null;
 }
 
-/** Every version of every key that is kept, by row number. Rows do not change but for being freed. */
+/** Every retained version of every key, by row number. Rows are immutable until they are freed. */
 export class VersionTable {
   readonly #chunks: Chunk[] = [];
   readonly #free: Row[] = [];
@@ -96,14 +97,14 @@ export class VersionTable {
   }
 
   /**
-   * Bytes set aside for versions, in memory and on the disk: keys, values and rows. Rows that are free do not
-   * count, for `gather` cannot give them back.
+   * Bytes reserved for keys, values and rows, in memory and on disk. Free rows are excluded,
+   * because `gather` cannot release them.
    */
   get reservedBytes(): number {
     return this.#arena.reservedBytes + this.#diskBytes + this.size * ROW_BYTES;
   }
 
-  /** Those of them that hold a version. */
+  /** The part of `reservedBytes` that is in use. */
   get usedBytes(): number {
     return this.#arena.liveBytes + this.#diskBytes + this.size * ROW_BYTES;
   }
@@ -133,7 +134,7 @@ export class VersionTable {
     return row;
   }
 
-  /** The mark of a deletion: 48 bytes, for a command may make millions of them. */
+  /** Adds a tombstone. It takes only 48 bytes, because one command may create millions. */
   addTombstone(key: Key, mod: number, sub: number, previous: Row): Row {
     const row = this.#free.pop() ?? this.#grow();
     const { doubles, ints } = this.#chunks[row >>> CHUNK_BITS]!;
@@ -151,8 +152,8 @@ export class VersionTable {
   }
 
   /**
-   * Takes the version that a frame has at a word of its buffer, into an empty table; nothing is made for it. Its
-   * key is told when it is asked for, by `onNameless`.
+   * Loads the version at `word` of a frame's buffer into a new table, without creating objects. Its
+   * key is resolved on demand through `onNameless`.
    */
   load(frame: LoadedFrame, word: number, previous: Row): Row {
     const { words } = frame;
@@ -169,20 +170,20 @@ export class VersionTable {
     return row;
   }
 
-  /** Called for a row that was loaded and whose key is needed: it is to `name` it. */
+  /** Called when a loaded row's key is needed. It must call `name` for the row. */
   onNameless: (row: Row) => void = () => {};
 
-  /** Tells a row's key, as the index has it. */
+  /** Sets a row's key to the index's string. */
   name(row: Row, key: Key): void {
     const chunk = this.#chunks[row >>> CHUNK_BITS]!;
     const at = row & CHUNK_MASK;
-    // Room for all at once: an array with a gap at its end would become a slow map.
+    // Allocate the whole array: writing past its end would turn it into a slow dictionary.
     if (at > chunk.keys.length) chunk.keys = Object.assign(new Array(CHUNK_ROWS), chunk.keys);
     chunk.keys[at] = key;
   }
 
   free(row: Row): void {
-    // The index has to know its rows before one of them is another key's.
+    // Unpack the row's index leaf before the row is reused for another key.
     this.key(row);
     this.#bytes -= this.length(row);
     this.#freeBytes(row);
@@ -192,7 +193,7 @@ export class VersionTable {
     this.#free.push(row);
   }
 
-  /** True where a row holds bytes: not for a deletion, nor once it is freed. */
+  /** Whether a row holds bytes. False for a tombstone or a freed row. */
   isHeld(row: Row): boolean {
     return this.#location(row) !== NOWHERE;
   }
@@ -201,7 +202,7 @@ export class VersionTable {
     return this.#location(row) < NOWHERE;
   }
 
-  /** Key and value lie in a file, too, and need no memory any more, nor an older file. */
+  /** Points a row to its copy in a file, releasing its memory or its place in an older file. */
   moveToDisk(row: Row, file: number, position: number): void {
     const length = this.length(row);
     const keyLength = this.keyLength(row);
@@ -230,7 +231,7 @@ export class VersionTable {
   lease(row: Row): LeaseId {
     const { ints, leases } = this.#chunks[row >>> CHUNK_BITS]!;
     const at = (row & CHUNK_MASK) * FIELDS + LEASE;
-    // The same memory as two halves tells "no lease" without making a BigInt.
+    // Test the two 32-bit halves, to detect "no lease" without allocating a BigInt.
     if (ints[2 * at] === 0 && ints[2 * at + 1] === 0) return 0n;
     return leases[at]!;
   }
@@ -247,7 +248,7 @@ export class VersionTable {
     return this.#int(row, PREVIOUS);
   }
 
-  /** What came before is forgotten. */
+  /** Unlinks a row from its previous version. */
   cutPrevious(row: Row): void {
     const { ints } = this.#chunks[row >>> CHUNK_BITS]!;
     ints[(row & CHUNK_MASK) * FIELDS * 2 + PREVIOUS] = NO_ROW;
@@ -294,7 +295,7 @@ export class VersionTable {
     return this.disk.read(location, 0, this.length(row));
   }
 
-  /** As the API shows it; key and value are views of the store's memory. */
+  /** Returns a row as an API pair. The key and value are views of the store's memory. */
   pair(row: Row, keysOnly = false): KeyValuePair {
     const { doubles } = this.#chunks[row >>> CHUNK_BITS]!;
     const at = (row & CHUNK_MASK) * FIELDS;
@@ -308,7 +309,7 @@ export class VersionTable {
     };
   }
 
-  /** What reading these rows would have to wait for; `keysOnly`: only their keys are read. */
+  /** Returns a prefetch for those rows that are on disk. With `keysOnly`, it covers only keys. */
   ahead(rows: readonly Row[], keysOnly = false): Ahead | undefined {
     if (this.disk.isEmpty) return undefined;
     const onDisk = rows.filter((row) => this.isOnDisk(row));
@@ -327,17 +328,17 @@ export class VersionTable {
     return this.disk.prefetch(this.#location(row), 0, length);
   }
 
-  /** No version comes with a record any more. */
+  /** Signals the end of loading. */
   settle(): void {
     this.#arena.settle();
   }
 
-  /** Has `evacuate` move more than it would by itself. */
+  /** Marks more slabs for `evacuate` than it would take by default. */
   gather(): void {
     this.#arena.gather();
   }
 
-  /** Moves what lives out of one half-empty stretch of memory. */
+  /** Moves the live records out of one sparse slab. */
   evacuate(): void {
     this.#arena.evacuate(
       (row) => this.#location(row),
@@ -348,7 +349,7 @@ export class VersionTable {
     );
   }
 
-  /** Large ones stay in their file where there is one, or in the memory that they were read to. */
+  /** Large values stay in their file if there is one, or else in the buffer they were read into. */
   #loadBytes(
     { bytes, words, file, position }: LoadedFrame,
     word: number,
@@ -360,7 +361,7 @@ export class VersionTable {
     if (file >= 0 && length - keyLength >= STORED_BYTES_MIN) {
       return this.#putOnDisk(row, file, position + start, keyLength, length);
     }
-    // The memory of what is read is used again once most is left in the file.
+    // Read buffers are reused once values stay in the file, so they cannot be adopted then.
     const adopted = file >= 0 ? null : this.#arena.adopt(row, words, word + LOADED_WORDS - 1);
     if (adopted !== null) return adopted;
     const valueAt = start + keyLength;
@@ -395,7 +396,7 @@ export class VersionTable {
     this.disk.free(location);
   }
 
-  /** True where the index has the key, too. */
+  /** Whether the row's key is available as a string. */
   #isNamed(row: Row): boolean {
     return this.#chunks[row >>> CHUNK_BITS]!.keys[row & CHUNK_MASK] !== undefined;
   }
