@@ -30,7 +30,7 @@ export interface OutputFile {
   readonly open: "append" | "truncate" | "overwrite" | "terminal";
 }
 
-/** What the runtime holds: a listener, a connection or a kept descriptor, by its `id`. */
+/** The `id` of a listener, connection or stored descriptor that the runtime holds. */
 export interface HeldDescriptor {
   readonly listener: string;
 }
