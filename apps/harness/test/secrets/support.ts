@@ -67,12 +67,13 @@ export function encodingsOf(value) {
 }
 
 /** The regular files below a directory, by path. */
-export function filesBelow(directory) {
-  const files = new Map();
-  for (const entry of readdirSync(directory, { recursive: true, withFileTypes: true })) {
+export function filesBelow(directory, files = new Map()) {
+  // Node 24's `recursive` follows links, and the data directory has one to tmpfs.
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
     const path = join(entry.parentPath, entry.name);
     try {
       if (entry.isFile()) files.set(path, readFileSync(path));
+      else if (entry.isDirectory()) filesBelow(path, files);
     } catch (error) {
       if (error.code !== "ENOENT") throw error;
     }
