@@ -124,8 +124,8 @@ async function joinStore(
   // A log that ends before the member's own addition does not tell it who its peers are.
   rmSync(store, { recursive: true, force: true });
   enrollment.saveState({ ...state, joiningStore: true });
-  if (old?.name === "") return;
-  // A member that has lost its log must not come back under its ID: it would forget its votes.
+  // A member that has lost its log must not come back under its ID: it would forget its votes. Even
+  // one without a name may have acknowledged entries, which the leader would not send again.
   if (old !== undefined) await client.cluster.remove(old.id, { signal });
   await client.cluster.add([peerUrl], { learner: true, signal });
 }
