@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { fromBinary } from "@bufbuild/protobuf";
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { describe, expect, test } from "vitest";
 import * as pb from "../../src/gen/etcdserverpb/rpc_pb.js";
 import { startStore } from "../../src/index.js";
@@ -75,6 +75,11 @@ const setups: readonly Setup[] = [
   },
 ];
 
+const BARRIER = toBinary(
+  pb.PutRequestSchema,
+  create(pb.PutRequestSchema, { key: Buffer.from("barrier") }),
+);
+
 class Prober {
   readonly #raw: RawGrpc;
   readonly #isEtcd: boolean;
@@ -84,7 +89,12 @@ class Prober {
     this.#isEtcd = isEtcd;
   }
 
-  run({ path, bytes, metadata }: Call): Promise<RawAnswer> {
+  async run({ path, bytes, metadata }: Call): Promise<RawAnswer> {
+    // etcd 3.4 answers a membership change before Raft counts it as applied. Raft drops the next one
+    // if it comes that early, and its call never returns. A write in between prevents that.
+    if (this.#isEtcd && /\/Member(Add|Remove|Update|Promote)$/.test(path)) {
+      await this.#raw.call("/etcdserverpb.KV/Put", BARRIER);
+    }
     return this.#raw.call(path, bytes, metadata);
   }
 
