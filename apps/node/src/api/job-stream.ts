@@ -3,6 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { RunProgress } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 import { JobError, toJobError } from "../job-error.js";
+import { noteOutcome } from "./observed-request.js";
 import type { JobResponse } from "./responses.js";
 
 /** The longest first line of an upload, in bytes. */
@@ -19,10 +20,26 @@ export function bodyOf(request: IncomingMessage): AsyncIterable<Uint8Array> {
   return request.iterator({ destroyOnReturn: false });
 }
 
-/** Reads a body that is one line of JSON, optionally followed by raw bytes. */
-export async function splitUpload(
-  request: IncomingMessage,
-): Promise<{ readonly head: unknown; readonly upload: AsyncIterable<Uint8Array> }> {
+interface Upload {
+  readonly head: unknown;
+  readonly upload: AsyncIterable<Uint8Array>;
+}
+
+const uploads = new WeakMap<IncomingMessage, Promise<Upload>>();
+
+/**
+ * Reads a body that is one line of JSON, optionally followed by raw bytes. A second call gets the
+ * same result.
+ */
+export async function splitUpload(request: IncomingMessage): Promise<Upload> {
+  const reading = uploads.get(request) ?? readHead(request);
+  uploads.set(request, reading);
+  const result = await reading;
+  noteOutcome(request, { body: result.head });
+  return result;
+}
+
+async function readHead(request: IncomingMessage): Promise<Upload> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   let rest: Uint8Array | undefined;
@@ -73,6 +90,7 @@ export async function streamJob<T>(
   const last = await work(report).then(
     (result) => ({ type: "done", result }),
     (error: unknown) => {
+      noteOutcome(response.req, { error });
       const { code, message, hint } = toJobError(error);
       const diagnostics = NodeError.is(error) ? error.diagnostics : undefined;
       return { type: "error", error: { code, message, hint, diagnostics } };

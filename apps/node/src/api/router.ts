@@ -5,7 +5,9 @@ import { NodeError } from "../errors.js";
 import { USER_ROLES } from "../state/identity.js";
 import type { Access } from "./auth/authenticator.js";
 import type { Caller } from "./auth/caller.js";
+import { describeError } from "./http-errors.js";
 import { checkJsonDepth } from "./json-depth.js";
+import { noteOutcome, type Observer, type Outcome, outcomeOf } from "./observed-request.js";
 import type { ResponseOf } from "./responses.js";
 
 /** An authorized request. To send a body, a function takes a {@link CallOf} its route. */
@@ -50,7 +52,23 @@ export type Interceptor = (
   route: { readonly path: string; readonly needsManager: boolean },
 ) => Promise<boolean>;
 
+/**
+ * Decides on a request of a caller that is limited to `project`, before the handler runs. Rejects
+ * to refuse it. It may read the body with {@link readJson}; the handler then gets the same value.
+ */
+export type ProjectGate = (route: Route, call: Call, project: string) => Promise<void>;
+
+/** A matched request, and the steps that answer it. */
+interface Target {
+  readonly route: string;
+  readonly path: string;
+  readonly access: Access;
+  readonly needsManager: boolean;
+  readonly run: (call: Call) => Promise<void> | void;
+}
+
 interface Entry {
+  readonly route: string;
   readonly method: string;
   readonly parts: readonly string[];
   readonly access: Access;
@@ -84,6 +102,8 @@ export class Router {
   readonly #files = new Map<string, FileHandler>();
   #guard: Guard = () => undefined;
   #interceptor: Interceptor | undefined;
+  #projectGate: ProjectGate | undefined;
+  #observer: Observer | undefined;
 
   guard(guard: Guard): this {
     this.#guard = guard;
@@ -92,6 +112,17 @@ export class Router {
 
   intercept(interceptor: Interceptor): this {
     this.#interceptor = interceptor;
+    return this;
+  }
+
+  /** Without a gate, callers that are limited to a project are refused. Mounts always refuse them. */
+  limit(gate: ProjectGate): this {
+    this.#projectGate = gate;
+    return this;
+  }
+
+  observe(observer: Observer): this {
+    this.#observer = observer;
     return this;
   }
 
@@ -104,7 +135,7 @@ export class Router {
     const [method = "", pattern = ""] = route.split(" ");
     const access = accessOf(method, pattern, options);
     const needsManager = options.manager === true;
-    this.#routes.push({ method, parts: pattern.split("/"), access, needsManager, handler });
+    this.#routes.push({ route, method, parts: pattern.split("/"), access, needsManager, handler });
     return this;
   }
 
@@ -131,30 +162,28 @@ export class Router {
     for (const [prefix, handler] of this.#mounts) {
       if (url.pathname !== prefix && !url.pathname.startsWith(`${prefix}/`)) continue;
       const parameters = { path: url.pathname.slice(prefix.length) };
-      if (this.#interceptor !== undefined) {
-        const authorized = { ...call, parameters, caller: allow("read") };
-        if (await this.#interceptor(authorized, { path: url.pathname, needsManager: false }))
-          return;
-      }
-      return await handler({ ...call, parameters }, allow);
+      return await this.#serveMount(prefix, handler, { ...call, parameters }, allow);
     }
     this.#guard(url.pathname, call);
     const parts = url.pathname.split("/");
     const allowed: string[] = [];
-    for (const { method, parts: pattern, access, needsManager, handler } of this.#routes) {
-      const parameters = match(pattern, parts);
+    for (const entry of this.#routes) {
+      const parameters = match(entry.parts, parts);
       if (parameters === undefined) continue;
-      if (method !== request.method) {
-        allowed.push(method);
+      if (entry.method !== request.method) {
+        allowed.push(entry.method);
         continue;
       }
-      const authorized = { ...call, parameters, caller: allow(access) };
-      const interceptor = USER_ROLES.some((role) => role === access)
-        ? this.#interceptor
-        : undefined;
-      if (interceptor && (await interceptor(authorized, { path: url.pathname, needsManager })))
-        return;
-      return await handler(authorized);
+      const run = async (authorized: Call): Promise<void> => {
+        const { caller } = authorized;
+        if (caller.project !== undefined) {
+          if (this.#projectGate === undefined) throw limitedRefusal(caller, entry.route);
+          await this.#projectGate(entry.route as Route, authorized, caller.project);
+        }
+        await entry.handler(authorized);
+      };
+      const target = { ...entry, path: url.pathname, run };
+      return await this.#serve(target, { ...call, parameters }, allow);
     }
     if (allowed.length > 0) {
       response.setHeader("allow", allowed.join(", "));
@@ -167,6 +196,76 @@ export class Router {
       );
     }
     throw new NodeError("not-found", `no such route: ${url.pathname}`);
+  }
+
+  async #serveMount(
+    prefix: string,
+    handler: MountHandler,
+    call: Omit<Call, "caller">,
+    allow: Allow,
+  ): Promise<void> {
+    const route = `${call.request.method} ${prefix}/:path`;
+    const path = prefix + call.parameters["path"];
+    const unlimited: Allow = (needed) => {
+      const caller = allow(needed);
+      if (caller.project !== undefined) throw limitedRefusal(caller, prefix);
+      return caller;
+    };
+    const run = () => handler(call, unlimited);
+    // The handler reports a failed authentication in its own format, unless a worker forwards.
+    const isLenient = this.#interceptor === undefined;
+    const target = { route, path, access: "read", needsManager: false, run } as const;
+    await this.#serve(target, call, allow, isLenient ? run : undefined);
+  }
+
+  async #serve(
+    { route, path, access, needsManager, run }: Target,
+    call: Omit<Call, "caller">,
+    allow: Allow,
+    onRefusal?: () => Promise<void> | void,
+  ): Promise<void> {
+    const { request, response, parameters, query } = call;
+    const isPublic = USER_ROLES.some((role) => role === access);
+    const authorized = attempt(() => allow(access));
+    const caller = authorized.value ?? (isPublic ? attempt(() => allow("read")).value : undefined);
+    let settle: (outcome: Outcome) => void = () => undefined;
+    const outcome = new Promise<Outcome>((resolve) => {
+      settle = resolve;
+    });
+    this.#observer?.({ request, route, access, parameters, query, caller, outcome });
+    let forwarded = false;
+    try {
+      if (authorized.value === undefined) {
+        if (onRefusal === undefined) throw authorized.error;
+        await onRefusal();
+      } else {
+        const full = { ...call, caller: authorized.value };
+        if (isPublic && this.#interceptor !== undefined) {
+          forwarded = await this.#interceptor(full, { path, needsManager });
+        }
+        if (!forwarded) await run(full);
+      }
+      settle(outcomeOf(response, forwarded));
+    } catch (error) {
+      const status = response.headersSent ? response.statusCode : describeError(error)[0];
+      settle({ ...outcomeOf(response, forwarded), status, error });
+      throw error;
+    }
+  }
+}
+
+/** Returns the error for a request that a caller may not make because it is limited to a project. */
+export function limitedRefusal({ name, project }: Caller, what: string): NodeError {
+  return new NodeError("not-allowed", `${name} is limited to project ${project}`, {
+    hint: `${what} needs a credential that was created without --project`,
+  });
+}
+
+function attempt<T>(work: () => T): { readonly value?: T; readonly error?: unknown } {
+  try {
+    return { value: work() };
+  } catch (error) {
+    return { error };
   }
 }
 
@@ -216,9 +315,15 @@ export async function inTime<T>(request: IncomingMessage, reading: Promise<T>): 
   }
 }
 
-/** Parses the request body as JSON, whatever its content type. */
-export function readBody(request: IncomingMessage): Promise<unknown> {
-  return inTime(request, parseBody(request));
+const bodies = new WeakMap<IncomingMessage, Promise<unknown>>();
+
+/** Parses the request body as JSON, whatever its content type. A second call gets the same value. */
+export async function readBody(request: IncomingMessage): Promise<unknown> {
+  const reading = bodies.get(request) ?? inTime(request, parseBody(request));
+  bodies.set(request, reading);
+  const body = await reading;
+  noteOutcome(request, { body });
+  return body;
 }
 
 async function parseBody(request: IncomingMessage): Promise<unknown> {

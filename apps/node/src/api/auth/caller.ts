@@ -11,6 +11,8 @@ export interface Caller {
   readonly name: string;
   /** Present only if the caller proved it with a certificate from the built-in CA. */
   readonly machineId?: string;
+  /** Present if the caller is limited to this project. Its role is then `read` or `deploy`. */
+  readonly project?: string;
 }
 
 /** The caller of a route that needs no role. */
