@@ -14,6 +14,7 @@ export type NodeErrorCode =
   | "volume-conflict"
   | "update-conflict"
   | "pool-conflict"
+  | "project-conflict"
   | "store-in-use"
   | "not-launched"
   | "forbidden-origin"

@@ -42,6 +42,7 @@ import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
 import { PoolClient } from "./pools.js";
+import { ProjectClient } from "./projects.js";
 import { ScalingClient } from "./scaling.js";
 import { SecretClient } from "./secrets.js";
 import { StoreClient } from "./stores.js";
@@ -91,6 +92,8 @@ export class Client {
   readonly alerts: AlertClient;
   /** Machine pools. */
   readonly pools: PoolClient;
+  /** Compose projects, their grants and their revisions. */
+  readonly projects: ProjectClient;
   /** The keys of containers with `Store=`. */
   readonly stores: StoreClient;
   /** Updates of Flotilla itself. */
@@ -109,6 +112,7 @@ export class Client {
     this.volumes = new VolumeClient(this.#connection);
     this.alerts = new AlertClient(this.#connection);
     this.pools = new PoolClient(this.#connection);
+    this.projects = new ProjectClient(this.#connection);
     this.stores = new StoreClient(this.#connection);
     this.updates = new UpdateClient(this.#connection);
     this.secrets = new SecretClient(this.#connection);

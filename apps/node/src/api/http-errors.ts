@@ -17,6 +17,7 @@ const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "volume-conflict": 409,
   "update-conflict": 409,
   "pool-conflict": 409,
+  "project-conflict": 409,
   "store-in-use": 409,
   "not-launched": 409,
   "forbidden-origin": 403,

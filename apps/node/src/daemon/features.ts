@@ -10,6 +10,7 @@ import { networkFeature } from "../features/network/index.js";
 import { operationsFeature } from "../features/operations/index.js";
 import { podsFeature } from "../features/pods/index.js";
 import { poolsFeature } from "../features/pools/index.js";
+import { projectsFeature } from "../features/projects/index.js";
 import { restartsFeature } from "../features/restarts/index.js";
 import { scalingFeature } from "../features/scaling/index.js";
 import { secretsFeature } from "../features/secrets/index.js";
@@ -39,6 +40,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   scalingFeature,
   restartsFeature,
   spreadingFeature,
+  projectsFeature,
   backupsFeature,
 ];
 

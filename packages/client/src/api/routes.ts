@@ -18,6 +18,7 @@ import type { MembershipRoutes } from "./membership.js";
 import type { NetworkRoutes } from "./network.js";
 import type { PlanRequest, PlanResult } from "./plan.js";
 import type { PoolRoutes } from "./pools.js";
+import type { ProjectRoutes } from "./projects.js";
 import type { Reports } from "./reports.js";
 import type { PutRollingRestart, RollingRestartInfo } from "./restarts.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./rollouts.js";
@@ -83,6 +84,7 @@ export interface Routes
     NetworkRoutes,
     ScalingRoutes,
     PoolRoutes,
+    ProjectRoutes,
     SecretRoutes,
     StoreRoutes,
     UpdateRoutes,

@@ -1,0 +1,20 @@
+import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { Ownership } from "./ownership.js";
+import { PROJECT_KINDS } from "./records.js";
+
+/** The services that projects offer to other features. */
+export interface Projects extends Feature {
+  readonly ownership: Ownership;
+}
+
+/** Projects: their resources, grants and revisions. */
+export const projectsFeature: FeatureDefinition<Projects> = {
+  name: "projects",
+  kinds: PROJECT_KINDS,
+  open: openProjects,
+};
+
+async function openProjects(context: FeatureContext): Promise<Projects> {
+  const ownership = new Ownership(context);
+  return { ownership };
+}

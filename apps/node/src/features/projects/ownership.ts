@@ -1,0 +1,126 @@
+import type { ProjectResourceKind } from "@flotilla/client";
+import type { KeyValue } from "@flotilla/kv";
+import { NodeError } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
+import { isThere, putOp, unchanged } from "../../state/registry.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import type { ProjectRecord } from "./records.js";
+import { inNamespace, ownedName, resourceId, resourcesOf } from "./resources.js";
+
+/** The parts of the daemon that {@link Ownership} uses. */
+export interface OwnershipOptions {
+  readonly store: KeyValue;
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+}
+
+/** Decides which project owns a resource, and which may use it. It needs a manager's view. */
+export class Ownership {
+  readonly #options: OwnershipOptions;
+  #existing: { readonly version: number; readonly ids: ReadonlySet<string> } | undefined;
+
+  constructor(options: OwnershipOptions) {
+    this.#options = options;
+  }
+
+  /** Returns a project's record. */
+  project(name: string): ProjectRecord | undefined {
+    return this.#options.view.records.project.get(name)?.value;
+  }
+
+  /** Returns the project that owns a resource. A unit may have any instance, and an image any tag. */
+  ownerOf(kind: ProjectResourceKind, name: string): string | undefined {
+    return this.#options.view.records.owner.get(resourceId({ kind, name }))?.value.project;
+  }
+
+  /** Tells whether a project owns a resource or has a grant for it. */
+  mayUse(project: string, kind: ProjectResourceKind, name: string): boolean {
+    const owner = this.ownerOf(kind, name);
+    if (owner === project) return true;
+    const grants = this.project(project)?.grants;
+    if (grants === undefined || kind === "unit") return false;
+    const owned = ownedName(kind, name);
+    if (grants[`${kind}s`].includes(owned)) return true;
+    // A wildcard does not cover the host names that other projects have.
+    if (kind !== "host" || owner !== undefined) return false;
+    return grants.hosts.some((host) => host.startsWith("*.") && owned.endsWith(host.slice(1)));
+  }
+
+  /** Tells whether a project may publish every port from `first` to `last`. */
+  mayPublish(project: string, protocol: string, first: number, last: number = first): boolean {
+    const ranges = (this.project(project)?.grants.ports ?? [])
+      .filter((grant) => grant.endsWith(`/${protocol}`))
+      .map((grant) => grant.split("-").map((port) => Number.parseInt(port, 10)))
+      .sort((a, b) => a[0]! - b[0]!);
+    let next = first;
+    for (const range of ranges) if (range[0]! <= next) next = Math.max(next, range.at(-1)! + 1);
+    return next > last;
+  }
+
+  /** Tells whether a resource exists, or a unit names it. */
+  exists(kind: ProjectResourceKind, name: string): boolean {
+    return this.#existingIds().has(resourceId({ kind, name }));
+  }
+
+  /** Returns the reason why {@link Ownership.claim} would fail, or undefined if it would succeed. */
+  whyNotClaim(project: string, kind: ProjectResourceKind, name: string): string | undefined {
+    const owner = this.ownerOf(kind, name);
+    if (owner === project) return undefined;
+    if (this.project(project) === undefined) return `project ${project} does not exist`;
+    if (kind === "host") {
+      const isFree = owner === undefined && !this.exists(kind, name);
+      if (!this.mayUse(project, kind, name)) return `it is not granted to project ${project}`;
+      return isFree ? undefined : "it is in use outside the project";
+    }
+    if (!inNamespace(project, kind, name)) return `its name is outside project ${project}`;
+    const isDamaged = this.#options.view.unreadable.has(`owners/${resourceId({ kind, name })}`);
+    if (owner !== undefined || isDamaged) return "it belongs to another project";
+    return this.exists(kind, name) ? "it exists outside the project" : undefined;
+  }
+
+  /** Makes a project the owner of a new resource. Throws NodeError `not-allowed` if it cannot be. */
+  async claim(project: string, kind: ProjectResourceKind, name: string): Promise<void> {
+    const { store, keys, view } = this.#options;
+    if (this.ownerOf(kind, name) === project) return;
+    if (this.whyNotClaim(project, kind, name) === undefined) {
+      const key = keys.of("owner", resourceId({ kind, name }));
+      const { revision } = await store.txn({
+        compare: [unchanged(key, 0), isThere(keys.of("project", project))],
+        success: [putOp(key, encodeRecord("owner", { project }))],
+      });
+      await view.reaches(revision);
+      if (this.ownerOf(kind, name) === project) return;
+    }
+    const reason = this.whyNotClaim(project, kind, name) ?? "it was changed concurrently";
+    throw new NodeError("not-allowed", `cannot use ${kind} ${name}: ${reason}`, {
+      hint: "choose another name, or ask an admin for a grant (flotilla project grant)",
+    });
+  }
+
+  #existingIds(): ReadonlySet<string> {
+    const { view, models } = this.#options;
+    const version = view.versionOf("unit", "volume", "secret", "config", "imageTag");
+    if (this.#existing?.version === version) return this.#existing.ids;
+    const { volume, secret, config, imageTag: image } = view.records;
+    const ids = new Set<string>();
+    for (const [kind, records] of Object.entries({ volume, secret, config, image })) {
+      for (const name of records.keys()) {
+        ids.add(resourceId({ kind: kind as ProjectResourceKind, name }));
+      }
+    }
+    const seen = new Set<string>();
+    for (const [name, { value }] of view.units) {
+      ids.add(resourceId({ kind: "unit", name }));
+      // Instances of one file name the same resources, unless it has specifiers.
+      if (seen.has(value.hash)) continue;
+      if (!value.content.includes("%")) seen.add(value.hash);
+      const { model } = models.get(name, value);
+      for (const resource of model ? resourcesOf(model) : []) ids.add(resourceId(resource));
+    }
+    this.#existing = { version, ids };
+    return ids;
+  }
+}

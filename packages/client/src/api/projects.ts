@@ -1,0 +1,153 @@
+/** The kinds of resources that a project can own. */
+export const PROJECT_RESOURCE_KINDS = [
+  "unit",
+  "volume",
+  "secret",
+  "config",
+  "network",
+  "image",
+  "host",
+] as const;
+
+export type ProjectResourceKind = (typeof PROJECT_RESOURCE_KINDS)[number];
+
+/**
+ * Names by kind. A unit is named without its instance and type (`shop-web`), and an image without
+ * its tag (`localhost/shop-web`).
+ */
+export type ProjectResources = { readonly [K in ProjectResourceKind]?: readonly string[] };
+
+/** The resources that a project may use although it does not own them. */
+export interface ProjectGrants {
+  /** Host names for ingress. `*.example.com` covers every name below `example.com`. */
+  readonly hosts: readonly string[];
+  /** Published ports of the machines, such as `8080/tcp` or `9000-9099/udp`. */
+  readonly ports: readonly string[];
+  readonly volumes: readonly string[];
+  readonly secrets: readonly string[];
+  readonly configs: readonly string[];
+  readonly networks: readonly string[];
+  /** Image names without a tag. */
+  readonly images: readonly string[];
+}
+
+/** Limits on the sum of a project's containers. An absent one is unlimited. */
+export interface ProjectLimits {
+  /** In thousandths of a CPU. */
+  readonly cpu?: number;
+  /** In bytes. */
+  readonly memory?: number;
+}
+
+/** A project. */
+export interface ProjectInfo {
+  readonly name: string;
+  /** Milliseconds since the epoch. */
+  readonly createdAt: number;
+  /** The deployed services, sorted by name. */
+  readonly services: readonly string[];
+  /** The number of the newest revision, if there is one. */
+  readonly revision?: number;
+  readonly grants: ProjectGrants;
+  readonly limits: ProjectLimits;
+}
+
+/** A project and the resources that it owns. */
+export interface ProjectDetail extends ProjectInfo {
+  readonly owns: ProjectResources;
+}
+
+/** Changes a project's grants and limits. */
+export interface PostProjectGrants {
+  readonly grant?: Partial<ProjectGrants>;
+  readonly revoke?: Partial<ProjectGrants>;
+  /** `null` removes a limit. */
+  readonly limits?: { readonly cpu?: number | null; readonly memory?: number | null };
+}
+
+/** Announces a deployment. */
+export interface PostDeployment {
+  /** The resources that the project defines. It takes those that are free and in its name space. */
+  readonly defines?: ProjectResources;
+  /** The resources that the project only uses. They are not adopted. */
+  readonly external?: ProjectResources;
+}
+
+/** A service as a revision has it. */
+export interface RevisionService {
+  readonly service: string;
+  /** The image's name, as the unit has it. */
+  readonly image?: string;
+  readonly digest?: string;
+  /** Absent for a global service. */
+  readonly replicas?: number;
+}
+
+/** One deployed state of all services of a project. */
+export interface ProjectRevision {
+  readonly revision: number;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  /** The authenticated caller. Absent if the state was found, and no deployment was announced. */
+  readonly author?: string;
+  /** `up`, `rollback`, or `found` for a state that no recorded deployment produced. */
+  readonly cause: string;
+  /** The revision that a rollback restored. */
+  readonly restores?: number;
+  readonly services: readonly RevisionService[];
+  /** The services that differ from the previous revision, including removed ones. */
+  readonly changed: readonly string[];
+}
+
+/** Selects the revision to restore. */
+export interface PostProjectRollback {
+  /** Default: the newest revision that differs from the deployed state. */
+  readonly revision?: number;
+}
+
+/** A rollback that the cluster has accepted. It continues without the caller. */
+export interface ProjectRollback {
+  /** The revision that is restored. */
+  readonly restores: number;
+  /** The new revision. Absent if the project already had that state. */
+  readonly revision?: number;
+  /** The templates and units whose rollouts have started. */
+  readonly rollouts: readonly string[];
+  /** The units that were created or destroyed. */
+  readonly created: readonly string[];
+  readonly destroyed: readonly string[];
+}
+
+/** Routes for projects. */
+export interface ProjectRoutes {
+  /** Lists the projects, sorted by name. */
+  "GET /flotilla/v1/projects": { role: "read"; gives: ProjectInfo[] };
+  /** Returns a project and the resources that it owns. */
+  "GET /flotilla/v1/projects/:name": { role: "read"; gives: ProjectDetail };
+  /** Creates a project, unless it exists. */
+  "PUT /flotilla/v1/projects/:name": { role: "admin"; gives: ProjectDetail };
+  /** Removes a project with its grants and revisions; 409 if it has units. Volumes and secrets stay. */
+  "DELETE /flotilla/v1/projects/:name": { role: "admin"; gives: null };
+  /** Changes a project's grants and limits. Running units are not affected. */
+  "POST /flotilla/v1/projects/:name/grants": {
+    role: "admin";
+    takes: PostProjectGrants;
+    gives: ProjectDetail;
+  };
+  /** Announces a deployment, and creates the project if necessary. */
+  "POST /flotilla/v1/projects/:name/deployments": {
+    role: "deploy";
+    takes: PostDeployment;
+    gives: null;
+  };
+  /** Lists the kept revisions, oldest first. */
+  "GET /flotilla/v1/projects/:name/revisions": { role: "read"; gives: ProjectRevision[] };
+  /** Ends a deployment: records the deployed state as a revision, unless the newest one has it. */
+  "POST /flotilla/v1/projects/:name/revisions": { role: "deploy"; gives: null };
+  /** Restores all services of a revision. Volumes are not changed. */
+  "POST /flotilla/v1/projects/:name/rollback": {
+    role: "deploy";
+    takes: PostProjectRollback;
+    gives: ProjectRollback;
+  };
+}

@@ -1,0 +1,88 @@
+import type {
+  PostDeployment,
+  PostProjectGrants,
+  PostProjectRollback,
+  ProjectDetail,
+  ProjectInfo,
+  ProjectRevision,
+  ProjectRollback,
+} from "./api/projects.js";
+import { type CallOptions, call } from "./call.js";
+import type { Connection } from "./connection.js";
+
+/** A rollback checks the images of all services before it responds, in milliseconds. */
+const ROLLBACK_MS = 600_000;
+
+/** Calls for projects. Older nodes reject them with the code `not-found`. */
+export class ProjectClient {
+  readonly connection: Connection;
+
+  constructor(connection: Connection) {
+    this.connection = connection;
+  }
+
+  /** Lists the projects. */
+  list(options: CallOptions = {}): Promise<ProjectInfo[]> {
+    return call(this.connection, "GET /flotilla/v1/projects", options);
+  }
+
+  /** Returns a project and the resources that it owns. */
+  get(name: string, options: CallOptions = {}): Promise<ProjectDetail> {
+    const input = { ...options, parameters: { name } };
+    return call(this.connection, "GET /flotilla/v1/projects/:name", input);
+  }
+
+  /** Creates a project, unless it exists. */
+  create(name: string, options: CallOptions = {}): Promise<ProjectDetail> {
+    const input = { ...options, parameters: { name } };
+    return call(this.connection, "PUT /flotilla/v1/projects/:name", input);
+  }
+
+  /** Removes a project that has no units. Its volumes and secrets stay. */
+  async remove(name: string, options: CallOptions = {}): Promise<void> {
+    const input = { ...options, parameters: { name } };
+    await call(this.connection, "DELETE /flotilla/v1/projects/:name", input);
+  }
+
+  /** Changes a project's grants and limits. */
+  changeGrants(
+    name: string,
+    body: PostProjectGrants,
+    options: CallOptions = {},
+  ): Promise<ProjectDetail> {
+    const input = { ...options, parameters: { name }, body };
+    return call(this.connection, "POST /flotilla/v1/projects/:name/grants", input);
+  }
+
+  /** Announces a deployment, and creates the project if necessary. */
+  async beginDeployment(
+    name: string,
+    body: PostDeployment = {},
+    options: CallOptions = {},
+  ): Promise<void> {
+    const input = { ...options, parameters: { name }, body };
+    await call(this.connection, "POST /flotilla/v1/projects/:name/deployments", input);
+  }
+
+  /** Records the deployed state as a revision, unless the newest one has it. */
+  async endDeployment(name: string, options: CallOptions = {}): Promise<void> {
+    const input = { ...options, parameters: { name } };
+    await call(this.connection, "POST /flotilla/v1/projects/:name/revisions", input);
+  }
+
+  /** Lists the kept revisions, oldest first. */
+  revisions(name: string, options: CallOptions = {}): Promise<ProjectRevision[]> {
+    const input = { ...options, parameters: { name } };
+    return call(this.connection, "GET /flotilla/v1/projects/:name/revisions", input);
+  }
+
+  /** Restores all services of a revision. The rollouts continue after the response. */
+  rollback(
+    name: string,
+    body: PostProjectRollback = {},
+    options: CallOptions = {},
+  ): Promise<ProjectRollback> {
+    const input = { ...options, parameters: { name }, body, timeoutMs: ROLLBACK_MS };
+    return call(this.connection, "POST /flotilla/v1/projects/:name/rollback", input);
+  }
+}
