@@ -6,6 +6,12 @@ import { formatOption } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { spanOption } from "../span-option.js";
 
+interface CreateOptions {
+  readonly role: Role;
+  readonly project?: string;
+  readonly expires?: string;
+}
+
 /** Adds `flotilla token`, which manages API tokens. */
 export function addTokens(program: Command, context: (command: Command) => Context): void {
   const token = program.command("token").description("manage API tokens");
@@ -17,16 +23,17 @@ export function addTokens(program: Command, context: (command: Command) => Conte
         .choices(["read", "deploy", "admin"])
         .default("read"),
     )
+    .option("--project <name>", "limit the token to this project; for the roles read and deploy")
     .option("--expires <span>", "lifetime of the token, such as 30d (default: until it is revoked)")
     .addOption(formatOption())
-    .action((name: string, options: { role: Role; expires?: string }, command: Command) =>
+    .action((name: string, options: CreateOptions, command: Command) =>
       create(context(command), name, options),
     );
   token
     .command("list")
     .alias("ls")
     .description("list the valid tokens, without their secrets")
-    .option("--fields <names>", "comma-separated columns", "id,name,role,created,expires")
+    .option("--fields <names>", "comma-separated columns", "id,name,role,created,expires,project")
     .option("--no-legend", "omit the heading")
     .addOption(formatOption())
     .action((options: { fields: string }, command: Command) => list(context(command), options));
@@ -40,10 +47,15 @@ export function addTokens(program: Command, context: (command: Command) => Conte
 async function create(
   { api, output }: Context,
   name: string,
-  { role, expires }: { readonly role: Role; readonly expires?: string },
+  { role, project, expires }: CreateOptions,
 ): Promise<void> {
   const ttl = expires === undefined ? {} : { ttlMs: spanOption("--expires", expires) };
-  const made = await api.createToken({ name, role, ...ttl });
+  const made = await api.createToken({
+    name,
+    role,
+    ...(project !== undefined && { project }),
+    ...ttl,
+  });
   await output.show(made, ({ token }) => `${token}\n`);
 }
 
@@ -78,6 +90,7 @@ async function list(
     id: ({ id }) => id,
     name: ({ name }) => name,
     role: ({ role }) => role,
+    project: ({ project = "" }) => project,
     created: ({ createdAt }) => time(createdAt),
     expires: ({ expiresAt }) => time(expiresAt),
   };

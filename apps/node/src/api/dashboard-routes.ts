@@ -10,7 +10,8 @@ export function dashboardRoutes(router: Router): void {
       await serveDashboard(request, response);
     })
     .on("GET /flotilla/v1/whoami", ({ response, caller }) => {
-      const info: CallerInfo = { name: caller.name, role: caller.role as Role };
+      const { name, role, project } = caller;
+      const info: CallerInfo = { name, role: role as Role, ...(project && { project }) };
       sendJson(response, 200, info);
     });
 }

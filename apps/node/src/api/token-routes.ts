@@ -4,6 +4,7 @@ import { NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { TokenRecord } from "../state/records.js";
 import type { Registry } from "../state/registry.js";
+import { ProjectSchema, projectLimit } from "./auth/project-limit.js";
 import { isExpired, makeToken } from "./auth/tokens.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
@@ -12,6 +13,7 @@ import { type Router, readJson } from "./router.js";
 const PostSchema = v.strictObject({
   name: v.pipe(v.string(), v.nonEmpty("a token needs a name"), v.maxLength(128)),
   role: v.picklist(["read", "deploy", "admin"]),
+  project: v.optional(ProjectSchema),
   ttlMs: v.optional(v.pipe(v.number(), v.integer(), v.minValue(1))),
 });
 
@@ -32,12 +34,13 @@ export function tokenRoutes(
       );
     })
     .on("POST /flotilla/v1/tokens", async ({ request, response }) => {
-      const { name, role, ttlMs } = checked(PostSchema, await readJson(request));
-      const { id, token, hash } = makeToken();
+      const { name, role, project, ttlMs } = checked(PostSchema, await readJson(request));
+      const { id, token, hash } = makeToken(project);
       const createdAt = Date.now();
       const record: TokenRecord = {
         name,
         role,
+        ...projectLimit(role, project),
         hash,
         createdAt,
         ...(ttlMs === undefined ? {} : { expiresAt: createdAt + ttlMs }),

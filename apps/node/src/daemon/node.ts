@@ -132,6 +132,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
 
   const authenticator = new Authenticator(view, machineId);
   const peers = new Peers({ view, authenticator, tls: () => access.tls });
+  authenticator.trusted = () => access.tls?.ca;
   authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
   const context = { ...known, directory, member: store, adapted, peers };
   const features = await openFeatures(FEATURES, context, closers);

@@ -13,6 +13,14 @@ import { BACKDATE_MS } from "./renewal-time.js";
 const ALGORITHM = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const AUTHORITY_LIFETIME_MS = 30 * 365 * 86_400_000;
 
+/**
+ * The extension that names a certificate's project. It is critical, so TLS rejects the certificate
+ * wherever projects are unknown: in older daemons, the store and etcd (RFC 5280, section 4.2). The
+ * arc is open to identifiers that are derived from a UUID; Go cannot parse those of the arc 2.25.
+ */
+const PROJECT_EXTENSION =
+  "1.2.840.113556.1.8000.2554.13830.11961.17314.18626.44411.5126498.6408805";
+
 /** The default lifetime of a certificate for a person or program, in milliseconds. */
 export const CLIENT_LIFETIME_MS: number = 365 * 86_400_000;
 
@@ -28,6 +36,8 @@ export interface CertificateRequest {
   readonly name: string;
   /** The organizational unit. */
   readonly role: MachineRole | Role | "ingress";
+  /** Limits a client to this project. Its record must name the project too. */
+  readonly project?: string;
   readonly publicKey: KeyObject;
   /** IP addresses and host names that it may serve. Without any, it is for clients only. */
   readonly hosts: readonly string[];
@@ -77,7 +87,7 @@ export async function createAuthority(clusterId: string, now: number): Promise<A
 /** Issues a certificate (PEM). */
 export async function issueCertificate(
   authority: Authority,
-  { name, role, publicKey, hosts, now, lifetimeMs }: CertificateRequest,
+  { name, role, project, publicKey, hosts, now, lifetimeMs }: CertificateRequest,
 ): Promise<string> {
   const x509 = await loadX509();
   const issuer = new x509.X509Certificate(authority.certificate);
@@ -103,9 +113,17 @@ export async function issueCertificate(
       ),
       await x509.AuthorityKeyIdentifierExtension.create(issuer.publicKey),
       ...(names.length > 0 ? [new x509.SubjectAlternativeNameExtension(names)] : []),
+      ...(project === undefined
+        ? []
+        : [new x509.Extension(PROJECT_EXTENSION, true, derText(project))]),
     ],
   });
   return `${certificate.toString("pem")}\n`;
+}
+
+/** Encodes an ASCII text of at most 127 characters as a UTF8String. */
+function derText(text: string): Uint8Array<ArrayBuffer> {
+  return new Uint8Array([0x0c, text.length, ...Buffer.from(text)]);
 }
 
 /** Whether a private key belongs to a certificate. */

@@ -12,12 +12,12 @@ export const USER_ROLES: readonly Role[] = ["read", "deploy", "admin"];
  * The identity that a verified certificate claims:
  *
  * - `machine`: `CN=<machine ID>` with `OU=manager` or `OU=worker`, as the built-in CA issues them.
- * - `user`: `OU=read`, `OU=deploy` or `OU=admin`.
+ * - `user`: `OU=read`, `OU=deploy` or `OU=admin`. Its `project` comes from the cluster's record.
  * - `unscoped`: anything else. Machines with hand-made certificates are of this kind.
  */
 export type CertificateClaim = { readonly name: string; readonly keyFingerprint: string } & (
   | { readonly kind: "machine"; readonly role: MachineRole }
-  | { readonly kind: "user"; readonly role: Role }
+  | { readonly kind: "user"; readonly role: Role; readonly project?: string }
   | { readonly kind: "unscoped" }
 );
 
@@ -59,8 +59,10 @@ export function isMachineCertificate(pem: string | undefined): boolean {
  */
 export function identityOf(claim: CertificateClaim, records: IdentityRecords): Identity {
   const { name, keyFingerprint } = claim;
-  if (claim.kind === "user" && records.client(keyFingerprint)?.revoked === true) {
-    return { kind: "revoked", name, reason: `certificate "${name}" was revoked` };
+  if (claim.kind === "user") {
+    const { revoked, project } = records.client(keyFingerprint) ?? {};
+    if (revoked) return { kind: "revoked", name, reason: `certificate "${name}" was revoked` };
+    return project === undefined ? claim : { ...claim, project };
   }
   if (claim.kind !== "machine") return claim;
   const member = records.member(name);

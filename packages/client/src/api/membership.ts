@@ -28,6 +28,8 @@ export interface CallerInfo {
   /** Such as `token "ci"` or `the unix socket`. */
   readonly name: string;
   readonly role: Role;
+  /** The project that the caller is limited to. */
+  readonly project?: string;
 }
 
 /** A machine's new role. */
@@ -63,6 +65,8 @@ export interface ClientCertificateInfo {
   readonly id: string;
   readonly name: string;
   readonly role: Role;
+  /** The project that the certificate is limited to. */
+  readonly project?: string;
   /** Milliseconds since the epoch. */
   readonly expiresAt: number;
 }
@@ -71,6 +75,8 @@ export interface ClientCertificateInfo {
 export interface PostClientCertificate {
   readonly name: string;
   readonly role: Role;
+  /** Limits the certificate to this project. The role must be `read` or `deploy`. */
+  readonly project?: string;
   /** A P-256 public key (SPKI, PEM). The private key stays with the caller. */
   readonly publicKey: string;
   /** Lifetime in milliseconds: one year by default, ten years at most. */

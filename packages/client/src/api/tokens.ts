@@ -10,6 +10,8 @@ export interface TokenInfo {
   /** The token's owner or purpose. */
   readonly name: string;
   readonly role: Role;
+  /** The project that the token is limited to. */
+  readonly project?: string;
   /** Milliseconds since the epoch. */
   readonly createdAt: number;
   readonly expiresAt?: number;
@@ -19,6 +21,8 @@ export interface TokenInfo {
 export interface PostToken {
   readonly name: string;
   readonly role: Role;
+  /** Limits the token to this project. The role must be `read` or `deploy`. */
+  readonly project?: string;
   /** The token's lifetime in milliseconds. Default: until it is revoked. */
   readonly ttlMs?: number;
 }

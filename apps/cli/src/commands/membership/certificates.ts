@@ -24,7 +24,14 @@ const COLUMNS: Columns<ClientCertificateInfo> = {
   name: ({ name }) => name,
   role: ({ role }) => role,
   expires: ({ expiresAt }) => new Date(expiresAt).toISOString().slice(0, 16),
+  project: ({ project = "" }) => project,
 };
+
+interface CreateOptions {
+  readonly role: Role;
+  readonly project?: string;
+  readonly expires: string;
+}
 
 /** `flotilla context create`, `import`, `issued` and `revoke`: contexts with a client certificate. */
 export function addCertificates(
@@ -42,9 +49,10 @@ export function addCertificates(
         .choices(["read", "deploy", "admin"])
         .default("read"),
     )
+    .option("--project <name>", "limit it to this project; for the roles read and deploy")
     .option("--expires <span>", "lifetime of the certificate", "365d")
-    .action((name: string, options: { role: Role; expires: string }, command: Command) =>
-      create(contextOf(command), name, options.role, spanOption("--expires", options.expires)),
+    .action((name: string, options: CreateOptions, command: Command) =>
+      create(contextOf(command), name, options),
     );
   tells(parent.command("import [bundle]"))
     .description(
@@ -72,15 +80,16 @@ export function addCertificates(
 async function create(
   { api, output }: Context,
   name: string,
-  role: Role,
-  ttlMs: number,
+  { role, project, expires }: CreateOptions,
 ): Promise<void> {
+  const ttlMs = spanOption("--expires", expires);
+  const limit = project === undefined ? {} : { project };
   const { publicKey, privateKey: key } = generateKeyPairSync("ec", {
     namedCurve: "P-256",
     publicKeyEncoding: { type: "spki", format: "pem" },
     privateKeyEncoding: { type: "pkcs8", format: "pem" },
   });
-  const issued = await api.membership.issueCertificate({ name, role, ttlMs, publicKey });
+  const issued = await api.membership.issueCertificate({ name, role, ...limit, ttlMs, publicKey });
   const { certificate, ca, endpoints, ...info } = issued;
   const bundle = encodeBundle({ name, endpoints, ca, certificate, key });
   await output.show({ ...info, bundle }, () => `flotilla context import ${bundle}\n`);

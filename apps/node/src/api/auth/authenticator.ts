@@ -12,6 +12,7 @@ import {
   USER_ROLES,
 } from "../../state/identity.js";
 import { ANONYMOUS, type Caller } from "./caller.js";
+import { isIssuedBy } from "./limited-certificate.js";
 import { managerHint } from "./managers.js";
 import { type PeerKey, TOLERANCE_MS } from "./peer-key.js";
 import { findToken } from "./tokens.js";
@@ -28,6 +29,8 @@ export class Authenticator {
   readonly #view: ClusterView;
   readonly #machineId: string | undefined;
   readonly #claims = new WeakMap<Socket, CertificateClaim>();
+  /** The CAs against which a connection's limited certificate was verified. */
+  readonly #verified = new WeakMap<Socket, string>();
   /** Requests whose signature was accepted. It must not expire while the response streams. */
   readonly #signed = new WeakSet<IncomingMessage>();
   /** Known once the store has answered. Workers never have it. */
@@ -37,6 +40,8 @@ export class Authenticator {
    * of the built-in CA, because a removed manager still knows the peer key.
    */
   requiresCertificate = false;
+  /** Returns the CAs that the API trusts now, as PEM. */
+  trusted: () => string | undefined = () => undefined;
 
   /** A worker may call its own managers-only routes, so it needs to know `machineId`, its own. */
   constructor(view: ClusterView, machineId?: string) {
@@ -94,7 +99,8 @@ export class Authenticator {
     if (token !== undefined) {
       const known = findToken(token, this.#view.tokens);
       if (known !== undefined) {
-        return { kind: "user", name: `token "${known.name}"`, role: known.role };
+        const { name, role, project } = known;
+        return { kind: "user", name: `token "${name}"`, role, ...(project && { project }) };
       }
       throw new NodeError("unauthenticated", "the token is unknown, revoked or expired", {
         hint: "create one with flotilla token create, on a node's unix socket or with an admin token",
@@ -102,7 +108,10 @@ export class Authenticator {
     }
     const identity = this.#identityOf(socket) ?? refuseUnverified(socket);
     const name = `certificate "${identity.name}"`;
-    if (identity.kind === "user") return { kind: "user", name, role: identity.role };
+    if (identity.kind === "user") {
+      const { role, project } = identity;
+      return { kind: "user", name, role, ...(project && { project }) };
+    }
     throw new NodeError("not-allowed", `${name} has no role`, {
       hint: "its subject must have OU=read, OU=deploy or OU=admin",
     });
@@ -110,7 +119,7 @@ export class Authenticator {
 
   /** Returns undefined without a verified certificate. Throws if the certificate was revoked. */
   #identityOf(socket: Socket): Exclude<Identity, { kind: "revoked" }> | undefined {
-    if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
+    if (!(socket instanceof TLSSocket)) return undefined;
     let claim = this.#claims.get(socket);
     if (claim === undefined) {
       const certificate = socket.getPeerX509Certificate();
@@ -124,6 +133,7 @@ export class Authenticator {
         hint: "it is starting, or waiting for a majority of the store's members",
       });
     }
+    if (!socket.authorized && !this.#isLimited(socket, claim)) return undefined;
     const identity = identityOf(claim, {
       member: (id) => records.member.get(id)?.value,
       client: (fingerprint) => records.client.get(fingerprint)?.value,
@@ -132,6 +142,18 @@ export class Authenticator {
     throw new NodeError("unauthenticated", identity.reason, {
       hint: "ask an admin for a new certificate or join token",
     });
+  }
+
+  /** Whether the certificate is one that the cluster has issued and recorded for a project. */
+  #isLimited(socket: TLSSocket, { kind, keyFingerprint }: CertificateClaim): boolean {
+    const record = this.#view.records.client.get(keyFingerprint)?.value;
+    const bundle = this.trusted();
+    if (kind !== "user" || record?.project === undefined || bundle === undefined) return false;
+    if (this.#verified.get(socket) === bundle) return true;
+    const certificate = socket.getPeerX509Certificate();
+    if (certificate === undefined || !isIssuedBy(certificate, bundle, Date.now())) return false;
+    this.#verified.set(socket, bundle);
+    return true;
   }
 }
 
@@ -142,7 +164,9 @@ function refuseOutsider(): never {
 function refuseUnverified(socket: Socket): never {
   const subject = socket instanceof TLSSocket ? socket.getPeerCertificate().subject : undefined;
   if (subject !== undefined) {
-    const why = (socket as TLSSocket).authorizationError;
+    const code = String((socket as TLSSocket).authorizationError);
+    // OpenSSL reports only its last objection, and Node has no name for a critical extension.
+    const why = code === "UNSPECIFIED" ? "this cluster did not issue it, or it has expired" : code;
     throw new NodeError("unauthenticated", `certificate "${subject.CN}" is not valid: ${why}`, {
       hint: "it must be signed by the CA in --api-ca-file and must not be expired",
     });

@@ -153,6 +153,8 @@ const schemas = {
   token: fields({
     name: v.string(),
     role: v.picklist(["read", "deploy", "admin"]),
+    /** The project that the token is limited to. It is hashed with the token. */
+    project: v.exactOptional(v.string()),
     /** SHA-256 of the token, hex. */
     hash: v.string(),
     createdAt: v.number(),

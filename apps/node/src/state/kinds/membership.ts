@@ -32,6 +32,8 @@ const schemas = {
   client: fields({
     name: v.string(),
     role: v.picklist(["read", "deploy", "admin"]),
+    /** The project that the certificate is limited to. */
+    project: v.exactOptional(v.string()),
     /** Milliseconds since the epoch. */
     expiresAt: v.number(),
     revoked: v.exactOptional(v.boolean()),

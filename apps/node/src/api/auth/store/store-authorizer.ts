@@ -60,7 +60,8 @@ export class StoreAuthorizer implements Authorizer {
     if (identity.kind === "revoked") return refused(identity.reason);
     if (identity.kind === "unscoped") return "full";
     if (identity.kind === "user") {
-      const { name, role } = identity;
+      const { name, role, project } = identity;
+      if (project !== undefined) return refused(`certificate "${name}" is limited to a project`);
       if (role === "admin" && listener === "client") return "full";
       const who = `certificate "${name}" (role ${role})`;
       if (listener === "peer") return refused(`${who} is not a member of the store`);

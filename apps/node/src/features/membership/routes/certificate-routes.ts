@@ -1,5 +1,6 @@
 import type { ClientCertificateInfo, NewClientCertificate } from "@flotilla/client";
 import * as v from "valibot";
+import { ProjectSchema, projectLimit } from "../../../api/auth/project-limit.js";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { type Router, readJson } from "../../../api/router.js";
@@ -25,6 +26,7 @@ const PostSchema = v.strictObject({
     ),
   ),
   role: v.picklist(["read", "deploy", "admin"]),
+  project: v.optional(ProjectSchema),
   publicKey: v.pipe(v.string(), v.maxLength(1_024)),
   ttlMs: v.optional(
     v.pipe(
@@ -43,8 +45,9 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
   router
     .on("GET /flotilla/v1/certificates", ({ response }) => {
       const valid = [...view.records.client].flatMap(([id, { value }]): ClientCertificateInfo[] => {
-        const { name, role, expiresAt, revoked } = value;
-        return revoked || expiresAt <= Date.now() ? [] : [{ id, name, role, expiresAt }];
+        const { name, role, project, expiresAt, revoked } = value;
+        if (revoked || expiresAt <= Date.now()) return [];
+        return [{ id, name, role, ...(project && { project }), expiresAt }];
       });
       sendJson(
         response,
@@ -54,11 +57,12 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
     })
     .on("POST /flotilla/v1/certificates", async ({ request, response, signal }) => {
       const { name, role, ttlMs, ...body } = checked(PostSchema, await readJson(request));
+      const limit = projectLimit(role, body.project);
       const publicKey = parsePublicKey(body.publicKey);
       const authority = await context.authority();
       const id = keyFingerprint(publicKey);
       const now = Date.now();
-      const record = { name, role, expiresAt: now + ttlMs };
+      const record = { name, role, ...limit, expiresAt: now + ttlMs };
       const expired = [...view.records.client]
         .filter(([each, { value }]) => each !== id && value.expiresAt + KEEP_EXPIRED_MS < now)
         .slice(0, deletionsMax(store))
@@ -72,7 +76,7 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
           hint: "generate a new key for each certificate",
         });
       }
-      const contents = { name, role, publicKey, hosts: [], now, lifetimeMs: ttlMs };
+      const contents = { name, role, ...limit, publicKey, hosts: [], now, lifetimeMs: ttlMs };
       const issued: NewClientCertificate = {
         id,
         ...record,
