@@ -14,6 +14,7 @@ export const MACHINE_FACT_PREFIX = "flotilla.";
 const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["image", "containers"],
   ["aci", "aci"],
+  ["confined", "confinement"],
   ["network", "network"],
   ["pods", "pods"],
   ["secret", "secrets"],

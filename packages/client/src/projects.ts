@@ -1,7 +1,9 @@
 import type {
   PostDeployment,
+  PostProjectCheck,
   PostProjectGrants,
   PostProjectRollback,
+  ProjectCheck,
   ProjectDetail,
   ProjectInfo,
   ProjectRevision,
@@ -62,6 +64,12 @@ export class ProjectClient {
   ): Promise<void> {
     const input = { ...options, parameters: { name }, body };
     await call(this.connection, "POST /flotilla/v1/projects/:name/deployments", input);
+  }
+
+  /** Lists the lines of unit files that the caller may not deploy. It changes nothing. */
+  check(name: string, body: PostProjectCheck, options: CallOptions = {}): Promise<ProjectCheck> {
+    const input = { ...options, parameters: { name }, body };
+    return call(this.connection, "POST /flotilla/v1/projects/:name/check", input);
   }
 
   /** Records the deployed state as a revision, unless the newest one has it. */

@@ -4,7 +4,7 @@ export { createRuntime, type RuntimeOptions } from "./create-runtime.js";
 export { openDockerEngine } from "./engine/open.js";
 export type { DockerEngine, DockerEngineOptions, EngineImage } from "./engine/types.js";
 export { ContainerError, type ContainerErrorCode } from "./errors.js";
-export { checkContainerSupport, findInit } from "./image/support.js";
+export { checkContainerSupport, findInit, hasUserNamespaces } from "./image/support.js";
 export type { LocalRuntime, LocalSandbox } from "./local-runtime.js";
 export {
   type InstalledOciRuntime,

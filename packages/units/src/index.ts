@@ -21,6 +21,7 @@ export { checkContainerIntent } from "./container/detect.js";
 export { containerNameOf, podNameOf, serviceNameOf } from "./container/names.js";
 export { containerHostName, DEFAULT_NETWORK, fixedHostPorts } from "./container/network.js";
 export type * from "./container/types.js";
+export { isUploadPath, readUploadCommand, UPLOAD_SCRIPTS } from "./container/uploads.js";
 export { isVolumeName } from "./container/volumes.js";
 export { formatDiagnostic } from "./diagnostics.js";
 export { UnitsError, type UnitsErrorCode } from "./errors.js";

@@ -110,7 +110,9 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<string[
   checkUnit(name, source);
   checkPodChange(name.name, source, view);
   const warnings = new Set<string>();
-  const content = await resolveUnit(resolvers, name.name, source, (line) => warnings.add(line));
+  const warn = (line: string): void => void warnings.add(line);
+  const { project } = call.caller;
+  const content = await resolveUnit(resolvers, name.name, source, warn, { project });
   await registry.putRollout(name.name, newRollout(name, content, strategy, view));
   return [...warnings];
 }

@@ -113,9 +113,11 @@ async function putUnit(
     await registry.setDesired(name.name, desired);
   } else {
     warnings.push(...checkUnit(name, content));
-    const pinned = await resolveUnit(options.resolvers ?? [], name.name, content, (line) =>
-      warnings.push(line),
-    );
+    const warn = (line: string): void => void warnings.push(line);
+    const { project } = call.caller;
+    const pinned = await resolveUnit(options.resolvers ?? [], name.name, content, warn, {
+      project,
+    });
     ({ created } = await registry.putUnit(name.name, pinned, desired, { replace }));
   }
   for (const one of extensions) await one.afterWrite?.(name.name);

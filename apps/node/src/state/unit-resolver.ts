@@ -3,8 +3,20 @@ import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../errors.js";
 import { parseUnit } from "./unit-models.js";
 
+/** The facts about a caller that resolvers need. */
+export interface Submitter {
+  /** The project that the caller is limited to. */
+  readonly project?: string | undefined;
+}
+
+/** Checks a limited caller's file. `resolve` pins it, and the result is the file to store. */
+export type UnitAdmission = (
+  unit: { readonly project: string; readonly name: string; readonly content: string },
+  resolve: () => Promise<string>,
+) => Promise<string>;
+
 /** A unit or template that is being submitted or deployed. */
-export interface ResolveRequest {
+export interface ResolveRequest extends Submitter {
   readonly name: string;
   readonly model: UnitModel;
   /** The unit file as it was submitted. */
@@ -16,7 +28,11 @@ export interface ResolveRequest {
 }
 
 /** Resolves a unit's references to exact versions. Throws NodeError to refuse the unit. */
-export type UnitResolver = (request: ResolveRequest) => Promise<Pins>;
+export interface UnitResolver {
+  (request: ResolveRequest): Promise<Pins>;
+  /** One resolver has it. No resolver sees a limited caller's file before it has passed. */
+  readonly admit?: UnitAdmission;
+}
 
 /** Returns the unit file with the pins of all resolvers. A file that does not parse is returned unchanged. */
 export async function resolveUnit(
@@ -24,6 +40,21 @@ export async function resolveUnit(
   name: string,
   content: string,
   warn?: ResolveRequest["warn"],
+  submitter: Submitter = {},
+): Promise<string> {
+  const { project } = submitter;
+  const resolve = (): Promise<string> => pinUnit(resolvers, name, content, { ...submitter, warn });
+  if (project === undefined) return resolve();
+  const admit = resolvers.find((resolver) => resolver.admit)?.admit;
+  if (admit === undefined) throw new NodeError("not-allowed", `cannot confine ${name} here`);
+  return admit({ project, name, content }, resolve);
+}
+
+async function pinUnit(
+  resolvers: readonly UnitResolver[],
+  name: string,
+  content: string,
+  caller: Pick<ResolveRequest, "project" | "warn">,
 ): Promise<string> {
   const { model } = parseUnit(name, content);
   if (model === undefined) return content;
@@ -32,7 +63,9 @@ export async function resolveUnit(
   const parts = [{ model, content }, ...(model.pod?.containers ?? [])];
   const resolved = await Promise.all(
     parts.flatMap(({ model, content }) =>
-      resolvers.map((resolve) => resolve({ name: model.name.name, model, content, pins, warn })),
+      resolvers.map((resolve) =>
+        resolve({ ...caller, name: model.name.name, model, content, pins }),
+      ),
     ),
   );
   const network = attachmentOf(model)?.requiresNetwork ? { "network:container": "required" } : {};

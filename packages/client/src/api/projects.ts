@@ -118,6 +118,39 @@ export interface ProjectRollback {
   readonly destroyed: readonly string[];
 }
 
+/** The units of a deployment. */
+export interface PostProjectCheck {
+  readonly units: readonly {
+    readonly name: string;
+    readonly content: string;
+    /** The number of instances that a template is to have. */
+    readonly instances?: number;
+  }[];
+}
+
+/** A line of a unit file that a caller limited to a project may not use. */
+export interface ProjectRefusal {
+  /** The submitted unit. */
+  readonly unit?: string;
+  /** Its file, or that of one of its pod's containers. */
+  readonly file: string;
+  /** Counts from 1. */
+  readonly line: number;
+  /** Such as `Volume=` or `[Socket]`. */
+  readonly key: string;
+  /** Absent if the problem is not in one line's value. */
+  readonly value?: string;
+  readonly reason: string;
+  readonly hint: string;
+}
+
+/** The verdict on a deployment. */
+export interface ProjectCheck {
+  /** The caller is limited to the project. Otherwise nothing is refused. */
+  readonly limited: boolean;
+  readonly refusals: readonly ProjectRefusal[];
+}
+
 /** Routes for projects. */
 export interface ProjectRoutes {
   /** Lists the projects, sorted by name. */
@@ -139,6 +172,12 @@ export interface ProjectRoutes {
     role: "deploy";
     takes: PostDeployment;
     gives: null;
+  };
+  /** Lists the lines of unit files that the caller may not deploy. It changes nothing. */
+  "POST /flotilla/v1/projects/:name/check": {
+    role: "deploy";
+    takes: PostProjectCheck;
+    gives: ProjectCheck;
   };
   /** Lists the kept revisions, oldest first. */
   "GET /flotilla/v1/projects/:name/revisions": { role: "read"; gives: ProjectRevision[] };

@@ -2,8 +2,8 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { UPLOAD_SCRIPTS } from "@flotilla/units";
 import { expect, it, onTestFinished } from "vitest";
-import { RELEASE_WRITABLE, UNPACK_WRITABLE } from "./upload-mounts.js";
 
 it("keeps the writes to every version of an upload, and restores them in a rollback", async () => {
   const root = fs.mkdtempSync(join(tmpdir(), "flotilla-upload-"));
@@ -12,11 +12,11 @@ it("keeps the writes to every version of an upload, and restores them in a rollb
   const file = join(copy, "content/app.ini");
   const sh = (script, ...parts) => execFileSync("/bin/sh", ["-c", script, copy, ...parts]);
   const start = (version) => {
-    sh(RELEASE_WRITABLE);
+    sh(UPLOAD_SCRIPTS.release);
     fs.mkdirSync(join(root, "content"), { recursive: true });
     fs.writeFileSync(join(root, "content/app.ini"), version);
     execFileSync("tar", ["-czf", "upload.tgz", "content"], { cwd: root });
-    sh(UNPACK_WRITABLE, join(root, "upload.tgz"));
+    sh(UPLOAD_SCRIPTS.unpackWritable, join(root, "upload.tgz"));
     return fs.readFileSync(file, "utf8");
   };
   // File times advance in clock ticks, and a write within the tick of the unpacking is not seen.

@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { UPLOAD_SCRIPTS } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
 import type { ServiceContext } from "./context.js";
@@ -13,36 +14,6 @@ import { UPLOAD_DIRECTORY, writeVolume } from "./volume-line.js";
 
 /** The directory of a unit's uploads that are unpacked again for each start. */
 const UPLOADS = `%C/${UPLOAD_DIRECTORY}/%n`;
-
-// In these scripts, $0 is the upload's directory and the arguments are the parts of its archive.
-const UNPACK = 'rm -rf "$0" && umask 077 && mkdir -p "$0" && cat "$@" | tar -xpzf - -C "$0"';
-
-const IS_WRITTEN = '[ -s version ] && [ "$(find content -cnewer version -print -quit 2>&1)" ]';
-
-/**
- * Reuses a copy that the container has written to, until a version differs in more than times. The
- * copy is then set aside, and returns with its version, as in a rollback. It still counts as written,
- * because `version` gets the oldest time.
- */
-export const UNPACK_WRITABLE: string = [
-  'set -e; umask 077; mkdir -p "$0"; cd "$0"',
-  `new=$({ cat "$@" | tar -tvzf - | sed 's/ [0-9]*-..-.. [0-9:]* / /'; cat "$@" | tar -xzOf -; } | sha256sum | cut -c-16)`,
-  `if [ -e content ] && ${IS_WRITTEN}; then old=$(cat version); [ "$new" != "$old" ] || exit 0`,
-  'mv -T content "previous.$old"',
-  'echo "flotilla: a new upload replaces files that this container changed; they are in $0/previous.$old"; fi',
-  "rm -rf version content",
-  'if [ -e "previous.$new" ]; then echo "$new" >version; touch -d @0 version; sync version',
-  'mv -T "previous.$new" content; echo "flotilla: an earlier upload is back, with the changes that this container made to it"; exit 0; fi',
-  'cat "$@" | tar -xpzf -',
-  'if [ -d content ]; then sync -f .; else sync content; fi; echo "$new" >version',
-].join("; ");
-
-/** Deletes a copy after the container has stopped, unless it has written to it. */
-export const RELEASE_WRITABLE: string = [
-  `cd "$0" || exit 0; if ${IS_WRITTEN}`,
-  'then echo "flotilla: the changes to an upload exist only on this machine, in $0/content"',
-  'else rm -rf version content; [ "$(ls -A)" ] || rmdir "$0"; fi',
-].join("; ");
 
 /**
  * Mounts a local path whose content travels with the unit. A small read-only file becomes a config
@@ -93,9 +64,9 @@ export async function writeUpload(
     ? `${UPLOADS}.${labelOf(absolute(mount.target))}`
     : `${UPLOADS}/${number}`;
   const run = (script: string): string => `/bin/sh -c ${quoteArgument(script)} ${directory}`;
-  const release = isWritable ? run(RELEASE_WRITABLE) : `/bin/rm -rf ${UPLOADS}`;
+  const release = isWritable ? run(UPLOAD_SCRIPTS.release) : `/bin/rm -rf ${UPLOADS}`;
   unit.once("Service.ExecStopPost", `-${release}`);
-  const unpack = run(isWritable ? UNPACK_WRITABLE : UNPACK);
+  const unpack = run(isWritable ? UPLOAD_SCRIPTS.unpackWritable : UPLOAD_SCRIPTS.unpack);
   unit.raw("Service.ExecStartPre", `${unpack} ${parts.join(" ")}`, path);
   writeVolume(unit, { upload: directory }, mount, {}, path);
 }

@@ -25,7 +25,8 @@ export async function containerProcess(
     input,
     network,
     volumes = [],
-  }: Pick<Prepared, "output" | "input" | "network" | "volumes"> & { readonly image: PreparedImage },
+    requiresUserNamespace,
+  }: Prepared & { readonly image: PreparedImage },
 ): Promise<ProcessSpec> {
   const { service, settings } = context;
   const { config } = image;
@@ -62,6 +63,7 @@ export async function containerProcess(
         [...volumes.map(volumeMount), ...mounts],
         network,
       ),
+      ...(requiresUserNamespace && { userNamespace: "private" }),
       dockerFiles: settings.keys("X-Compose").size > 0,
       // An attached client brings its own streams.
       ...(output === undefined && {

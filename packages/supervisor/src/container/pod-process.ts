@@ -29,11 +29,12 @@ export function podSettings(
 export async function podProcess(
   pod: PodSection,
   settings: UnitSettings,
-  { network, volumes = [] }: Prepared = {},
+  { network, volumes = [], requiresUserNamespace }: Prepared = {},
 ): Promise<ProcessSpec> {
   // Volume= may name a StateDirectory= or a RuntimeDirectory=.
   await makeDirectories(settings, undefined);
-  const { hostName, userNamespace, shmBytes } = pod;
+  const { hostName, shmBytes } = pod;
+  const userNamespace = requiresUserNamespace ? "auto" : pod.userNamespace;
   const binds = pod.binds.map(
     ({ destination: path, ...bind }): ContainerMount => ({ kind: "bind", path, ...bind }),
   );

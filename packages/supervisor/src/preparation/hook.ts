@@ -10,6 +10,8 @@ export interface PreparationRequest {
   readonly content: string;
   /** The image that an earlier hook has prepared. */
   readonly image?: PreparedImage | undefined;
+  /** The files that an earlier hook has prepared. */
+  readonly files?: PreparedFiles | undefined;
   /** No command will run: only the container's files are needed, for a copy. */
   readonly filesOnly?: boolean | undefined;
   /** Aborts when the unit is stopped. The stop does not wait for the hook. */
@@ -118,6 +120,8 @@ export interface Prepared {
   readonly network?: PreparedNetwork | undefined;
   /** Required if the model's `container` has `volumes`. */
   readonly volumes?: readonly PreparedVolume[] | undefined;
+  /** The container or pod fails to start if it cannot have a user namespace, whatever its UserNS=. */
+  readonly requiresUserNamespace?: boolean | undefined;
   /** Existing files or FIFOs to which a container's main process appends, in place of the journal. */
   readonly output?: { readonly stdout: string; readonly stderr: string } | undefined;
   /** A FIFO for the main process's standard input, or a terminal for all three of its streams. */

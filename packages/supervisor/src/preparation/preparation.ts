@@ -77,6 +77,7 @@ export class Preparation {
         model,
         content,
         image,
+        files: [...this.#results.values()].find((earlier) => earlier.files)?.files,
         filesOnly: this.#options.filesOnly,
         signal,
         progress,
@@ -147,6 +148,7 @@ function merge(results: ReadonlyMap<PreparationHook, Prepared>): Prepared {
     image: single("image"),
     network: single("network"),
     volumes: single("volumes"),
+    requiresUserNamespace: single("requiresUserNamespace"),
     output: single("output"),
     input: single("input"),
   };

@@ -1,6 +1,12 @@
 import { join, resolve } from "node:path";
-import { checkContainerSupport, findInit, openDockerEngine } from "@flotilla/container";
+import {
+  checkContainerSupport,
+  findInit,
+  hasUserNamespaces,
+  openDockerEngine,
+} from "@flotilla/container";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
+import { CONFINEMENT } from "../../state/confined.js";
 import { NO_CONTAINER_INIT } from "../../state/container-init.js";
 import { DOCKER_ENGINE } from "../../state/docker-engine.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
@@ -165,6 +171,7 @@ async function openImages(
           "trust",
           BUILD_OPTIONS,
           ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"]),
+          ...(!inEngine && hasUserNamespaces() ? [CONFINEMENT] : []),
           ...(inEngine || findInit() ? [] : [NO_CONTAINER_INIT]),
         ]
       : ["images"],

@@ -3,6 +3,7 @@ import type { PreparationHook } from "@flotilla/supervisor";
 import { attachmentOf } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
 import { messageOf } from "../../errors.js";
+import { isConfined } from "../../state/confined.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
@@ -79,12 +80,12 @@ function networkHook(network: MachineNetwork): PreparationHook {
   return {
     name: "network",
     applies: (model) => (attachmentOf(model)?.networks.length ?? 0) > 0,
-    async prepare({ name, model, signal, progress, filesOnly }) {
+    async prepare({ name, model, content, signal, progress, filesOnly }) {
       if (filesOnly) return undefined;
       const members = model.pod?.containers.map((each) => each.model) ?? [model];
       const sysctlNames = members.flatMap(({ container }) => Object.keys(container?.sysctls ?? {}));
       const request = { ...attachmentOf(model)!, name, sysctlNames, signal, progress };
-      return { network: await network.attach(request) };
+      return { network: await network.attach({ ...request, outsideOnly: isConfined(content) }) };
     },
     adopt: async ({ name }) => ({ network: await network.adopt(name) }),
     release: (name) => network.detach(name),

@@ -42,7 +42,7 @@ export interface AttachRequest
   extends Partial<Pick<ContainerSection, "publishedPorts" | "links" | "instanceNames">> {
   readonly name: string;
   readonly networks: ContainerSection["networks"];
-  /** For a build, which is no unit: it reaches only DNS and hosts outside the cluster. */
+  /** It reaches only its networks, DNS and hosts outside the cluster. A build has no networks. */
   readonly outsideOnly?: boolean;
   readonly userNamespace?: ContainerSection["userNamespace"];
   /** The names of the kernel parameters that its containers set. */
@@ -320,7 +320,11 @@ export class MachineNetwork {
   async #publish(): Promise<void> {
     const { signal } = this.#abort;
     const peer = { ...this.#peer!, ...(this.#needsSubnet && { needsSubnet: true }) };
-    const ofUnits = new Map([...this.#attachments.all].filter(([, each]) => !each.outsideOnly));
+    const ofUnits = new Map(
+      [...this.#attachments.all].filter(
+        ([, each]) => !each.outsideOnly || each.networks.length > 0,
+      ),
+    );
     try {
       await publishRecords(this.#options, peer, ofUnits, signal);
     } catch (error) {

@@ -1,4 +1,5 @@
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { Confinement, checkRoute, confinementHook } from "./confinement/index.js";
 import { Ownership } from "./ownership.js";
 import { PROJECT_KINDS } from "./records.js";
 
@@ -16,5 +17,13 @@ export const projectsFeature: FeatureDefinition<Projects> = {
 
 async function openProjects(context: FeatureContext): Promise<Projects> {
   const ownership = new Ownership(context);
-  return { ownership };
+  const confinement = new Confinement({ ...context, ownership });
+  return {
+    ownership,
+    hooks: [confinementHook],
+    resolver: confinement.resolver,
+    start({ router }) {
+      checkRoute(router, confinement);
+    },
+  };
 }

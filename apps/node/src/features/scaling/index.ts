@@ -19,6 +19,11 @@ export const scalingFeature: FeatureDefinition = {
   open: openScaling,
 };
 
+/** Returns the most instances that a policy set through the API allows a template, or 0. */
+export function autoscaleMax({ records }: FeatureContext["view"], template: string): number {
+  return records.autoscaler.get(template)?.value.policy?.max ?? 0;
+}
+
 async function openScaling(context: FeatureContext): Promise<Feature> {
   const policies = new Policies(context.view, context.models);
   return {

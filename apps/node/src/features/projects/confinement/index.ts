@@ -1,22 +1,233 @@
+import { type PostProjectCheck, type ProjectRefusal, splitPins } from "@flotilla/client";
+import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
+import { instancesOf } from "../../../state/instances.js";
+import type { UnitAdmission, UnitResolver } from "../../../state/unit-resolver.js";
+import type { FeatureContext } from "../../feature.js";
+import { autoscaleMax } from "../../scaling/index.js";
+import type { Ownership } from "../ownership.js";
+import type { Problem, Reference } from "./allowed-keys.js";
+import { type CheckedFile, checkFile } from "./check-file.js";
+import { type Change, containersOf, type Limited, limitOf, usageOf } from "./usage.js";
 
-/**
- * Decides what a caller that is limited to a project may run. Each method throws NodeError
- * `not-allowed`, with a diagnostic for each refused line.
- */
-export interface Confinement {
-  /** Checks a file that the cluster already has, before it is launched again or restored. */
-  checkStored(project: string, unit: string, content: string): void;
-  /** Checks that a template may have this many instances. */
-  checkScale(project: string, template: string, count: number): void;
-  /** Checks that running a command in a unit, or copying files to it, gives no access to the host. */
-  checkEntry(project: string, unit: string): void;
+export { confinementHook } from "./hook.js";
+export { checkRoute } from "./route.js";
+
+/** The parts of the daemon that {@link Confinement} uses. */
+export interface ConfinementOptions extends Pick<FeatureContext, "view" | "models"> {
+  readonly ownership: Ownership;
+  /** A monotonic clock in milliseconds. */
+  readonly now?: () => number;
 }
 
-/** Creates the checks. Until they are implemented, they refuse everything. */
-export function createConfinement(): Confinement {
-  const refuse = (project: string, unit: string): never => {
-    throw new NodeError("not-allowed", `${unit} is not allowed in project ${project}`);
-  };
-  return { checkStored: refuse, checkScale: refuse, checkEntry: refuse };
+/** A file that has passed, and that the view does not have yet. */
+interface Admitted {
+  readonly project: string;
+  readonly change: Change;
+  readonly stored: string;
+  readonly at: number;
+}
+
+/** How long an admitted unit counts toward the limits while it is being written. */
+const WRITE_MS = 2_000;
+
+const LIMITS = {
+  cpu: { key: "CPUQuota=", label: "CPU", show: (amount: number) => `${amount / 1000} CPUs` },
+  memory: {
+    key: "MemoryMax=",
+    label: "memory",
+    show: (amount: number) => `${Math.ceil(amount / 2 ** 20)} MiB`,
+  },
+} as const;
+
+/**
+ * Decides what a caller that is limited to a project may run. The `check…` methods throw NodeError
+ * `not-allowed`, with a diagnostic for each refused line.
+ */
+export class Confinement {
+  readonly #options: ConfinementOptions;
+  #admitted: Admitted[] = [];
+
+  /** Admits new files. The pin stays when the cluster itself makes instances of a template. */
+  readonly resolver: UnitResolver = Object.assign(
+    async ({ project, pins, model }: Parameters<UnitResolver>[0]) =>
+      model.service && (project !== undefined || CONFINED_PIN in pins)
+        ? { [CONFINED_PIN]: "required" }
+        : {},
+    { admit: ((...request) => this.#admit(...request)) satisfies UnitAdmission },
+  );
+
+  constructor(options: ConfinementOptions) {
+    this.#options = options;
+    const { view } = options;
+    const isWritten = ({ change: { name }, stored }: Admitted): boolean =>
+      view.units.get(name)?.value.content === stored ||
+      Object.values(view.rollouts.get(name)?.value.contents ?? {}).includes(stored);
+    view.onChange(() => {
+      this.#admitted = this.#admitted.filter((one) => !isWritten(one));
+    });
+  }
+
+  /** Returns all refusals of a deployment, and changes nothing. */
+  review(project: string, units: PostProjectCheck["units"]): ProjectRefusal[] {
+    const checked = units.map((unit) => this.#check(project, unit.name, unit.content));
+    const changes = units.map((unit, index) => ({ ...unit, model: checked[index]!.model }));
+    const refusals = checked.flatMap(({ refusals }, index) =>
+      refusals.map((refusal) => ({ ...refusal, unit: units[index]!.name })),
+    );
+    return refusals.length > 0 ? refusals : this.#overLimits(project, changes);
+  }
+
+  /** Checks a file that the cluster already has, before it is launched again or restored. */
+  checkStored(project: string, unit: string, content: string): void {
+    refuseAny(project, unit, this.review(project, [{ name: unit, content }]));
+  }
+
+  /** Checks that a template may have this many instances. */
+  checkScale(project: string, template: string, count: number): void {
+    const { view } = this.#options;
+    const instances = instancesOf(template, view);
+    if (count <= instances.length) return;
+    // New instances get the template's file, or that of an instance if there is no template.
+    const source = view.units.has(template) ? [template] : instances;
+    for (const name of source) {
+      const { refusals } = this.#check(project, name, view.units.get(name)!.value.content);
+      refuseAny(project, template, refusals);
+    }
+    refuseAny(project, template, this.#overLimits(project, [{ name: template, instances: count }]));
+  }
+
+  /** Checks that running a command in a unit, or copying files to it, gives no access to the host. */
+  checkEntry(project: string, unit: string): void {
+    const content = this.#options.view.units.get(unit)?.value.content;
+    if (content === undefined) return;
+    const { refusals } = checkFile(project, unit, content);
+    refuseAny(project, unit, refusals);
+    if (isConfined(content)) return;
+    throw new NodeError("not-allowed", `cannot enter ${unit}: an unlimited caller deployed it`, {
+      hint: "deploy it with this credential, as with flotilla compose up --force-recreate",
+    });
+  }
+
+  async #admit(...[unit, resolve]: Parameters<UnitAdmission>): Promise<string> {
+    const { project, name, content } = unit;
+    const { ownership, now = () => performance.now() } = this.#options;
+    const { refusals, references, model } = this.#check(project, name, content);
+    const change = { name, model };
+    refuseAny(project, name, refusals.length > 0 ? refusals : this.#overLimits(project, [change]));
+    const stored = await resolve();
+    if (splitPins(stored).source !== splitPins(content).source) {
+      throw new NodeError("not-allowed", `cannot confine ${name}: pinning has changed its text`);
+    }
+    for (const { reference } of references) {
+      if (reference.kind === "port" || reference.kind === "image") continue;
+      const { kind, name: named } = reference;
+      const isFree = ownership.whyNotClaim(project, kind, named) === undefined;
+      if (isFree || !ownership.mayUse(project, kind, named))
+        await ownership.claim(project, kind, named);
+    }
+    // Again, because other requests may have been admitted meanwhile.
+    refuseAny(project, name, this.#overLimits(project, [change]));
+    if (this.#limits(project).length > 0)
+      this.#admitted.push({ project, change, stored, at: now() });
+    return stored;
+  }
+
+  #check(project: string, unit: string, content: string): CheckedFile {
+    const checked = checkFile(project, unit, content);
+    const { model } = checked;
+    const refusals = [...checked.refusals];
+    const own = { kind: "unit", name: unit } as const;
+    const named = { reference: own, place: { file: unit, line: 1, key: "the name" } };
+    const references = [named, ...checked.references];
+    for (const { reference, place } of references) {
+      const [reason, hint] = this.#whyNot(project, reference) ?? [];
+      if (reason !== undefined && hint !== undefined) refusals.push({ ...place, reason, hint });
+    }
+    if (model !== undefined) refusals.push(...this.#unlimited(project, model));
+    return { ...checked, refusals, references };
+  }
+
+  #whyNot(project: string, reference: Reference): Problem | undefined {
+    const { ownership } = this.#options;
+    const ask = (what: string): string =>
+      `an admin can run flotilla project grant ${project} ${what}`;
+    if (reference.kind === "port") {
+      const { protocol, first, last } = reference;
+      if (ownership.mayPublish(project, protocol, first, last)) return undefined;
+      const ports = `${first}${last === first ? "" : `-${last}`}/${protocol}`;
+      return [`port ${ports} is not granted to project ${project}`, ask(`--port ${ports}`)];
+    }
+    const { kind, name, mustOwn } = reference;
+    const owner = ownership.ownerOf(kind, name);
+    // The images feature looks every other name up among the project's own images.
+    if (kind === "image" && owner === undefined) return undefined;
+    // A wildcard grant does not cover a host name that a unit outside all projects serves.
+    const needsOwner = mustOwn || (kind === "host" && !this.#isGrantedByName(project, name));
+    if (!needsOwner && ownership.mayUse(project, kind, name)) return undefined;
+    const reason = ownership.whyNotClaim(project, kind, name);
+    if (reason === undefined) return undefined;
+    const hint =
+      kind === "unit" || mustOwn ? "use a name of the project" : ask(`--${kind} ${name}`);
+    return [`cannot use ${kind} ${name}: ${reason}`, hint];
+  }
+
+  #isGrantedByName(project: string, host: string): boolean {
+    return this.#options.ownership.project(project)?.grants.hosts.includes(host) ?? false;
+  }
+
+  #limits(project: string): [Limited, number][] {
+    const { cpu, memory } = this.#options.ownership.project(project)?.limits ?? {};
+    return Object.entries({ cpu, memory }).flatMap(([resource, limit]) =>
+      limit === undefined ? [] : [[resource as Limited, limit] as [Limited, number]],
+    );
+  }
+
+  /** Refuses the containers that have no limit of their own where the project has one. */
+  #unlimited(project: string, model: UnitModel): ProjectRefusal[] {
+    return this.#limits(project).flatMap(([resource]) => {
+      const { key, label } = LIMITS[resource];
+      const reason = `project ${project} has a ${label} limit, so each container needs one`;
+      const hint = `set ${key}, or ${resource === "cpu" ? "cpus" : "mem_limit"} in a Compose file`;
+      return containersOf(model)
+        .filter((one) => limitOf(one, resource) === undefined)
+        .map(({ name }) => ({ file: name.name, line: 1, key, reason, hint }));
+    });
+  }
+
+  #overLimits(project: string, changes: readonly Change[]): ProjectRefusal[] {
+    const { view, models, ownership, now = () => performance.now() } = this.#options;
+    const time = now();
+    this.#admitted = this.#admitted.filter(({ at }) => time - at < WRITE_MS);
+    const pending = this.#admitted.flatMap((one) => (one.project === project ? one.change : []));
+    const isOwn = (unit: string): boolean => ownership.ownerOf("unit", unit) === project;
+    const source = {
+      view,
+      models,
+      isOwn,
+      autoscaleMax: (name: string) => autoscaleMax(view, name),
+    };
+    return this.#limits(project).flatMap(([resource, limit]) => {
+      const after = usageOf(source, resource, [...pending, ...changes]);
+      // A project that is above a lowered limit can still restart and shrink.
+      if (after <= limit || after <= usageOf(source, resource, pending)) return [];
+      const { key, label, show } = LIMITS[resource];
+      const reason = `project ${project} would have ${show(after)}, above its ${label} limit of ${show(limit)}`;
+      const hint = "lower the limits or replicas, or remove stopped containers";
+      const unit =
+        changes.findLast(({ name }) => parseUnitName(name).type === "service")?.name ?? "";
+      return { unit, file: unit, line: 1, key, reason, hint };
+    });
+  }
+}
+
+function refuseAny(project: string, unit: string, refusals: readonly ProjectRefusal[]): void {
+  if (refusals.length === 0) return;
+  const diagnostics = refusals.map(
+    ({ file, line, key, reason, hint }) => `${file}:${line}: ${key}: ${reason}\n  hint: ${hint}`,
+  );
+  throw new NodeError("not-allowed", `${unit} is not allowed in project ${project}`, {
+    diagnostics,
+  });
 }

@@ -1,0 +1,15 @@
+import { splitPins } from "@flotilla/client";
+
+/** The capability of a machine that can run confined units and builds. */
+export const CONFINEMENT = "confinement";
+
+/**
+ * The pin of a unit that a limited caller submitted. It keeps the unit off machines without
+ * {@link CONFINEMENT}, and tells the others to confine it, so they need no project record.
+ */
+export const CONFINED_PIN = "confined:tenant";
+
+/** Tells whether a stored unit file has {@link CONFINED_PIN}. */
+export function isConfined(content: string): boolean {
+  return Object.hasOwn(splitPins(content).pins, CONFINED_PIN);
+}
