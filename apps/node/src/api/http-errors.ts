@@ -3,6 +3,7 @@ import type { ErrorBody } from "@flotilla/client";
 import { KvError, type KvErrorCode } from "@flotilla/kv";
 import { messageOf, NodeError, type NodeErrorCode } from "../errors.js";
 import { visibleJson } from "./auth/credentials.js";
+import { filteredError, filteredValue } from "./response-filter.js";
 import type { JsonResponse } from "./responses.js";
 
 const STATUS: Partial<Record<NodeErrorCode, number>> = {
@@ -48,12 +49,12 @@ export function sendError(response: ServerResponse, error: unknown): void {
     return;
   }
   const [status, body] = describeError(error);
-  writeJson(response, status, body);
+  writeJson(response, status, { error: filteredError(response, body.error) });
 }
 
 /** Sends the body that the route declares. */
 export function sendJson<T>(response: JsonResponse<T>, status: number, body: NoInfer<T>): void {
-  writeJson(response, status, body);
+  writeJson(response, status, filteredValue(response, body));
 }
 
 function writeJson(response: ServerResponse, status: number, body: unknown): void {

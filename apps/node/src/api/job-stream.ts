@@ -4,6 +4,7 @@ import type { RunProgress } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 import { JobError, toJobError } from "../job-error.js";
 import { noteOutcome } from "./observed-request.js";
+import { filteredError, filteredValue } from "./response-filter.js";
 import type { JobResponse } from "./responses.js";
 
 /** The longest first line of an upload, in bytes. */
@@ -88,12 +89,15 @@ export async function streamJob<T>(
     await drained;
   };
   const last = await work(report).then(
-    (result) => ({ type: "done", result }),
+    (result) => ({ type: "done", result: filteredValue(response, result) }),
     (error: unknown) => {
       noteOutcome(response.req, { error });
       const { code, message, hint } = toJobError(error);
       const diagnostics = NodeError.is(error) ? error.diagnostics : undefined;
-      return { type: "error", error: { code, message, hint, diagnostics } };
+      return {
+        type: "error",
+        error: filteredError(response, { code, message, hint, diagnostics }),
+      };
     },
   );
   isOver = true;

@@ -43,6 +43,11 @@ export function noteOutcome(request: IncomingMessage, note: Notes): void {
   notes.set(request, { ...notes.get(request), ...note });
 }
 
+/** Returns a request's body, if it was read. */
+export function notedBody(request: IncomingMessage): unknown {
+  return notes.get(request)?.body;
+}
+
 /** Returns the outcome of a request that was answered. */
 export function outcomeOf(response: ServerResponse, forwarded: boolean): Outcome {
   return { status: response.statusCode, forwarded, ...notes.get(response.req) };

@@ -9,6 +9,7 @@ export const ProjectSchema: v.GenericSchema<string> = v.pipe(
     /^[a-z0-9][a-z0-9_-]{0,62}$/,
     'must be at most 63 lowercase letters, digits, "-" and "_", and start with a letter or a digit',
   ),
+  v.notValue("flotilla", "this name is reserved for the cluster's own units"),
 );
 
 /** Returns the fields that limit a new credential. Throws `bad-request` for a limited admin. */

@@ -6,6 +6,7 @@ import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { numberOption } from "../query.js";
+import { filteredValue } from "../response-filter.js";
 import type { Call, Router } from "../router.js";
 import { clusterEvent, type EventSources } from "./cluster-event.js";
 import { RevisionClock } from "./revision-clock.js";
@@ -81,6 +82,10 @@ class EventStream {
   async #tell(follow: boolean, signal: AbortSignal): Promise<void> {
     if (await this.#caughtUp(follow)) return;
     for await (const batch of this.#changes(signal)) {
+      // The filter looks a unit's owner up in the view, which may be behind this watch.
+      if (this.#call.caller.project !== undefined) {
+        await this.#options.view.reaches(batch.events.at(-1)?.kv.modRevision ?? 0, signal);
+      }
       await this.#write(this.#eventsOf(batch), signal);
       this.#told = batch.revision;
       if (await this.#caughtUp(follow)) return;
@@ -119,7 +124,7 @@ class EventStream {
       if (event === undefined) return [];
       if (unit !== null && !("unit" in event && event.unit === unit)) return [];
       if (machine !== null && !("machine" in event && event.machine === machine)) return [];
-      return [event];
+      return (filteredValue(this.#response, event) as ClusterEvent | undefined) ?? [];
     });
   }
 

@@ -1,4 +1,5 @@
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { projectGate } from "./access/index.js";
 import { Confinement, checkRoute, confinementHook } from "./confinement/index.js";
 import { Ownership } from "./ownership.js";
 import { PROJECT_KINDS } from "./records.js";
@@ -23,6 +24,7 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
     hooks: [confinementHook],
     resolver: confinement.resolver,
     start({ router }) {
+      router.limit(projectGate({ ...context, ownership, confinement }));
       checkRoute(router, confinement);
     },
   };

@@ -6,6 +6,7 @@ import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { isThere, putOp, unchanged } from "../../state/registry.js";
 import type { UnitModels } from "../../state/unit-models.js";
+import { listVolumes } from "../volumes/index.js";
 import type { ProjectRecord } from "./records.js";
 import { inNamespace, ownedName, resourceId, resourcesOf } from "./resources.js";
 
@@ -89,7 +90,7 @@ export class Ownership {
       const key = keys.of("owner", resourceId({ kind, name }));
       const { revision } = await store.txn({
         compare: [unchanged(key, 0), isThere(keys.of("project", project))],
-        success: [putOp(key, encodeRecord("owner", { project }))],
+        success: [putOp(key, encodeRecord("owner", { project, since: Date.now() }))],
       });
       await view.reaches(revision);
       if (this.ownerOf(kind, name) === project) return;
@@ -102,14 +103,21 @@ export class Ownership {
 
   #existingIds(): ReadonlySet<string> {
     const { view, models } = this.#options;
-    const version = view.versionOf("unit", "volume", "secret", "config", "imageTag");
+    const version = view.versionOf(
+      ...(["unit", "volume", "volumeName", "volumeCopy", "secret", "config", "imageTag"] as const),
+    );
     if (this.#existing?.version === version) return this.#existing.ids;
-    const { volume, secret, config, imageTag: image } = view.records;
+    const { secret, config, imageTag: image } = view.records;
     const ids = new Set<string>();
-    for (const [kind, records] of Object.entries({ volume, secret, config, image })) {
+    for (const [kind, records] of Object.entries({ secret, config, image })) {
       for (const name of records.keys()) {
         ids.add(resourceId({ kind: kind as ProjectResourceKind, name }));
       }
+    }
+    // The next owner of a name would get its orphaned copies, and a unit's anonymous volumes.
+    for (const { name, anonymous, units } of listVolumes(this.#options)) {
+      ids.add(resourceId({ kind: "volume", name }));
+      if (anonymous) ids.add(resourceId({ kind: "unit", name: units[0] ?? "" }));
     }
     const seen = new Set<string>();
     for (const [name, { value }] of view.units) {

@@ -25,12 +25,18 @@ const project = fields({
   deployment: v.exactOptional(fields({ author: v.string(), at: v.number() })),
 });
 
+const owner = fields({
+  project: v.string(),
+  /** When the name was claimed, unless the resource was adopted. Older logs are not the owner's. */
+  since: v.exactOptional(v.number()),
+});
+
 /** Record kinds for projects. Revisions are under the private prefix. */
 export const PROJECT_KINDS = {
   /** By name. */
   project: { folder: "projects", schema: project, writer: "manager" },
   /** By `KIND/NAME`. */
-  owner: { folder: "owners", schema: fields({ project: v.string() }), writer: "manager" },
+  owner: { folder: "owners", schema: owner, writer: "manager" },
 } as const;
 
 /** A project's grants, limits and newest revision number. */

@@ -1,0 +1,42 @@
+import type { ServerResponse } from "node:http";
+
+/** Narrows what one response reveals. */
+export interface ResponseFilter {
+  /** Maps a JSON body, a job's result or an event. An event that maps to undefined is not sent. */
+  readonly value: (value: never) => unknown;
+  /** Maps each text of an error. */
+  readonly errorText: (text: string) => string;
+}
+
+/** The parts of an error that are free text. */
+interface ErrorTexts {
+  readonly message: string;
+  readonly hint?: string | undefined;
+  readonly diagnostics?: readonly string[] | undefined;
+}
+
+const filters = new WeakMap<ServerResponse, ResponseFilter>();
+
+/** Applies a filter to everything that is sent through this response from now on. */
+export function filterResponse(response: ServerResponse, filter: ResponseFilter): void {
+  filters.set(response, filter);
+}
+
+/** Returns a value as the response's caller may see it. */
+export function filteredValue(response: ServerResponse, value: unknown): unknown {
+  const filter = filters.get(response);
+  return filter === undefined ? value : filter.value(value as never);
+}
+
+/** Returns an error as the response's caller may see it. */
+export function filteredError<E extends ErrorTexts>(response: ServerResponse, error: E): E {
+  const text = filters.get(response)?.errorText;
+  if (text === undefined) return error;
+  const { message, hint, diagnostics } = error;
+  return {
+    ...error,
+    message: text(message),
+    ...(hint && { hint: text(hint) }),
+    ...(diagnostics && { diagnostics: diagnostics.map(text) }),
+  };
+}

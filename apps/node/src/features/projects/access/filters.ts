@@ -1,0 +1,163 @@
+import type {
+  ClusterEvent,
+  ClusterInfo,
+  Diagnosis,
+  Explanation,
+  IngressAddress,
+  IngressInfo,
+  MoveResult,
+  NetworkInfo,
+  PlanResult,
+  Reports,
+  SecretInfo,
+  UnitInfo,
+  UnitStatusReport,
+  VolumeInfo,
+} from "@flotilla/client";
+import type { Scope } from "./scope.js";
+
+/** The scheduler's reasons name the units that are in the way. */
+export function unit<T extends UnitInfo>(info: T, scope: Scope): T {
+  return info.unplaced === undefined ? info : { ...info, unplaced: scope.conceal(info.unplaced) };
+}
+
+/** Conceals other units in the `reason` of a rollout, restart, move or event. */
+export function reason<T extends { readonly reason: string }>(value: T, scope: Scope): T {
+  return { ...value, reason: scope.conceal(value.reason) };
+}
+
+export function explanation({ pools: _, ...all }: Explanation, scope: Scope): Explanation {
+  const { stays, machines, departures } = all;
+  return {
+    ...reason(all, scope),
+    ...(stays && { stays: scope.conceal(stays) }),
+    machines: machines.map((machine) => ({
+      ...machine,
+      reasons: machine.reasons.map((text) => scope.conceal(text)),
+    })),
+    ...(departures && { departures: departures.map((one) => reason(one, scope)) }),
+  };
+}
+
+export function status(reports: UnitStatusReport[], scope: Scope): UnitStatusReport[] {
+  return reports.map((report) => {
+    const { time } = scope.tenureOf("unit", report.name);
+    return { ...report, journal: report.journal.filter(({ timestamp }) => timestamp >= time) };
+  });
+}
+
+export function plan(result: PlanResult, scope: Scope): PlanResult {
+  const own = <T extends { unit: string; reason: string }>(all: readonly T[]): T[] =>
+    all.flatMap((one) =>
+      scope.hasUnit(one.unit) || scope.isFree("unit", one.unit) ? reason(one, scope) : [],
+    );
+  const { revision, units, moves, waiting, sideEffects = [] } = result;
+  const effects = sideEffects
+    .filter((effect) => effect.unit !== undefined && scope.hasUnit(effect.unit))
+    .map((effect) => ({ ...effect, text: scope.conceal(effect.text) }));
+  const shown = { revision, units, moves: own(moves), waiting: own(waiting) };
+  return effects.length > 0 ? { ...shown, sideEffects: effects } : shown;
+}
+
+/** Drops every event that is not about a machine or one of the project's units or volumes. */
+export function event(one: ClusterEvent, scope: Scope): ClusterEvent | undefined {
+  if (one.type === "ready" || one.type.startsWith("machine-")) return one;
+  const subject =
+    "unit" in one
+      ? (["unit", one.unit] as const)
+      : "volume" in one && (["volume", one.volume] as const);
+  if (!subject) return undefined;
+  const [kind, name] = subject;
+  if (!scope.owns(kind, name) || one.revision < scope.tenureOf(kind, name).revision) {
+    return undefined;
+  }
+  return "reason" in one && one.reason ? { ...one, reason: scope.conceal(one.reason) } : one;
+}
+
+export function cluster(info: ClusterInfo): ClusterInfo {
+  return { ...info, store: { kind: info.store.kind, endpoints: [], members: [] } };
+}
+
+/** Keeps each machine's size and load, and the usage of the project's units. */
+export function reports({ reports: all, silent }: Reports, scope: Scope): Reports {
+  return {
+    reports: all.map((report) => {
+      const { machine, name, version, clockAheadMs, cpus, load, memory, cgroups, store } = report;
+      return {
+        ...{ machine, name, version, clockAheadMs, cpus, load, memory, cgroups, store },
+        disk: { ...report.disk, path: "" },
+        unreachable: [],
+        certificates: [],
+        units: report.units.filter((usage) => scope.hasUnit(usage.unit)),
+      };
+    }),
+    silent,
+  };
+}
+
+/** Keeps the findings about the project's units and volumes, without their links to others. */
+export function diagnosis({ findings, machinesChecked }: Diagnosis, scope: Scope): Diagnosis {
+  // A machine's name can equal the stem of a unit's name.
+  const isOwn = (where: string): boolean =>
+    (where.includes(".") && scope.hasUnit(where)) || scope.owns("volume", where);
+  return {
+    findings: findings
+      .filter(({ where }) => isOwn(where))
+      .map(({ severity, code, where, what, hint }) => {
+        return { severity, code, where, what: scope.conceal(what), hint: scope.conceal(hint) };
+      }),
+    machinesChecked,
+  };
+}
+
+export function volumes(all: VolumeInfo[], scope: Scope): VolumeInfo[] {
+  return all
+    .filter(({ name, anonymous, units }) =>
+      anonymous ? units.every(scope.hasUnit) : scope.mayUse("volume", name),
+    )
+    .map((volume) => ({ ...volume, units: volume.units.filter(scope.hasUnit) }));
+}
+
+export function move(result: MoveResult, scope: Scope): MoveResult {
+  return { ...result, units: result.units.filter(scope.hasUnit) };
+}
+
+/** A shared secret or config file also has users in other projects. */
+export function secret<T extends SecretInfo>(info: T, scope: Scope): T {
+  const { units, outdated } = info;
+  return { ...info, units: units.filter(scope.hasUnit), outdated: outdated.filter(scope.hasUnit) };
+}
+
+export function secrets(kind: "secret" | "config") {
+  return (all: SecretInfo[], scope: Scope): SecretInfo[] =>
+    all.filter(({ name }) => scope.mayUse(kind, name)).map((info) => secret(info, scope));
+}
+
+export function network(info: NetworkInfo, scope: Scope): NetworkInfo {
+  return {
+    ...info,
+    attachments: info.attachments.filter((attachment) => scope.hasUnit(attachment.unit)),
+    services: info.services.filter((service) => scope.mayUse("network", service.network)),
+  };
+}
+
+export function ingress({ routes, proxies, internalCa }: IngressInfo, scope: Scope): IngressInfo {
+  return {
+    routes: routes
+      .filter(({ owners }) => owners.some(scope.hasUnit))
+      .map((route) => ({
+        ...route,
+        owners: route.owners.filter(scope.hasUnit),
+        backends: route.backends.filter((backend) => scope.hasUnit(backend.unit)),
+      })),
+    // Caddy's errors can quote any host name.
+    proxies: proxies.map(({ machine, http, https }) => ({ machine, http, https })),
+    acme: {},
+    ...(internalCa && { internalCa }),
+  };
+}
+
+/** A project needs the addresses for its DNS records, but not the admin's commands. */
+export function addresses(all: IngressAddress[]): IngressAddress[] {
+  return all.map(({ address, state }) => ({ address, state, candidates: [] }));
+}

@@ -1,0 +1,48 @@
+import { notedBody } from "../../../api/observed-request.js";
+import { filterResponse } from "../../../api/response-filter.js";
+import { limitedRefusal, type ProjectGate } from "../../../api/router.js";
+import { encodeRecord } from "../../../state/records.js";
+import { putOp, unchanged } from "../../../state/registry.js";
+import type { FeatureContext } from "../../feature.js";
+import { newProject } from "../records.js";
+import type { LimitedCall } from "./checks.js";
+import { RULES, type Rule, type UserRoute } from "./rules.js";
+import { Scope, unitNamesIn } from "./scope.js";
+
+/** The parts of the daemon that the gate uses. The view must be a manager's. */
+export interface GateOptions
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "models">,
+    Pick<LimitedCall, "ownership" | "confinement"> {}
+
+/** Applies the rule of its route to each request of a caller that is limited to a project. */
+export function projectGate(options: GateOptions): ProjectGate {
+  const { view, models, ownership, confinement } = options;
+  return async (route, call, project) => {
+    const { request, response, caller } = call;
+    const rule = (RULES[route as UserRoute] ?? "refused") as Rule<unknown>;
+    if (rule === "refused") throw limitedRefusal(caller, route);
+    if (caller.role === "deploy" && /^(PUT|POST)/.test(route)) await create(project, options);
+    const scope = new Scope(project, options);
+    await rule.check?.({ ...call, scope, view, models, ownership, confinement });
+    // An error may repeat the names that the caller has sent.
+    let sent: ReadonlySet<string> | undefined;
+    filterResponse(response, {
+      value: (value) => (rule.show === undefined ? value : rule.show(value, scope)),
+      errorText: (text) => {
+        sent ??= unitNamesIn(JSON.stringify(notedBody(request) ?? ""));
+        return scope.conceal(text, sent);
+      },
+    });
+  };
+}
+
+/** A CI job may build an image or store a secret before its first `compose up`. */
+async function create(project: string, { store, keys, view }: GateOptions): Promise<void> {
+  if (view.records.project.has(project)) return;
+  const key = keys.of("project", project);
+  const { revision } = await store.txn({
+    compare: [unchanged(key, 0)],
+    success: [putOp(key, encodeRecord("project", newProject(Date.now())))],
+  });
+  await view.reaches(revision);
+}

@@ -1,0 +1,158 @@
+import type { Route, Routes } from "@flotilla/client";
+import type { Check } from "./checks.js";
+import * as check from "./checks.js";
+import * as show from "./filters.js";
+import type { Scope } from "./scope.js";
+
+/** The routes that the roles `read` and `deploy` can call. An admin is never limited. */
+export type UserRoute = {
+  [R in Route]: Routes[R]["role"] extends "read" | "deploy" ? R : never;
+}[Route];
+
+type ResultOf<Line> = Line extends { type: "done"; result: infer Result } ? Result : never;
+
+/** A route's JSON body, the result of its job, or one of its events. */
+type Sent<R extends Route> = Routes[R] extends { stream: "application/x-ndjson" }
+  ? ResultOf<Routes[R]["gives"]>
+  : Routes[R]["gives"];
+
+/** A route's rule for limited callers: `check` runs before the handler, and `show` on its response. */
+export type Rule<T> =
+  | "refused"
+  | { readonly check?: Check; readonly show?: (value: T, scope: Scope) => T | undefined };
+
+/** The response says nothing about any project. */
+const OPEN = {};
+/** The handlers of images do not know projects yet. */
+const IMAGE = "refused";
+const OWN_UNIT = { check: check.ownUnit };
+const OWN_PROJECT = { check: check.ownProject };
+const ENTRY = { check: check.entry };
+
+/** The rules of all routes. A new route is a type error until it has one. */
+export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
+  "GET /metrics": "refused",
+  "GET /flotilla/v1/openapi.json": OPEN,
+  "GET /flotilla/v1/whoami": OPEN,
+  "GET /flotilla/v1/cluster": { show: show.cluster },
+  "GET /flotilla/v1/machines": OPEN,
+  "GET /flotilla/v1/machines/down": OPEN,
+  "GET /flotilla/v1/members": "refused",
+  "GET /flotilla/v1/reports": { show: show.reports },
+  "GET /flotilla/v1/doctor": { show: show.diagnosis },
+  "GET /flotilla/v1/events": { show: show.event },
+  "GET /flotilla/v1/alerts": "refused",
+  "GET /flotilla/v1/pools": "refused",
+  "GET /flotilla/v1/updates": "refused",
+
+  "GET /flotilla/v1/projects": {
+    show: (all, { project }) => all.filter(({ name }) => name === project),
+  },
+  "GET /flotilla/v1/projects/:name": OWN_PROJECT,
+  "POST /flotilla/v1/projects/:name/check": OWN_PROJECT,
+  "POST /flotilla/v1/projects/:name/deployments": OWN_PROJECT,
+  "GET /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
+  "POST /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
+  "POST /flotilla/v1/projects/:name/rollback": OWN_PROJECT,
+  "DELETE /flotilla/v1/stores/:name": OWN_PROJECT,
+
+  "GET /flotilla/v1/units": {
+    show: (all, scope) =>
+      all.filter(({ name }) => scope.hasUnit(name)).map((unit) => show.unit(unit, scope)),
+  },
+  "GET /flotilla/v1/states": {
+    show: (all, scope) => all.filter(({ name }) => scope.hasUnit(name)),
+  },
+  "GET /flotilla/v1/units/:name": { ...OWN_UNIT, show: show.unit },
+  "PUT /flotilla/v1/units/:name": {
+    check: check.putUnit,
+    show: (result, scope) => ({ ...result, unit: show.unit(result.unit, scope) }),
+  },
+  "DELETE /flotilla/v1/units/:name": OWN_UNIT,
+  "GET /flotilla/v1/units/:name/status": { ...OWN_UNIT, show: show.status },
+  "GET /flotilla/v1/units/:name/explain": { ...OWN_UNIT, show: show.explanation },
+  "GET /flotilla/v1/units/:name/journal": { check: check.journal },
+  "POST /flotilla/v1/units/:name/restart": OWN_UNIT,
+  "POST /flotilla/v1/units/:name/signal": OWN_UNIT,
+  "PUT /flotilla/v1/units/:name/stop-timeout": OWN_UNIT,
+  "GET /flotilla/v1/units/:name/processes": OWN_UNIT,
+  "GET /flotilla/v1/units/:name/diff": OWN_UNIT,
+  "POST /flotilla/v1/units/:name/exec": ENTRY,
+  "POST /flotilla/v1/units/:name/input": ENTRY,
+  "GET /flotilla/v1/units/:name/archive": ENTRY,
+  "PUT /flotilla/v1/units/:name/archive": ENTRY,
+  "POST /flotilla/v1/units/:name/move": "refused",
+  "POST /flotilla/v1/run": { check: check.oneOff },
+  "POST /flotilla/v1/plan": { check: check.plan, show: show.plan },
+
+  "GET /flotilla/v1/rollouts/:name": { ...OWN_UNIT, show: show.reason },
+  "PUT /flotilla/v1/rollouts/:name": { ...OWN_UNIT, show: show.reason },
+  "GET /flotilla/v1/rollouts/:name/history": OWN_UNIT,
+  "POST /flotilla/v1/rollouts/:name/promote": { ...OWN_UNIT, show: show.reason },
+  "POST /flotilla/v1/rollouts/:name/revert": { check: check.revert, show: show.reason },
+  "GET /flotilla/v1/restarts/:name": { ...OWN_UNIT, show: show.reason },
+  "PUT /flotilla/v1/restarts/:name": { ...OWN_UNIT, show: show.reason },
+  "GET /flotilla/v1/units/:name/scale": OWN_UNIT,
+  "PUT /flotilla/v1/units/:name/scale": { check: check.instances("count") },
+  "GET /flotilla/v1/autoscalers": {
+    show: (all, scope) => all.filter(({ template }) => scope.hasUnit(template)),
+  },
+  "PUT /flotilla/v1/autoscalers/:name": { check: check.instances("max") },
+  "DELETE /flotilla/v1/autoscalers/:name": OWN_UNIT,
+
+  "GET /flotilla/v1/services": {
+    show: (all, scope) => all.filter(({ service }) => scope.hasService(service)),
+  },
+  "GET /flotilla/v1/services/:name": { check: check.ownService },
+  "GET /flotilla/v1/network": { show: show.network },
+  "GET /flotilla/v1/ingress": { show: show.ingress },
+  "GET /flotilla/v1/ingress/addresses": { show: show.addresses },
+
+  "GET /flotilla/v1/secrets": { show: show.secrets("secret") },
+  "PUT /flotilla/v1/secrets/:name": { check: check.claimed("secret"), show: show.secret },
+  "DELETE /flotilla/v1/secrets/:name": { check: check.own("secret") },
+  "GET /flotilla/v1/configs": { show: show.secrets("config") },
+  "GET /flotilla/v1/configs/:name": { check: check.usable("config") },
+  "PUT /flotilla/v1/configs/:name": { check: check.claimed("config"), show: show.secret },
+  "DELETE /flotilla/v1/configs/:name": { check: check.own("config") },
+
+  "GET /flotilla/v1/volumes": { show: show.volumes },
+  "PUT /flotilla/v1/volumes/:name": { check: check.claimed("volume") },
+  "DELETE /flotilla/v1/volumes/:name": { check: check.own("volume") },
+  "GET /flotilla/v1/volumes/:name/archive": { check: check.usable("volume") },
+  "POST /flotilla/v1/volumes/:name/restore": { check: check.claimed("volume"), show: show.move },
+  // These reach a machine's own paths, or the data of several projects at once.
+  "POST /flotilla/v1/volumes/:name/link": "refused",
+  "POST /flotilla/v1/path-identity": "refused",
+  "POST /flotilla/v1/volumes/:name/move": "refused",
+  "POST /flotilla/v1/volumes/:name/promote": "refused",
+  "POST /flotilla/v1/volumes/:name/snapshots": "refused",
+  "GET /flotilla/v1/volume-snapshots": "refused",
+  "POST /flotilla/v1/volume-snapshots/:id/restore": "refused",
+  "DELETE /flotilla/v1/volume-snapshots/:id": "refused",
+  "GET /flotilla/v1/backup-status": "refused",
+  "GET /flotilla/v1/backups": "refused",
+  "POST /flotilla/v1/backups": "refused",
+  "POST /flotilla/v1/backups/verify": "refused",
+  "POST /flotilla/v1/backups/restore": "refused",
+  "GET /flotilla/v1/backup-dumps/:name": "refused",
+
+  "GET /flotilla/v1/images": IMAGE,
+  "GET /flotilla/v1/images/:reference": IMAGE,
+  "GET /flotilla/v1/images/:reference/history": IMAGE,
+  "DELETE /flotilla/v1/images/:reference": IMAGE,
+  "POST /flotilla/v1/images/pull": IMAGE,
+  "POST /flotilla/v1/images/build": IMAGE,
+  "POST /flotilla/v1/images/tag": IMAGE,
+  "GET /flotilla/v1/build-settings": OPEN,
+  "POST /flotilla/v1/images/push": "refused",
+  "POST /flotilla/v1/images/load": "refused",
+  "POST /flotilla/v1/images/prune": "refused",
+  "GET /flotilla/v1/image-archive": "refused",
+  "POST /flotilla/v1/units/:name/commit": "refused",
+  "GET /flotilla/v1/aci": "refused",
+  "POST /flotilla/v1/aci": "refused",
+  "GET /flotilla/v1/trust": "refused",
+  "POST /flotilla/v1/signatures": "refused",
+  "POST /flotilla/v1/signatures/target": "refused",
+};
