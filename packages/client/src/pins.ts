@@ -22,6 +22,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["signature", "trust"],
   ["snapshots", "snapshots"],
   ["store", "store"],
+  ["variables", "secret-variables"],
   ["volumes", "volumes"],
   ["wait-for", "wait-for"],
 ]);

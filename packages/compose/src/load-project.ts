@@ -74,6 +74,7 @@ export async function loadProject(options: LoadOptions): Promise<Project> {
     locate: (path) => locate(root, path),
     isRelativePath: (path) =>
       (get(root, ...path, "source") as Scalar | undefined)?.wasRelative === true,
+    isFromOutside: (path) => (get(root, ...path) as Scalar | undefined)?.isFromOutside === true,
     homePath: (path) => (get(root, ...path, "source") as Scalar | undefined)?.fromHome,
   });
   checkServices(project);

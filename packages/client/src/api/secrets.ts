@@ -15,6 +15,8 @@ export interface SecretInfo {
   readonly units: readonly string[];
   /** Those of `units` that still have an earlier version. */
   readonly outdated: readonly string[];
+  /** Present if a kept revision of a project needs it. */
+  readonly retained?: true;
 }
 
 /** The value of a secret or config file. */

@@ -9,6 +9,7 @@ import {
   itemsAt,
   type Node,
   nodeOf,
+  outsideScalar,
   type Scalar,
   scalar,
   textAt,
@@ -102,7 +103,7 @@ function addImpliedDependencies(service: Dict): void {
 /** Gives variables that have no value the one from the project's environment. */
 function inherit(variables: Map<string, Node>, lookup: Lookup): void {
   for (const [name, value] of variables) {
-    if (isNull(value)) variables.set(name, scalar(lookup(name) ?? null, value.at));
+    if (isNull(value)) variables.set(name, outsideScalar(lookup(name), value.at));
   }
 }
 

@@ -23,6 +23,8 @@ export interface ProjectContext {
   readonly report: Report;
   /** Write the unit as the first converter did, to recognise a deployed service that is unchanged. */
   readonly legacy: boolean;
+  /** Tells whether a service's variables from outside the Compose file are stored as a secret. */
+  readonly hidesVariables: (service: string) => boolean;
 }
 
 /** The inputs and outputs of converting one service. */

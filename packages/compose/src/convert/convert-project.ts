@@ -59,12 +59,17 @@ export async function convertProject(
   const binds = await planBinds(inputs);
   const hostPaths = planHostPaths(mounts, binds);
   const shared = { ...inputs, binds, hostPaths };
-  const current = await convertServices({ ...shared, legacy: false });
+  const { privateVariables = "unit" } = options;
+  const hidesVariables = (service: string): boolean =>
+    privateVariables === "secret" ||
+    (privateVariables === "unsupported" && deployed.get(service)?.hidesVariables === true);
+  const current = await convertServices({ ...shared, legacy: false, hidesVariables });
   report.check();
-  const services = await keepLegacyUnits(current, options, report, () => {
+  const services = await keepLegacyUnits(current, shared, ({ legacy }) => {
     const silent = new Report(project);
     const uploads = new Uploads(project, options, silent);
-    return convertServices({ ...shared, report: silent, uploads, legacy: true });
+    const earlier = { report: silent, uploads, legacy, hidesVariables: () => false };
+    return convertServices({ ...shared, ...earlier });
   });
   return {
     project: project.name,

@@ -21,6 +21,8 @@ export interface DeployedService {
   readonly legacyFiles: readonly string[];
   /** The value of Home=. */
   readonly home: string | undefined;
+  /** It takes variables from a secret. */
+  readonly hidesVariables: boolean;
 }
 
 /** The deployed services of a project, by name. */
@@ -55,6 +57,7 @@ export function readDeployed(units: ReadonlyMap<string, string> = new Map()): De
       configs: file.values("X-Flotilla", "Config").map((value) => value.split(",", 1)[0] ?? ""),
       legacyFiles: configs.map(({ options }) => absolute(`${options["target"]}`)),
       home: file.values("X-Compose", "Home").at(-1),
+      hidesVariables: file.values("X-Flotilla", "Secret").some((one) => one.endsWith("=variables")),
     });
   }
   return services;

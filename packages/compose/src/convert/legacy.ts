@@ -1,5 +1,5 @@
 import { parseUnitFile, podContainerFiles } from "@flotilla/units";
-import type { Report } from "./report.js";
+import type { ProjectContext } from "./context.js";
 import type { ConvertedService, ConvertOptions } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
 
@@ -8,25 +8,62 @@ const FORMAT = /^Format=\d+$/m;
 
 const KEPT =
   "it keeps the unit that an earlier release wrote, until it changes or up --force-recreate";
+const KEPT_IN_CLEAR =
+  "values from env_file and variables stay in clear in the deployed unit, until the service changes or up --force-recreate";
 
 /** Marks a unit as the work of this converter. */
 export function writeFormat(unit: UnitWriter): void {
   unit.raw("X-Compose.Format", 2);
 }
 
+/** Converts the project as an earlier converter did: the first one, or one without private variables. */
+type ConvertAsEarlier = (form: {
+  readonly legacy: boolean;
+}) => Promise<readonly ConvertedService[]>;
+
 /**
- * Gives each service that the first converter deployed, and that has not changed since, its deployed
+ * Gives each service that an earlier converter deployed, and that has not changed since, its deployed
  * unit. An upgrade then restarts nothing, although the same Compose file now yields other lines.
  */
 export async function keepLegacyUnits(
   services: readonly ConvertedService[],
-  { deployed = new Map(), recreates }: ConvertOptions,
-  report: Report,
-  convertAsLegacy: () => Promise<readonly ConvertedService[]>,
+  { options, deployed, report }: Pick<ProjectContext, "options" | "deployed" | "report">,
+  convertAsEarlier: ConvertAsEarlier,
 ): Promise<readonly ConvertedService[]> {
-  if ([...deployed.values()].every((content) => FORMAT.test(content))) return services;
+  const kept = new Map<string, ConvertedService>();
+  const keep = async (legacy: boolean): Promise<void> => {
+    for (const old of unchanged(await convertAsEarlier({ legacy }), options)) {
+      kept.set(old.service, old);
+    }
+  };
+  const mayBeInClear = (one: ConvertedService): boolean =>
+    hidesVariables(one) && deployed.get(one.service)?.hidesVariables === false;
+  if (services.some(mayBeInClear)) await keep(false);
+  if ([...(options.deployed?.values() ?? [])].some((text) => !FORMAT.test(text))) await keep(true);
+  return services.map((current) => {
+    const old = kept.get(current.service);
+    if (old === undefined) return current;
+    const path = ["services", old.service];
+    if (hidesVariables(current)) report.warn([...path, "environment"], KEPT_IN_CLEAR);
+    else if (withoutFormat(current) !== withoutFormat(old)) report.ignore(path, KEPT);
+    return old;
+  });
+}
+
+function hidesVariables({ files }: ConvertedService): boolean {
+  return files.some(({ isEnvironment }) => isEnvironment);
+}
+
+function withoutFormat({ content }: ConvertedService): string {
+  return content.replace(/^Format=\d+\n/m, "");
+}
+
+/** Returns the services that are deployed with exactly these files, and are not recreated anyway. */
+function unchanged(
+  services: readonly ConvertedService[],
+  { deployed = new Map(), recreates }: ConvertOptions,
+): ConvertedService[] {
   const files = deployedFiles(deployed);
-  const legacy = await convertAsLegacy();
   // The services of a pod are one unit in the cluster.
   const unitOf = ({ unit, pod }: ConvertedService): string => pod?.unit ?? unit;
   const isSame = ({ file, unit, content, pod }: ConvertedService): boolean =>
@@ -34,16 +71,9 @@ export async function keepLegacyUnits(
       ? deployed.get(unit) === content
       : files.get(file) === content && deployed.get(pod.unit)?.startsWith(pod.content) === true;
   const changed = new Set(
-    legacy.filter((one) => !isSame(one) || recreates?.(one.service)).map(unitOf),
+    services.filter((one) => !isSame(one) || recreates?.(one.service)).map(unitOf),
   );
-  return services.map((current, index) => {
-    const old = legacy[index];
-    if (old === undefined || changed.has(unitOf(old))) return current;
-    if (current.content.replace(/^Format=\d+\n/m, "") !== old.content) {
-      report.ignore(["services", old.service], KEPT);
-    }
-    return old;
-  });
+  return services.filter((one) => !changed.has(unitOf(one)));
 }
 
 /** Returns the files of the containers in deployed pods. */

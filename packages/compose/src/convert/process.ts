@@ -1,24 +1,20 @@
 import { parseDuration } from "../syntax/duration.js";
 import { type ServiceContext, sortedEntries } from "./context.js";
+import { writeEnvironment } from "./environment.js";
 
 /** The largest user or group ID that a container's user namespace has for itself. */
 const PRIVATE_ID_MAX = 262_143;
 
 /** Converts the keys that describe the main process. */
-export function writeProcess({ service, unit, legacy }: ServiceContext): void {
+export function writeProcess(context: ServiceContext): void {
+  const { service, unit, legacy } = context;
   const { entrypoint, command, stop_grace_period: grace } = service;
   if (entrypoint?.length === 0 && !command?.length) {
     unit.refuse(["entrypoint"], "an empty entrypoint needs a command", "add command");
   }
   if (entrypoint) unit.json("Container.Entrypoint", entrypoint, ["entrypoint"]);
   if (command?.length) unit.arguments("Container.Exec", command, ["command"]);
-  for (const [name, value] of sortedEntries(service.environment)) {
-    const path = ["environment", name];
-    if (name.includes("=")) unit.refuse(path, "a variable's name cannot contain =");
-    // Only values are expanded, so only their dollar signs are doubled.
-    if (value === null) continue;
-    unit.words("Container.Environment", [`${name}=${value.replaceAll("$", "$$$$")}`], path);
-  }
+  writeEnvironment(context);
   unit.plain("Container.User", service.user, ["user"]);
   for (const [index, group] of (service.group_add ?? []).entries()) {
     unit.plain("Container.GroupAdd", group, ["group_add", index]);

@@ -68,6 +68,12 @@ export interface ConvertOptions {
   readonly deployed?: ReadonlyMap<string, string> | undefined;
   /** Tells whether a service is recreated anyway, so that it need not keep an older unit's text. */
   readonly recreates?: ((service: string) => boolean) | undefined;
+  /**
+   * The place of values from `env_file` and of interpolated values in `environment`: a `secret` of the
+   * service, or the `unit` file (the default). `unsupported` is `unit` with a warning, for a cluster that
+   * has older machines; a deployed service that has such a secret keeps it.
+   */
+  readonly privateVariables?: "secret" | "unit" | "unsupported" | undefined;
 }
 
 /** A project as units, and everything that the units need in the cluster. */
@@ -186,6 +192,8 @@ export interface StoredFile {
   readonly value: Uint8Array;
   /** Its origin, for people: "secret db-password" or "./nginx.conf". */
   readonly origin: string;
+  /** It holds a service's private variables. */
+  readonly isEnvironment?: boolean;
 }
 
 /** An object with `external: true`. */

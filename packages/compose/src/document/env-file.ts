@@ -1,7 +1,7 @@
 import { ComposeError, type SourceLocation } from "../errors.js";
 import { checkEncoding, type Session } from "../session.js";
 import { interpolateText, type Lookup } from "./interpolate.js";
-import { type Scalar, scalar } from "./node.js";
+import { outsideScalar, type Scalar } from "./node.js";
 
 /** An environment file and the variables that its values may refer to. */
 export interface EnvFile {
@@ -86,7 +86,7 @@ export function parseEnvFile(
     if (value === undefined) continue;
     checkEncoding(value, at);
     session.spend("values", 1, at);
-    variables.set(name, scalar(value, at));
+    variables.set(name, outsideScalar(value, at));
   }
 }
 

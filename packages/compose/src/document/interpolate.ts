@@ -39,8 +39,13 @@ export function interpolate<T extends Node>(root: T, lookup: Lookup, session: Se
       return { ...node, entries };
     }
     if (!node.text.includes("$")) return node;
-    const text = interpolateText(node.text, formatPath(path), node.at, lookup, session);
-    return { ...node, value: text, text };
+    let isFromOutside = false;
+    const noting: Lookup = (name) => {
+      isFromOutside = true;
+      return lookup(name);
+    };
+    const text = interpolateText(node.text, formatPath(path), node.at, noting, session);
+    return { ...node, value: text, text, isFromOutside };
   };
   return visit(root, []) as T;
 }

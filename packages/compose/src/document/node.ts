@@ -27,6 +27,8 @@ export interface Scalar extends Located {
   readonly fromHome?: string;
   /** If the scalar names a variable, its value in the project that defines the scalar. */
   readonly resolved?: string;
+  /** Whether the value comes from a variable or an environment file, and so may be a password. */
+  readonly isFromOutside?: boolean;
 }
 
 export interface List extends Located {
@@ -44,6 +46,11 @@ export type Data = Scalar["value"] | readonly Data[] | { readonly [key: string]:
 
 export function scalar(value: Scalar["value"], at: SourceLocation): Scalar {
   return { kind: "scalar", value, text: String(value ?? ""), at };
+}
+
+/** Creates a scalar whose value comes from a variable or an environment file. */
+export function outsideScalar(value: string | undefined, at: SourceLocation): Scalar {
+  return { ...scalar(value ?? null, at), isFromOutside: true };
 }
 
 export function list(items: readonly Node[], at: SourceLocation): List {

@@ -41,6 +41,8 @@ export interface Project extends Extensions {
   readonly locate: (path: KeyPath) => SourceLocation;
   /** Returns true if the path leads to a bind mount whose source was relative or started with `~`. */
   readonly isRelativePath: (path: KeyPath) => boolean;
+  /** Returns true if the `environment` entry at the path comes from a variable or an `env_file`. */
+  readonly isFromOutside?: (path: KeyPath) => boolean;
   /** Returns the source of the bind mount at the path, such as `~/data`, if it started with `~`. */
   readonly homePath?: (path: KeyPath) => string | undefined;
 }

@@ -1,4 +1,4 @@
-import { isNull, type Scalar, scalar, textAt } from "../document/node.js";
+import { isNull, outsideScalar, type Scalar, textAt } from "../document/node.js";
 import { splitCommand } from "../syntax/command.js";
 import {
   assignment,
@@ -41,7 +41,8 @@ export const environment: Shape = listOrMap(mapOf(orNull(text, null)), (item, pa
   if (/\s$/.test(name)) {
     throw invalid(item, path, `has a space after the name "${name.trim()}"`, "write NAME=VALUE");
   }
-  return [name, isNull(value) ? scalar(scope.lookup(name) ?? null, item.at) : value];
+  if (isNull(value)) return [name, outsideScalar(scope.lookup(name), item.at)];
+  return [name, item.isFromOutside ? outsideScalar(value.text, item.at) : value];
 });
 
 export const envFiles: Shape = oneOrMore(

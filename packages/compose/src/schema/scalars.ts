@@ -17,7 +17,8 @@ function scalarShape(expected: string, convert: Convert): Shape {
         const hint = node.kind === "dict" ? `${QUOTE} if it contains ": "` : "write a single value";
         throw mismatch(node, path, expected, hint);
       }
-      return scalar(convert(node, path, scope), node.at);
+      const converted = scalar(convert(node, path, scope), node.at);
+      return node.isFromOutside ? { ...converted, isFromOutside: true } : converted;
     },
     write: (node) => (node as Scalar).value,
   };

@@ -4,7 +4,8 @@ import type { SecretUse } from "../quadlet/types.js";
 export interface SecretReference {
   readonly kind: "secret" | "config";
   readonly name: string;
-  readonly type: "credential" | "mount" | "env";
+  /** A value of type `variables` is a JSON object that has a string for each variable. */
+  readonly type: "credential" | "mount" | "env" | "variables";
   /** The credential's name, the file's absolute path, or the variable's name. */
   readonly target: string;
   /** Owner and permissions of a mounted file. */
@@ -40,7 +41,7 @@ const ID_MAX = 2 ** 32 - 2;
 
 /**
  * Interprets a `Secret=` or `Config=` entry. The options are those of `podman run --secret`, plus
- * `type=credential`. The default type is `mount` in a container or with an absolute target, and
+ * `type=credential` and `type=variables`. The default type is `mount` in a container or with an absolute target, and
  * `credential` otherwise.
  *
  * @example
@@ -73,6 +74,11 @@ export function readSecretReference(
     message: `Invalid ${option} ${JSON.stringify(value)} for ${kind} ${name}.`,
     hint,
   });
+  if (type === "variables") {
+    if (Object.keys(options).length === 1) return { kind, name, type, target };
+    const message = `type=variables of ${kind} ${name} takes no other option.`;
+    return { message, hint: "The value names the variables, as a JSON object." };
+  }
   if (type === "env" || type === "credential") {
     if ((uid ?? gid ?? mode) !== undefined) {
       const message = `uid, gid and mode of ${kind} ${name} apply only to type=mount.`;
@@ -86,7 +92,7 @@ export function readSecretReference(
     }
     return { kind, name, type, target };
   }
-  if (type !== "mount") return invalid("type", type, "Use credential, mount or env.");
+  if (type !== "mount") return invalid("type", type, "Use credential, mount, env or variables.");
 
   const path = target.startsWith("/") ? target : `/run/${kind}s/${target}`;
   if (!path.slice(1).split("/").every(isFileName)) {

@@ -7,7 +7,10 @@ import { printNotices } from "./notices.js";
 export async function convert(invocation: Invocation, names: readonly string[]): Promise<void> {
   const { context } = invocation;
   const { project, selected } = await loadWithSelection(invocation, names);
-  const { services, notices } = await convertProject(project, { files: localFiles });
+  const { services, notices } = await convertProject(project, {
+    files: localFiles,
+    privateVariables: "secret",
+  });
   printNotices(context, notices);
   const units = services
     .filter(({ service }) => selected.has(service))

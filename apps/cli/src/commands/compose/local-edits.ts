@@ -26,7 +26,11 @@ async function findEdits(
   const { context, command, environment } = invocation;
   const { api } = context;
   const deployed = await deployedFiles(api, name, snapshot.units);
-  if (![...deployed.values()].some((text) => /^(Config|Secret)=|\.bind\..*\.v/m.test(text))) {
+  if (
+    ![...deployed.values()].some((text) =>
+      /^(Config|Secret)=(?!.*=variables$)|\.bind\..*\.v/m.test(text),
+    )
+  ) {
     return [];
   }
   const names = services.map(({ service }) => service);
@@ -39,7 +43,8 @@ async function findEdits(
   const state = { ...snapshot, stored, machines };
   const { conversion } = await ProjectData.open(invocation, project, state);
   const versionsOf = ({ files, volumes }: ConvertedService): { name: string; origin: string }[] => [
-    ...files,
+    // Docker does not apply changed variables at a restart either.
+    ...files.filter(({ isEnvironment }) => !isEnvironment),
     ...conversion.binds
       .filter(({ isShared, volume }) => isShared && volumes.includes(volume))
       .map(({ volume, shown }) => ({ name: volume, origin: shown })),

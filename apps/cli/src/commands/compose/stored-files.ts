@@ -83,7 +83,8 @@ export async function removeUnusedFiles(api: Client, project: string): Promise<v
     for (const file of await api.secrets.list(kind)) {
       if (!file.name.startsWith(prefix)) continue;
       if (file.name === `${prefix}key`) hasKey = true;
-      else if (file.units.length > 0 || !(await remove(kind, file))) isEmpty = false;
+      else if (file.units.length > 0 || file.retained) isEmpty = false;
+      else if (!(await remove(kind, file))) isEmpty = false;
     }
   }
   if (!hasKey || !isEmpty) return;

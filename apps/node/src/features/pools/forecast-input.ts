@@ -11,7 +11,14 @@ import type { ForecastOptions } from "./forecast.js";
 import { isPending, labelsOf, POOLS_CAPABILITY } from "./record-helpers.js";
 
 /** Assumed until a machine has joined. Too few would keep the pool from ever creating its first. */
-const USUAL_CAPABILITIES = ["containers", "images", "network", "secrets", "volumes"];
+const USUAL_CAPABILITIES = [
+  "containers",
+  "images",
+  "network",
+  "secrets",
+  "secret-variables",
+  "volumes",
+];
 
 /** Collects the facts for a pool's forecast. */
 export function forecastInput(

@@ -46,6 +46,22 @@ it.each([
   await expect(prepare()).rejects.toThrow(reason);
 });
 
+it("reads all variables from one value of type=variables", async () => {
+  const environment = { A: "a\n$b", "log.level": "" };
+  const value = Buffer.from(JSON.stringify(environment));
+  expect(await setUp("db,type=variables", async () => value).prepare()).toEqual({ environment });
+});
+
+it.each(["hunter2", '["hunter2"]', '{"A=": "hunter2"}', '{"A": ["hunter2"]}'])(
+  "refuses %s as variables, without quoting it",
+  async (text) => {
+    const { prepare } = setUp("db,type=variables", async () => Buffer.from(text));
+    await expect(prepare()).rejects.toThrow(
+      /^cannot read .* db: it is not a JSON object of strings$/,
+    );
+  },
+);
+
 it("writes nothing through a link in place of its directory", async () => {
   const { prepare, directory } = setUp("db", async () => Buffer.from("value"));
   symlinkSync(directory, join(directory, "flotilla-secrets-m1"));

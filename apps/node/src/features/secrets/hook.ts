@@ -70,6 +70,7 @@ export class SecretHook implements PreparationHook {
       }
       const content = await this.#value(valueId(referenceOf(kind, name), version), request);
       if (type === "env") variables.push([target, variableText(reference, content)]);
+      else if (type === "variables") variables.push(...variablesOf(reference, content));
       else if (type === "credential") credentials.push([target, content]);
       else mounts.push({ path: target, content, uid, gid, mode });
     }
@@ -116,4 +117,24 @@ function variableText({ kind, name, target }: SecretReference, value: Uint8Array
   if (value.includes(0) || !isUtf8(value)) refuse("it is not UTF-8 text");
   if (target.length + value.length + 2 > VARIABLE_BYTES_MAX) refuse("it is larger than 128 KiB");
   return Buffer.from(value).toString("utf8");
+}
+
+/** Errors never quote the value, as those of JSON.parse do. */
+function variablesOf(reference: SecretReference, value: Uint8Array): [string, string][] {
+  const invalid = new NodeError(
+    "bad-unit",
+    `cannot read variables from ${reference.kind} ${reference.name}: it is not a JSON object of strings`,
+    { hint: 'set it to a value such as {"NAME": "value"}' },
+  );
+  let json: unknown;
+  try {
+    json = JSON.parse(Buffer.from(value).toString("utf8"));
+  } catch {
+    throw invalid;
+  }
+  if (typeof json !== "object" || json === null || Array.isArray(json)) throw invalid;
+  return Object.entries(json).map(([target, text]) => {
+    if (typeof text !== "string" || !/^[^=\0]+$/.test(target)) throw invalid;
+    return [target, variableText({ ...reference, target }, Buffer.from(text))];
+  });
 }

@@ -84,7 +84,7 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
     vault,
     delivery,
     exportKey: async () => formatClusterKey(await ring.obtain()),
-    capabilities: tmpfs === undefined ? [] : ["secrets"],
+    capabilities: ["secret-variables", ...(tmpfs === undefined ? [] : ["secrets"])],
     hooks: [hook],
     resolver: secretResolver(view),
     start(parts) {

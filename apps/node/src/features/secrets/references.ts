@@ -60,6 +60,7 @@ export function secretResolver(view: ClusterView): UnitResolver {
         });
       }
       resolved[reference] = version;
+      if (one.type === "variables") resolved["variables:secret"] = "required";
     }
     return resolved;
   };

@@ -93,6 +93,7 @@ export class ProjectData {
           recreates,
           wholeProject,
         },
+        privateVariables: machines.every(holdsVariables) ? "secret" : "unsupported",
         existingVolumes: new Set(existing.map(({ name }) => name)),
         linkedVolumes: new Set(linked.map(({ name }) => name)),
         localMachine: local && { id: local.id, canRun: (service) => !elsewhere.has(service) },
@@ -285,4 +286,10 @@ function isMissing(path: string): Promise<boolean> {
     () => false,
     (error: NodeJS.ErrnoException) => error.code === "ENOENT",
   );
+}
+
+/** An older manager would refuse a unit with private variables, even if it runs no containers. */
+function holdsVariables({ capabilities = [] }: MachineInfo): boolean {
+  const has = (capability: string): boolean => capabilities.includes(capability);
+  return has("secret-variables") && (has("secrets") || !has("containers"));
 }

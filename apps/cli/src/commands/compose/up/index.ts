@@ -24,6 +24,7 @@ import { containersText, type ProjectPlan, planText } from "./plan-text.js";
 import { deploymentsOf, regroupedUnits, withPodMates } from "./pods.js";
 import { checkCluster } from "./preflight.js";
 import { withRecreateMark } from "./recreate.js";
+import { recordedDeployment } from "./revision.js";
 import { printSummary } from "./summary.js";
 
 /** Options of `flotilla compose up`. */
@@ -145,6 +146,7 @@ export async function up(
     services = servicesAt(initial);
     plan = { ...plan, ...(await planAll(initial, await api.images.list())) };
   }
+  await using _revision = await recordedDeployment(context, project, services, plan);
   const poller = new ClusterPoller(api);
   await stored.store(missing);
   if (options.removeOrphans) await removeServices(context, orphans, poller);

@@ -136,7 +136,8 @@ function changedKeys(wanted: string, { content = "", digest }: Current): string[
 
 function valuesByKey(content: string): Map<string, string> {
   const values = new Map<string, string>();
-  for (const { key, value } of parseUnitFile(content).assignments) {
+  for (const { key: written, value } of parseUnitFile(content).assignments) {
+    const key = written === "Secret" && value.endsWith("=variables") ? "Environment" : written;
     values.set(key, `${values.get(key) ?? ""}\n${value}`);
   }
   return values;

@@ -1,0 +1,53 @@
+import { ClientError, type PostDeployment } from "@flotilla/client";
+import type { Project } from "@flotilla/compose";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import type { Context } from "../../../context.js";
+import { messageOf } from "../../../errors.js";
+import type { ProjectPlan } from "./plan-text.js";
+
+/**
+ * Announces a plan to the cluster. Disposing of the result records the revision, also after a failure.
+ * Resolves to undefined if the plan only starts services, or if the cluster is too old for projects.
+ */
+export async function recordedDeployment(
+  { api, warn }: Pick<Context, "api" | "warn">,
+  project: Project,
+  services: readonly ConvertedService[],
+  plan: Pick<ProjectPlan, "services" | "orphans">,
+): Promise<AsyncDisposable | undefined> {
+  const isChanged = plan.services.some(({ action }) => action !== "none" && action !== "start");
+  if (!isChanged && !plan.orphans.some(({ remove }) => remove)) return undefined;
+  try {
+    await api.projects.beginDeployment(project.name, resourcesOf(project, services));
+  } catch (error) {
+    if (ClientError.is(error) && error.code === "not-found") return undefined;
+    throw error;
+  }
+  return {
+    [Symbol.asyncDispose]: () =>
+      api.projects.endDeployment(project.name).catch((error: unknown) => {
+        warn(`warning: cannot record the revision: ${messageOf(error)}`);
+      }),
+  };
+}
+
+function resourcesOf(project: Project, services: readonly ConvertedService[]): PostDeployment {
+  const all = (names: (service: ConvertedService) => readonly string[]): string[] => [
+    ...new Set(services.flatMap(names)),
+  ];
+  const external = (kind: string): string[] =>
+    all(({ externals }) => externals.flatMap((one) => (one.kind === kind ? one.name : [])));
+  const networks = (isExternal: boolean): string[] =>
+    Object.values(project.networks).flatMap((one) =>
+      (one.external === true) === isExternal ? one.name : [],
+    );
+  return {
+    defines: {
+      unit: all(({ unit, pod }) => [unit, ...(pod ? [pod.unit] : [])]),
+      volume: all(({ volumes }) => volumes),
+      network: networks(false),
+      image: all(({ image }) => image.build?.tags ?? []),
+    },
+    external: { volume: external("volume"), network: networks(true) },
+  };
+}
