@@ -7,8 +7,8 @@ import type { Instruction, InstructionOf } from "./dockerfile/instructions.js";
 import type { BuildPlan } from "./dockerfile/plan.js";
 import { fingerprint, type Listing } from "./files/content.js";
 import { walk } from "./files/tree.js";
-import { CACHE_VERSION, type Session, type StepContext } from "./session.js";
-import { cacheKey, expanderOf, variablesOf } from "./stage-state.js";
+import { CACHE_VERSION, type Session, type StepContext, scopedKey } from "./session.js";
+import { expanderOf, variablesOf } from "./stage-state.js";
 import { StageBuilder, type StepResult } from "./stages.js";
 import { hasFixedSources, sourcesOf } from "./steps/copy.js";
 import { planMount } from "./steps/mounts.js";
@@ -73,6 +73,6 @@ export async function describeInputs(
   const state = await builder.run().catch(() => signal?.throwIfAborted());
   if (!state) return undefined;
   const settings = [store.platform, session.epoch, Object.entries(labels).sort()];
-  const key = cacheKey(CACHE_VERSION, state.key, state.parent?.digest, settings);
+  const key = scopedKey(session, CACHE_VERSION, state.key, state.parent?.digest, settings);
   return { key, events, steps: builder.steps, cachedSteps: builder.cachedSteps };
 }

@@ -16,6 +16,8 @@ import type { BuildNetwork, RunExecutor, RunRequest } from "./executor.js";
 export interface RuntimeExecutorOptions {
   /** Limits of each RUN step. Default: none. */
   readonly limits?: ResourceLimits | undefined;
+  /** A step fails if it cannot have a user namespace. By default it then runs without one. */
+  readonly requiresUserNamespace?: boolean | undefined;
   /** An existing directory on tmpfs, for secrets while their step runs. Default: `/dev/shm`. */
   readonly secretsDirectory?: string | undefined;
 }
@@ -30,6 +32,7 @@ async function execute(
   sandbox: Sandbox,
   request: RunRequest,
   mounts: readonly ContainerMount[],
+  { requiresUserNamespace }: RuntimeExecutorOptions,
 ): Promise<ProcessExit> {
   const { root, argv, environment, workingDirectory, network, signal } = request;
   const [user, group] = request.user.split(":");
@@ -49,6 +52,7 @@ async function execute(
       root,
       ...networkOf(network),
       mounts,
+      ...(requiresUserNamespace && { userNamespace: "private" }),
       hostname: "build",
       noNewPrivileges: false,
       rawSockets: true,
@@ -102,7 +106,7 @@ export function createRuntimeExecutor(
         }
         const id = `build-${randomBytes(8).toString("hex")}`;
         sandbox = await runtime.create({ ...options.limits, id, notify: false });
-        return await execute(sandbox, request, mounts);
+        return await execute(sandbox, request, mounts, options);
       } finally {
         if (secrets !== undefined) await rm(secrets, { recursive: true, force: true });
         await sandbox?.delete();

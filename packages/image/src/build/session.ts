@@ -91,6 +91,12 @@ export async function treeOf(session: Session, state: StageState): Promise<Tree>
   return directories.length === 0 ? EMPTY_TREE : layeredTree(directories);
 }
 
+/** Returns a cache key that builds with another `cacheScope` never get. */
+export function scopedKey({ options }: Session, ...parts: readonly unknown[]): string {
+  const { cacheScope: scope } = options;
+  return cacheKey(...(scope === undefined ? parts : [{ scope }, ...parts]));
+}
+
 /** Returns the cached layer for the inputs, or makes it and adds it to the cache. */
 export async function cachedLayer(
   session: Session,
@@ -99,7 +105,7 @@ export async function cachedLayer(
 ): Promise<StepLayer> {
   const { lease, epoch } = session;
   const { store, noCache } = session.options;
-  const key = cacheKey(CACHE_VERSION, epoch, ...inputs);
+  const key = scopedKey(session, CACHE_VERSION, epoch, ...inputs);
   const found = noCache ? undefined : await store.cachedLayer(key, { lease });
   if (found !== undefined) return { layer: found, key, cached: true };
   const made = await make();

@@ -78,6 +78,10 @@ export interface BuildOptions {
   readonly platform?: string | undefined;
   /** Downloads for `ADD URL`. Default: direct connections. See `createTransport` for proxies. */
   readonly transport?: HttpTransport | undefined;
+  /** If false, `ADD URL` fails. Its download does not use `network`. */
+  readonly downloads?: boolean | undefined;
+  /** Builds share cached layers, cache mounts and keys only if this is equal. */
+  readonly cacheScope?: string | undefined;
   /** Protects the result from pruning. */
   readonly lease?: Lease | undefined;
   readonly onProgress?: ((event: BuildEvent) => void) | undefined;

@@ -81,6 +81,51 @@ export class CatalogWriter {
     throw new NodeError("not-found", `image ${displayName(digest)} has just been removed`);
   }
 
+  /**
+   * Moves tags that only one project sees to an image, which it may then use. Without a digest, it
+   * removes them. Throws `not-found`.
+   */
+  async moveProjectTags(
+    project: string,
+    tags: readonly string[],
+    to: string | undefined,
+  ): Promise<void> {
+    const { keys, view } = this.#options;
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      if (attempt > 0) await view.refresh();
+      if (to !== undefined && !view.records.image.has(to)) {
+        throw new NodeError("not-found", `image ${displayName(to)} has just been removed`);
+      }
+      const compare: Compare[] = [];
+      const success: RequestOp[] = [];
+      for (const [digest, { value, modRevision }] of view.records.image) {
+        const { projects = [] } = value;
+        const had = projects.find(({ name }) => name === project)?.tags ?? [];
+        const kept = had.filter((tag) => !tags.includes(tag));
+        if (digest !== to && kept.length === had.length) continue;
+        const own = {
+          name: project,
+          tags: digest === to ? [...new Set([...kept, ...tags])] : kept,
+        };
+        if (own.tags.length > TAGS_MAX) {
+          throw new NodeError("bad-request", `an image cannot have more than ${TAGS_MAX} tags`);
+        }
+        const others = projects.filter(({ name }) => name !== project);
+        const key = keys.of("image", digest);
+        compare.push(unchanged(key, modRevision));
+        success.push(putOp(key, encodeRecord("image", { ...value, projects: [...others, own] })));
+      }
+      if (success.length === 0 || (await this.#write(compare, success))) return;
+    }
+    throw new NodeError("failed", "cannot move the tags: too many concurrent changes");
+  }
+
+  /** Removes a tag and keeps its image. */
+  async untag(digest: string, tag: string): Promise<void> {
+    if ((await this.#delete({ digest, tag })) !== undefined) return;
+    throw new NodeError("failed", `cannot remove ${displayName(tag)}: it has just changed`);
+  }
+
   /** Removes a tag, and the image with its last tag or if it is named by digest. Throws `in-use`. */
   async remove(name: string): Promise<Removed> {
     const { catalog, view } = this.#options;
@@ -109,7 +154,7 @@ export class CatalogWriter {
     await view.refresh();
     const result: Removed = { untagged: [], deleted: [] };
     for (const digest of [...view.records.image.keys()]) {
-      if (imageUsers(view).has(digest) || (!all && catalog.tagsOf(digest).length > 0)) continue;
+      if (imageUsers(view).has(digest) || (!all && catalog.isTagged(digest))) continue;
       const removed = await this.#delete({ digest });
       result.untagged.push(...(removed?.untagged ?? []));
       result.deleted.push(...(removed?.deleted ?? []));
@@ -128,7 +173,7 @@ export class CatalogWriter {
   /** Removes an image that the view shows with no tag and no user. Returns false if it has changed. */
   async removeUnused(digest: string): Promise<boolean> {
     const { catalog, view } = this.#options;
-    if (catalog.tagsOf(digest).length > 0 || imageUsers(view).has(digest)) return false;
+    if (catalog.isTagged(digest) || imageUsers(view).has(digest)) return false;
     return (await this.#delete({ digest })) !== undefined;
   }
 

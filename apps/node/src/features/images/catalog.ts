@@ -2,6 +2,7 @@ import type { ImageInfo } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import type { Records } from "../../state/records.js";
 import type { ImageLocation, ImageSummary } from "./jobs.js";
 import { imageUsers } from "./pins.js";
 import { parseReference } from "./references.js";
@@ -15,6 +16,11 @@ export interface FoundImage {
 
 /** The name of the record of one machine's copy. */
 export const copyName = (digest: string, machine: string): string => `${digest}/${machine}`;
+
+/** Tells whether an image has a tag that only one project sees. */
+export function hasProjectTag(image: Records["image"] | undefined): boolean {
+  return image?.projects?.some(({ tags }) => tags.length > 0) ?? false;
+}
 
 /** The cluster's images, tags and copies, as this machine's view has them. */
 export class Catalog {
@@ -75,6 +81,13 @@ export class Catalog {
   tagsOf(digest: string): string[] {
     const tags = [...this.#view.records.imageTag];
     return tags.flatMap(([tag, { value }]) => (value.digest === digest ? [tag] : [])).sort();
+  }
+
+  /** Tells whether an image has a tag, including those that only one project sees. */
+  isTagged(digest: string): boolean {
+    return (
+      hasProjectTag(this.#view.records.image.get(digest)?.value) || this.tagsOf(digest).length > 0
+    );
   }
 
   /** Returns the live machines that hold the image. */

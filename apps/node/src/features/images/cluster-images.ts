@@ -19,6 +19,7 @@ import type { AciImport, ImportedImage, JobOptions, NamedImage } from "./jobs.js
 import type { LocalImages } from "./local-images.js";
 import type { Logins } from "./logins.js";
 import type { MachineJobs, RunOnMachine } from "./machine-jobs.js";
+import type { ProjectImages } from "./project-images.js";
 import { canonical, canonicalTag, displayName, parseReference } from "./references.js";
 import { checkPlatform } from "./resolver.js";
 import type { SignatureStore } from "./trust/signature-store.js";
@@ -41,6 +42,9 @@ export interface ClusterImagesOptions {
   readonly verifier: Pick<Verifier, "afterPull" | "check">;
 }
 
+/** A job's options. `own` is set for a caller that is limited to a project. */
+type CallerOptions = JobOptions & { readonly own?: ProjectImages | undefined };
+
 /** How many machines are asked for a second copy before the operation settles for one. */
 const REPLICA_ATTEMPTS = 3;
 
@@ -53,11 +57,12 @@ export class ClusterImages {
   }
 
   /** With `cached`, the tag only remembers the registry's answer: see the record of tags. */
-  async pull(body: PostPull, options: JobOptions, cached = false): Promise<ImageInfo[]> {
+  async pull(body: PostPull, options: CallerOptions, cached = false): Promise<ImageInfo[]> {
     const { view, machineId, catalog, service, local, logins } = this.#options;
     const { platform } = body;
     const reference = canonical(body.reference);
     if (parseReference(reference).scheme === "aci") {
+      if (options.own) throw new NodeError("not-allowed", "a limited caller cannot import ACIs");
       // The canonical form has no port.
       const request = { reference: body.reference, platform };
       return this.#importAci(body, options, async (inputs) => ({
@@ -68,7 +73,8 @@ export class ClusterImages {
     if (body.skipVerify) {
       throw new NodeError("bad-request", "verification can be skipped only for aci:// names");
     }
-    const credentials = await logins.for(reference, body.credentials);
+    const all = await logins.for(reference, body.credentials);
+    const credentials = options.own?.access(reference, all) ?? all;
     await options.onProgress?.({ type: "status", text: `Pulling ${reference}` });
     const known = platform === undefined ? catalog.summaryOf(reference) : undefined;
     const request = { reference, platform, credentials, known };
@@ -127,17 +133,30 @@ export class ClusterImages {
     );
   }
 
-  async build(request: PostBuild, options: JobOptions): Promise<ImageInfo[]> {
+  async build(request: PostBuild, options: CallerOptions): Promise<ImageInfo[]> {
     const { view, machineId, catalog, writer, runOn, buildSettings } = this.#options;
     const tags = (request.tags ?? []).map(canonicalTag);
-    const body = { ...request, tags, network: request.network ?? (await buildSettings()).network };
+    const { own } = options;
+    let network = request.network ?? (await buildSettings()).network;
+    if (own !== undefined && request.network === "host") {
+      throw new NodeError(
+        "not-allowed",
+        `a build of project ${own.project} cannot use the machine's network`,
+        {
+          hint: "use the network private or none",
+        },
+      );
+    }
+    if (own !== undefined && network === "host") network = "private";
     await writer.catchUp();
+    await own?.reserve(tags);
+    const body = { ...request, tags, network, ...(own && { confined: own.buildConfinement() }) };
     const machines = [...view.machines.values()].map(({ value }) => value);
     const machine = chooseBuilder(machines, machineId, body);
     await options.onProgress?.({ type: "status", text: `Building on ${catalog.nameOf(machine)}` });
     const { image, bases } = await runOn(machine, "build", body, options);
     for (const base of bases) {
-      await writer.add(base, base.tags, true);
+      await (own ? own.add(base, base.tags) : writer.add(base, base.tags, true));
       await runOn(machine, "hold", { digest: base.digest }, { signal: options.signal });
     }
     return [await this.#publish(machine, { ...image, tags }, options)];
@@ -194,12 +213,12 @@ export class ClusterImages {
   async #publish(
     machine: string,
     image: NamedImage & { readonly cached?: boolean },
-    { signal, onProgress }: JobOptions,
+    { signal, onProgress, own }: CallerOptions,
     access: Omit<MachineJobs["hold"]["takes"], "digest"> = {},
   ): Promise<ImageInfo> {
     const { view, catalog, writer, runOn } = this.#options;
     const { digest } = image;
-    await writer.add(image, image.tags, image.cached);
+    await (own ? own.add(image, image.tags) : writer.add(image, image.tags, image.cached));
     await runOn(machine, "hold", { digest }, { signal });
     await writer.catchUp();
     for (const target of catalog.replicas(digest).candidates.slice(0, REPLICA_ATTEMPTS)) {
@@ -224,7 +243,7 @@ export class ClusterImages {
       const text = `image ${displayName(digest)} has no second copy yet; the cluster keeps trying to make one`;
       await onProgress?.({ type: "warning", text });
     }
-    return { ...catalog.info(digest), tags: image.tags };
+    return { ...(own ?? catalog).info(digest), tags: image.tags };
   }
 
   async #collect(

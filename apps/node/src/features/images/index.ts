@@ -12,6 +12,7 @@ import { DOCKER_ENGINE } from "../../state/docker-engine.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Names, namesFeature } from "../names/index.js";
 import { type Network, networkFeature } from "../network/index.js";
+import { type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { imagesWithoutRegistry } from "./archives.js";
 import { BUILD_OPTIONS } from "./builds/choose-builder.js";
@@ -31,6 +32,7 @@ import { LocalImages } from "./local-images.js";
 import { Logins } from "./logins.js";
 import { machineHandlers } from "./machine-jobs.js";
 import { onlyCopies } from "./only-copies.js";
+import { type ImagesOf, ProjectImages } from "./project-images.js";
 import { IMAGE_KINDS } from "./records.js";
 import { Replicator } from "./replicator.js";
 import { ImageResolver } from "./resolver.js";
@@ -75,6 +77,7 @@ interface Needs {
   readonly secrets: Secrets;
   readonly network: Network;
   readonly names: Names;
+  readonly projects: Projects;
 }
 
 /** Container images, builds and trust. */
@@ -82,13 +85,18 @@ export const imagesFeature: FeatureDefinition<Images, Needs> = {
   name: "images",
   kinds: { ...IMAGE_KINDS, ...TRUST_KINDS },
   constraint: { ...signatureConstraint, storedData: onlyCopies },
-  needs: { secrets: secretsFeature, network: networkFeature, names: namesFeature },
+  needs: {
+    secrets: secretsFeature,
+    network: networkFeature,
+    names: namesFeature,
+    projects: projectsFeature,
+  },
   open: openImages,
 };
 
 async function openImages(
   context: FeatureContext,
-  { secrets, network, names }: Needs,
+  { secrets, network, names, projects: { ownership } }: Needs,
 ): Promise<Images> {
   const { view, machineId, member } = context;
   const { commands } = context.directory;
@@ -105,6 +113,10 @@ async function openImages(
   const catalog = new Catalog(view, machineId);
   const base = { ...context, log, service, catalog };
   const writer = new CatalogWriter(base);
+  const imagesOf: ImagesOf = ({ project }) =>
+    project === undefined
+      ? undefined
+      : new ProjectImages({ view, catalog, writer, ownership }, project);
   const logins = new Logins({ ...base, sealer: member.isWorker ? undefined : secrets.sealer });
   const trust = createTrust({ ...base, writer, logins });
   const { verifier } = trust;
@@ -136,12 +148,14 @@ async function openImages(
     writer,
     verifier,
     log,
+    imagesOf,
     async discover(reference, signal) {
       await started;
       return (await cluster.pull({ reference }, { signal }))[0]!;
     },
-    async askRegistry(reference, signal) {
-      const credentials = await logins.for(reference);
+    async askRegistry(reference, signal, own) {
+      const all = await logins.for(reference);
+      const credentials = own?.access(reference, all) ?? all;
       const known = catalog.summaryOf(reference);
       const request = { reference, credentials, known, retryDelayMsMax: DEPLOYMENT_RETRY_MS };
       return { resolvedBy: machineId, ...(await service.run("resolve", request, { signal })) };
@@ -206,12 +220,12 @@ async function openImages(
       cluster = new ClusterImages({ ...parts, runOn, buildSettings });
       buildSettingsRoutes(router, context);
       imagePeerRoutes(router, peer);
-      imageReadRoutes(router, { ...parts, cluster });
-      imageWriteRoutes(router, { ...parts, cluster });
+      imageReadRoutes(router, { ...parts, cluster, imagesOf });
+      imageWriteRoutes(router, { ...parts, cluster, imagesOf });
       containerRoutes(router, { ...parts, cluster });
       controlRoutes(router, { ...base, supervisor, attachments, inEngine });
       trustRoutes(router, parts);
-      runRoute(router, { ...parts, cluster, runOn, resolvers });
+      runRoute(router, { ...parts, cluster, runOn, resolvers, imagesOf });
       const expected = (): string[] => expectedUnits.flatMap((list) => list());
       const collector = new Collector({ ...parts, disk, presence, expected });
       startUpkeep({ ...parts, replicator: new Replicator({ ...parts, expected }), collector });

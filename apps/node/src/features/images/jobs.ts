@@ -4,6 +4,7 @@ import type {
   ImageDetail,
   ImageHistoryEntry,
   PostBuild,
+  ProjectLimits,
   RegistryCredentials,
   RunProgress,
   TrustedKey,
@@ -108,6 +109,17 @@ export interface RegistryAccess {
   readonly logins: readonly CredentialsByRegistry[];
   /** The cluster's PEM certificates by registry host. */
   readonly cas: Readonly<Record<string, string>>;
+  /** The machine's own logins and client certificates are not used, and no cache answers for the registry. */
+  readonly callerOnly?: boolean;
+}
+
+/** The bounds of a limited caller's build. `cpu` and `memory` are its project's limits. */
+export interface BuildConfinement extends ProjectLimits {
+  readonly project: string;
+  /** The digests of the images that it may use, by tag and by digest. */
+  readonly images: Readonly<Record<string, string>>;
+  /** The names, without tags, that it may pull with the cluster's logins. */
+  readonly granted: readonly string[];
 }
 
 interface WithCredentials {
@@ -167,6 +179,7 @@ export interface Jobs {
         /** The digests of earlier builds, by build key. */
         built: Readonly<Record<string, string>>;
         trust: BuildTrust;
+        confined?: BuildConfinement | undefined;
         /** Required if `network` is `private`. */
         privateNetwork?: PrivateNetwork | undefined;
       };

@@ -12,7 +12,7 @@ import { withPrivateNetwork } from "./builds/private-network.js";
 import type { Catalog } from "./catalog.js";
 import type { Containers } from "./containers.js";
 import type { ImageService } from "./image-service.js";
-import type { BuildResult, ImageSummary, JobOptions } from "./jobs.js";
+import type { BuildConfinement, BuildResult, ImageSummary, JobOptions } from "./jobs.js";
 import type { LocalImages } from "./local-images.js";
 import type { Logins } from "./logins.js";
 import { buildTrust } from "./trust/base-images.js";
@@ -21,7 +21,7 @@ import { buildTrust } from "./trust/base-images.js";
 export interface MachineJobs {
   /** Fetches an image and announces the copy. */
   hold: { takes: { digest: string; credentials?: CredentialsByRegistry }; gives: null };
-  build: { takes: PostBuild; gives: BuildResult };
+  build: { takes: PostBuild & { confined?: BuildConfinement | undefined }; gives: BuildResult };
   commit: { takes: PostCommit & { unit: string }; gives: ImageSummary };
   /** Streams the output of a loaded unit's next run, and returns how it ended. */
   attach: { takes: Pick<PostRun, "interactive" | "terminal"> & { unit: string }; gives: RunResult };

@@ -14,6 +14,8 @@ const image = fields({
   resolvedBy: v.exactOptional(v.string()),
   /** A hash of the inputs of the last build that gave this image. */
   buildKey: v.exactOptional(v.string()),
+  /** The projects whose limited callers have built or pulled it, with the tags that only they see. */
+  projects: v.exactOptional(v.array(fields({ name: v.string(), tags: v.array(v.string()) }))),
 });
 
 /** The networks that RUN instructions can have. */

@@ -7,6 +7,7 @@ import {
   tryParseReference,
 } from "@flotilla/image/reference";
 import { NodeError } from "../../errors.js";
+import type { RegistryAccess } from "./jobs.js";
 
 /** Returns true if the text is a well-formed digest, and so safe in keys and paths. */
 export function isDigest(text: string): boolean {
@@ -42,6 +43,25 @@ export function mayBeInRegistry(text: string): boolean {
   const isId = /^(?:sha\d+:[0-9a-f]+|[0-9a-f]{12,})$/.test(text);
   const { scheme, registry } = tryParseReference(text) ?? {};
   return !isId && scheme === undefined && registry !== "localhost";
+}
+
+/**
+ * Removes all logins but the caller's own. Throws `not-allowed` for a registry at a loopback or
+ * link-local address, which only the machine itself can reach.
+ */
+export function callerOnly(reference: string, { logins, cas }: RegistryAccess): RegistryAccess {
+  const { hostname = "localhost" } =
+    URL.parse(`https://${parseReference(reference).registry}`) ?? {};
+  if (/^(?:(?:.*\.)?localhost\.?|(?:0|127|169\.254)\.[\d.]+|\[.*\])$/.test(hostname)) {
+    throw new NodeError(
+      "not-allowed",
+      `cannot pull ${reference}: its registry is local to a machine`,
+      {
+        hint: "an admin can grant the image with flotilla project grant",
+      },
+    );
+  }
+  return { logins: logins.slice(0, 1), cas, callerOnly: true };
 }
 
 /** Returns true for an `aci://` name that appc discovery can look up. */

@@ -19,7 +19,7 @@ export function connectionOptions(insecure: readonly string[]): TransportOptions
  * Returns the client options for a job's logins and CAs. This machine's Docker configuration has
  * the last login to try, and its `/etc/docker/certs.d` adds certificates.
  */
-export function accessOptions({ logins, cas }: RegistryAccess): RegistryClientOptions {
+export function accessOptions({ logins, cas, callerOnly }: RegistryAccess): RegistryClientOptions {
   const ofHost = <T>(byHost: Readonly<Record<string, T>>, host: string): T | undefined =>
     Object.hasOwn(byHost, host) ? byHost[host] : undefined;
   const given = logins.map(
@@ -28,10 +28,12 @@ export function accessOptions({ logins, cas }: RegistryAccess): RegistryClientOp
         ofHost(byHost, host),
   );
   return {
-    fallbackCredentials: [...given, dockerCredentials({ environment: process.env })],
+    fallbackCredentials: callerOnly
+      ? given
+      : [...given, dockerCredentials({ environment: process.env })],
     async tls(host) {
       const { ca = [], client } = await dockerCertificates(host);
-      return { ca: ca.concat(ofHost(cas, host) ?? []), client };
+      return { ca: ca.concat(ofHost(cas, host) ?? []), client: callerOnly ? undefined : client };
     },
   };
 }

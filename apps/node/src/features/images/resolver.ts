@@ -12,6 +12,7 @@ import type { ResolveRequest } from "../../state/unit-resolver.js";
 import type { CatalogWriter } from "./catalog-writer.js";
 import type { ImageSummary } from "./jobs.js";
 import { ACI_PIN, architecturesPin, imagePin, SIGNATURE_PIN } from "./pins.js";
+import type { ImagesOf, ProjectImages } from "./project-images.js";
 import {
   canonical,
   displayName,
@@ -28,7 +29,12 @@ export interface ResolverOptions {
   readonly view: ClusterView;
   readonly writer: Pick<CatalogWriter, "add" | "use" | "catchUp">;
   /** Asks the registry for a canonical reference. */
-  readonly askRegistry: (reference: string, signal: AbortSignal) => Promise<ImageSummary>;
+  readonly askRegistry: (
+    reference: string,
+    signal: AbortSignal,
+    own?: ProjectImages,
+  ) => Promise<ImageSummary>;
+  readonly imagesOf?: ImagesOf;
   /** Copies an `aci://` image to the cluster, and tags it. */
   readonly discover?: (reference: string, signal: AbortSignal) => Promise<Resolved>;
   /** Refuses the images that lack a required signature. */
@@ -109,6 +115,12 @@ export class ImageResolver {
     const reference = formatReference(parsed);
     const keys = [imagePin(reference), architecturesPin(reference)] as const;
     const pinned = pins[keys[0]] ?? "";
+    const own = this.#options.imagesOf?.(request);
+    if (own !== undefined) await this.#options.writer.catchUp();
+    if (isDigest(pinned) && own !== undefined && !own.names().has(pinned)) {
+      const message = `${unit}: project ${own.project} does not have the pinned image ${displayName(pinned)}`;
+      throw new NodeError("not-allowed", message, { hint: "remove [X-Flotilla-Pins]" });
+    }
     if (isDigest(pinned)) {
       const kept = [...keys, SIGNATURE_PIN, ACI_PIN].flatMap((key) =>
         key in pins ? [[key, pins[key]!]] : [],
@@ -120,10 +132,9 @@ export class ImageResolver {
     }
     try {
       const began = performance.now();
-      const { digest, platforms, failure } = await this.#find(
-        parsed.scheme ? image : reference,
-        pull,
-      );
+      const { digest, platforms, failure } = await (own
+        ? this.#findOwn(reference, pull, own)
+        : this.#find(parsed.scheme ? image : reference, pull));
       checkPlatform(this.#options.view, reference, platforms);
       const spentMs = performance.now() - began;
       const signature = await this.#admit(unit, reference, digest, { ...search, spentMs });
@@ -203,6 +214,33 @@ export class ImageResolver {
     return { digest: tag.digest, platforms: record.platforms, failure };
   }
 
+  /** Looks among a project's images, and asks the registry with the project's access. */
+  async #findOwn(
+    reference: string,
+    pull: ContainerSection["pull"] | undefined,
+    own: ProjectImages,
+  ): Promise<Resolved & { readonly failure?: JobError | undefined }> {
+    const { view, writer } = this.#options;
+    const wanted = parseReference(reference).digest;
+    const digest = own.names().get(wanted ?? reference) ?? "";
+    const record = view.records.image.get(digest)?.value;
+    const isStale = pull === "always" || (pull !== "missing" && record?.origin === reference);
+    const asks = record === undefined || (isStale && wanted === undefined);
+    let failure: JobError | undefined;
+    if (asks && pull !== "never" && mayBeInRegistry(reference)) {
+      try {
+        return await this.#askAndRecord(reference, wanted === undefined, own);
+      } catch (error) {
+        if (record === undefined || pull === "always" || !(error instanceof JobError)) throw error;
+        failure = error;
+      }
+    }
+    if (record === undefined)
+      throw new JobError("not-found", `project ${own.project} does not have it`);
+    await writer.use(digest);
+    return { digest, platforms: record.platforms, failure };
+  }
+
   #ask(reference: string, isTag: boolean): Promise<Resolved> {
     const asking =
       this.#asking.get(reference) ??
@@ -211,7 +249,7 @@ export class ImageResolver {
     return asking;
   }
 
-  async #askAndRecord(reference: string, isTag: boolean): Promise<Resolved> {
+  async #askAndRecord(reference: string, isTag: boolean, own?: ProjectImages): Promise<Resolved> {
     const { view, writer, askRegistry, discover, timeoutMs = REGISTRY_MS } = this.#options;
     const signal = limited(new AbortController().signal, timeoutMs);
     const isAci = parseReference(reference).scheme === "aci";
@@ -222,10 +260,13 @@ export class ImageResolver {
       throw new JobError("unavailable", `${problem} in ${timeoutMs / 1000} s`, hint);
     };
     if (isAci && discover) return discover(reference, signal).catch(fail);
-    const image = await askRegistry(reference, signal).catch(fail);
+    const image = await askRegistry(reference, signal, own).catch(fail);
     checkPlatform(view, reference, image.platforms);
     const known = view.records.imageTag.get(reference)?.value;
-    await writer.add(image, isTag ? [reference] : [], known === undefined || known.cached === true);
+    const tags = isTag ? [reference] : [];
+    await (own
+      ? own.add(image, tags)
+      : writer.add(image, tags, known === undefined || known.cached === true));
     return image;
   }
 }

@@ -4,6 +4,8 @@ import { Confinement, checkRoute, confinementHook } from "./confinement/index.js
 import { Ownership } from "./ownership.js";
 import { PROJECT_KINDS } from "./records.js";
 
+export type { Ownership };
+
 /** The services that projects offer to other features. */
 export interface Projects extends Feature {
   readonly ownership: Ownership;

@@ -24,6 +24,11 @@ export function parseSourceUrl(source: string): URL | undefined {
 
 /** Downloads a file for ADD, with retries, and verifies `--checksum`. */
 export async function download(session: Session, url: URL, checksum: string): Promise<Entry> {
+  if (session.options.downloads === false) {
+    throw new ImageError("build-failed", "ADD cannot download a URL in this build", {
+      hint: "download it in a RUN step",
+    });
+  }
   if (checksum !== "" && !isDigest(checksum)) {
     throw syntaxError(`invalid checksum ${quote(checksum)}`, "write --checksum=sha256:HEX");
   }

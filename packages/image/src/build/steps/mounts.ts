@@ -13,8 +13,8 @@ import { extract } from "../files/extract.js";
 import { parseId, parseOctalMode } from "../files/permissions.js";
 import { Changes, type Entry, newDirectory, ROOT, resolvePath } from "../files/tree.js";
 import { buildDirectories } from "../scratch.js";
-import { nowOf, type StepContext, treeOf } from "../session.js";
-import { cacheKey, type StageState } from "../stage-state.js";
+import { nowOf, type StepContext, scopedKey, treeOf } from "../session.js";
+import type { StageState } from "../stage-state.js";
 import { withXattrs } from "./copy.js";
 import { missingSource } from "./sources.js";
 
@@ -120,7 +120,7 @@ async function planCache(step: StepContext, options: Options): Promise<PlannedMo
   const seed = origin?.files
     ? (await fingerprint(await listSource(step, options, origin), step.pacer)).key
     : origin?.key;
-  const name = cacheKey(options.get("id") || path, permissions, seed, options.get("source"));
+  const name = scopedKey(step, options.get("id") || path, permissions, seed, options.get("source"));
   const directory = join(buildDirectories(step.options.store).cacheMounts, name.slice(-32));
   return {
     key: name,

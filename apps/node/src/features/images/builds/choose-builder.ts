@@ -1,5 +1,6 @@
 import type { PostBuild } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import { CONFINEMENT } from "../../../state/confined.js";
 import type { Records } from "../../../state/records.js";
 import { canRun } from "../replicas.js";
 
@@ -10,11 +11,12 @@ export const BUILD_OPTIONS = "build-options";
 export function chooseBuilder(
   machines: readonly Records["machine"][],
   self: string,
-  { platform, network, contexts = {} }: PostBuild,
+  { platform, network, contexts = {}, confined }: PostBuild & { readonly confined?: object },
 ): string {
   const isPrivate = network === "private";
   const needed = isPrivate || Object.keys(contexts).length > 0 ? [BUILD_OPTIONS] : [];
   if (isPrivate) needed.push("network");
+  if (confined) needed.push(CONFINEMENT);
   const fitting = machines.filter(({ capabilities = [] }) =>
     needed.every((name) => capabilities.includes(name)),
   );
@@ -24,6 +26,11 @@ export function chooseBuilder(
   const withSpace = capable.filter(({ disk }) => disk !== "full");
   const able = (withSpace.length > 0 ? withSpace : capable).map(({ id }) => id);
   const chosen = able.includes(self) ? self : able.sort()[0];
+  if (chosen === undefined && confined) {
+    throw new NodeError("failed", "no machine can confine a build", {
+      hint: "it needs a current flotillad, container networking and user namespaces (Linux 5.19)",
+    });
+  }
   if (chosen !== undefined || !isPrivate) return chosen ?? self;
   throw new NodeError("failed", "cannot build on a private network: no machine offers one", {
     hint: "flotilla doctor shows why a machine has no container network; or pass --network host or none",

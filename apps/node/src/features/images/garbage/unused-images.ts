@@ -1,7 +1,7 @@
 import type { Logger } from "pino";
 import type { LeaderDuty } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import type { Catalog } from "../catalog.js";
+import { type Catalog, hasProjectTag } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import { hasUnreadableUsers, imageUsers, pinnedImages } from "../pins.js";
 import type { SignatureStore } from "../trust/signature-store.js";
@@ -78,9 +78,9 @@ export class UnusedImages implements LeaderDuty {
     const seen = new Map<string, Seen>();
     const due: [string, number][] = [];
     let inHistory: ReadonlySet<string> | undefined;
-    for (const [digest, { modRevision: revision }] of image) {
+    for (const [digest, { modRevision: revision, value }] of image) {
       const known = this.#seen.get(digest);
-      if (used.has(digest)) {
+      if (used.has(digest) || hasProjectTag(value)) {
         // The age starts when the image is first seen unused.
         seen.set(digest, { revision: 0, sinceMs: time, isNew: false });
         continue;

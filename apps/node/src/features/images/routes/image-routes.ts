@@ -15,6 +15,7 @@ import type { ImageService } from "../image-service.js";
 import type { ImageDescription, JobOptions } from "../jobs.js";
 import type { LocalImages } from "../local-images.js";
 import type { Logins } from "../logins.js";
+import type { ImagesOf } from "../project-images.js";
 import { canonicalTag } from "../references.js";
 import { BODIES } from "./schemas.js";
 
@@ -26,6 +27,7 @@ export interface ImageRoutesOptions {
   readonly local: LocalImages;
   readonly service: ImageService;
   readonly logins: Logins;
+  readonly imagesOf: ImagesOf;
 }
 
 /** Wraps a handler so that a failed job gives a fitting HTTP status. */
@@ -43,24 +45,29 @@ export function respondWithJob<T>(
 
 /** Adds the routes that list, read and export images. */
 export function imageReadRoutes(router: Router, options: ImageRoutesOptions): void {
-  const { catalog, writer, local, service, logins } = options;
+  const { catalog, writer, local, service, logins, imagesOf } = options;
+  const catalogOf = (caller: Call["caller"]) => imagesOf(caller) ?? catalog;
 
   /** Without the store, the last known view is used. */
-  async function find(name: string): Promise<FoundImage> {
+  async function find(name: string, caller: Call["caller"]): Promise<FoundImage> {
     await writer.catchUp().catch(() => undefined);
-    return catalog.find(name);
+    return catalogOf(caller).find(name);
   }
 
-  async function describe({ parameters, signal }: Call): Promise<[string, ImageDescription]> {
-    const image = catalog.locate((await find(parameters["reference"] ?? "")).digest);
+  async function describe({
+    parameters,
+    signal,
+    caller,
+  }: Call): Promise<[string, ImageDescription]> {
+    const image = catalog.locate((await find(parameters["reference"] ?? "", caller)).digest);
     const credentials = await logins.for(image.origin);
     return [image.digest, await service.run("describe", { image, credentials }, { signal })];
   }
 
-  async function exportImages({ query, response, signal }: Call): Promise<void> {
+  async function exportImages({ query, response, signal, caller }: Call): Promise<void> {
     const tagsByDigest = new Map<string, string[]>();
     for (const name of new Set((query.get("images") ?? "").split(","))) {
-      const { digest, tag } = await find(name);
+      const { digest, tag } = await find(name, caller);
       tagsByDigest.set(digest, [...(tagsByDigest.get(digest) ?? []), ...(tag ? [tag] : [])]);
     }
     for (const digest of tagsByDigest.keys()) await local.hold(digest, { signal });
@@ -70,9 +77,9 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
     );
   }
 
-  async function exportAci({ query, response, signal }: Call): Promise<void> {
+  async function exportAci({ query, response, signal, caller }: Call): Promise<void> {
     const name = query.get("image") ?? "";
-    const { digest, tag: reference } = await find(name);
+    const { digest, tag: reference } = await find(name, caller);
     if (reference === undefined) {
       throw new NodeError("bad-request", `cannot save ${name} as an ACI: it is not a tag`, {
         hint: `flotilla image tag ${name} aci://NAME:VERSION`,
@@ -86,13 +93,15 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
 
   router
     .on("GET /flotilla/v1/aci", withStatus(exportAci))
-    .on("GET /flotilla/v1/images", ({ response }) => sendJson(response, 200, catalog.list()))
+    .on("GET /flotilla/v1/images", ({ response, caller }) =>
+      sendJson(response, 200, catalogOf(caller).list()),
+    )
     .on("GET /flotilla/v1/image-archive", withStatus(exportImages))
     .on(
       "GET /flotilla/v1/images/:reference",
       withStatus(async (call) => {
         const [digest, { history: _, ...description }] = await describe(call);
-        const detail: ImageDetail = { ...catalog.info(digest), ...description };
+        const detail: ImageDetail = { ...catalogOf(call.caller).info(digest), ...description };
         sendJson(call.response, 200, detail);
       }),
     )
@@ -104,11 +113,13 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
 
 /** Adds the routes that change the cluster's images and logins. */
 export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): void {
-  const { catalog, writer, cluster, service, logins } = options;
+  const { catalog, writer, cluster, service, logins, imagesOf } = options;
   router
     .on("POST /flotilla/v1/images/pull", async (call) => {
       const body = checked(BODIES.pull, await readJson(call.request));
-      await respondWithJob(call, (job) => cluster.pull(body, job));
+      await respondWithJob(call, (job) =>
+        cluster.pull(body, { ...job, own: imagesOf(call.caller) }),
+      );
     })
     .on("POST /flotilla/v1/images/push", async (call) => {
       const body = checked(BODIES.push, await readJson(call.request));
@@ -120,7 +131,11 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
     .on("POST /flotilla/v1/images/build", (call) =>
       respondWithJob(call, async (job) => {
         const { head, upload } = await inTime(call.request, splitUpload(call.request));
-        return cluster.build(checked(BODIES.build, head), { ...job, upload });
+        return cluster.build(checked(BODIES.build, head), {
+          ...job,
+          upload,
+          own: imagesOf(call.caller),
+        });
       }),
     )
     .on("POST /flotilla/v1/aci", (call) =>
@@ -129,16 +144,21 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
         return cluster.loadAci(checked(BODIES.aci, head), { ...job, upload });
       }),
     )
-    .on("POST /flotilla/v1/images/tag", async ({ request, response }) => {
+    .on("POST /flotilla/v1/images/tag", async ({ request, response, caller }) => {
       const { source, target } = checked(BODIES.tag, await readJson(request));
       const tag = canonicalTag(target);
       await writer.catchUp();
-      const { digest } = catalog.find(source);
-      await writer.use(digest, tag);
-      sendJson(response, 200, catalog.info(digest));
+      const own = imagesOf(caller);
+      const { digest } = (own ?? catalog).find(source);
+      await own?.reserve([tag]);
+      await (own ? own.tag(digest, [tag]) : writer.use(digest, tag));
+      sendJson(response, 200, (own ?? catalog).info(digest));
     })
     .on("DELETE /flotilla/v1/images/:reference", (call) =>
-      respondWithJob(call, (job) => cluster.remove(call.parameters["reference"] ?? "", job)),
+      respondWithJob(call, (job) => {
+        const name = call.parameters["reference"] ?? "";
+        return imagesOf(call.caller)?.remove(name) ?? cluster.remove(name, job);
+      }),
     )
     .on("POST /flotilla/v1/images/prune", async (call) => {
       const { all = false } = checked(BODIES.prune, await readJson(call.request));

@@ -18,6 +18,7 @@ import type { CatalogWriter } from "../catalog-writer.js";
 import type { ClusterImages } from "../cluster-images.js";
 import type { JobOptions } from "../jobs.js";
 import type { RunOnMachine } from "../machine-jobs.js";
+import type { ImagesOf, ProjectImages } from "../project-images.js";
 import { mayBeDiscovered, mayBeInRegistry, parseReference } from "../references.js";
 import { runUnitFile } from "../run-unit.js";
 import type { Verifier } from "../trust/verifier.js";
@@ -34,6 +35,7 @@ export interface RunRouteOptions {
   readonly cluster: ClusterImages;
   readonly resolvers: readonly UnitResolver[];
   readonly runOn: RunOnMachine;
+  readonly imagesOf: ImagesOf;
   readonly verifier: Pick<Verifier, "hasKeys">;
   readonly log: Logger;
 }
@@ -46,34 +48,31 @@ const POLL_MS = 20;
 export function runRoute(router: Router, options: RunRouteOptions): void {
   router.on("POST /flotilla/v1/run", async (call) => {
     const body = checked(BODIES.run, await readJson(call.request));
-    await respondWithJob(call, (job) => run(body, { ...job, signal: call.signal }, options));
+    const own = options.imagesOf(call.caller);
+    await respondWithJob(call, (job) => run(body, { ...job, signal: call.signal, own }, options));
   });
 }
 
 async function run(
   body: PostRun,
-  job: JobOptions & { readonly signal: AbortSignal },
+  job: JobOptions & { readonly signal: AbortSignal; readonly own: ProjectImages | undefined },
   options: RunRouteOptions,
 ): Promise<RunResult> {
   const { view, registry, resolvers, log } = options;
-  const given = body.name ?? `run-${randomBytes(4).toString("hex")}`;
+  const project = job.own?.project;
+  const given = body.name ?? `${project ? `${project}-` : ""}run-${randomBytes(4).toString("hex")}`;
   const file = /\.(service|container)$/.test(given) ? given : `${given}.service`;
   const name = unitName({ name: serviceNameOf(file) });
   const unit = name.name;
   refuseRunningTemplate(name, "launched");
   const image = await findOrPull(body, job, options);
-  const source = body.content ?? runUnitFile(image, body);
+  const source =
+    body.content ??
+    runUnitFile(image, { ...(project && { network: `${project}_default` }), ...body });
   if (body.content !== undefined) checkOneOff(unit, source);
   checkUnit(name, source);
-  const oneOff = { credentials: body.credentials };
-  const asOneOff = resolvers.map(
-    (resolve): UnitResolver =>
-      (request) => {
-        const marked = { ...request, oneOff };
-        return resolve(marked);
-      },
-  );
-  const content = await resolveUnit(asOneOff, unit, source);
+  const submitter = { project, oneOff: { credentials: body.credentials } };
+  const content = await resolveUnit(resolvers, unit, source, undefined, submitter);
   job.signal.throwIfAborted();
   const isNew =
     !view.units.has(unit) &&
@@ -108,18 +107,19 @@ function checkOneOff(unit: string, content: string): void {
 /** Returns the value of Image=. */
 async function findOrPull(
   { image: reference, credentials = {} }: PostRun,
-  job: JobOptions,
+  job: JobOptions & { readonly own: ProjectImages | undefined },
   { view, catalog, writer, cluster, verifier }: RunRouteOptions,
 ): Promise<string> {
   await writer.catchUp();
+  const images = job.own ?? catalog;
   try {
-    catalog.find(reference);
+    images.find(reference);
   } catch (error) {
     const isMissing = NodeError.is(error) && error.code === "not-found";
     if (!isMissing || !(mayBeInRegistry(reference) || mayBeDiscovered(reference))) throw error;
     await cluster.pull({ reference, credentials }, job, true);
   }
-  const { tag, digest } = catalog.find(reference);
+  const { tag, digest } = images.find(reference);
   if (tag !== undefined) return tag;
   // The name selects the keys, so a digest must not hide a name that is under a trusted prefix.
   const given = reference.includes("@") ? reference : undefined;

@@ -1,11 +1,11 @@
 import type { ImageProgress } from "@flotilla/client";
 import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
-import type { BuildEvent } from "@flotilla/image/build";
+import type { BuildEvent, RuntimeExecutorOptions } from "@flotilla/image/build";
 import { messageOf } from "../../../errors.js";
 import { workloadOomScore } from "../../../oom-score.js";
-import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
-import { mayBeInRegistry, parseReference } from "../references.js";
+import type { BuildConfinement, BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
+import { callerOnly, mayBeInRegistry, parseReference } from "../references.js";
 import { checkBaseImage } from "../trust/base-images.js";
 import type { JobContext } from "./handler.js";
 import { hold, summarize } from "./held.js";
@@ -42,7 +42,7 @@ export class Builds {
   }
 
   async #build(body: Jobs["build"]["takes"], context: JobContext): Promise<BuildResult> {
-    const { dockerfile, target, buildArgs, labels, noCache, contexts, platform } = body;
+    const { dockerfile, target, buildArgs, labels, noCache, contexts, platform, confined } = body;
     const network = body.network === "private" ? (body.privateNetwork ?? "none") : body.network;
     const { upload, lease, signal, report } = context;
     const secrets = Object.entries(body.secrets ?? {});
@@ -56,9 +56,11 @@ export class Builds {
       context: upload,
       secrets: Object.fromEntries(secrets.map(([id, data]) => [id, Buffer.from(data, "base64")])),
       transport: this.#transfers.transport,
-      executor: createRuntimeExecutor({
-        create: async (spec) => (await this.#open()).create(spec),
-      }),
+      ...(confined && { cacheScope: confined.project, downloads: false }),
+      executor: createRuntimeExecutor(
+        { create: async (spec) => (await this.#open()).create(spec) },
+        confined && { requiresUserNamespace: true, limits: limitsOf(confined) },
+      ),
       resolveImage: (reference) => this.#fetchBase(reference, body, context, bases),
       onProgress(event) {
         const progress = progressOf(event);
@@ -95,12 +97,14 @@ export class Builds {
   /** Fetches a base image from the cluster, or else from its registry. Adds pulled ones to `bases`. */
   async #fetchBase(
     reference: string,
-    { known, pull, credentials, trust }: Jobs["build"]["takes"],
+    { known, pull, credentials: all, trust, confined }: Jobs["build"]["takes"],
     context: JobContext,
     bases: NamedImage[],
   ): Promise<string> {
     const { digest } = parseReference(reference);
-    let image = known[digest ?? reference];
+    const name = digest ?? reference;
+    let image = known[confined ? (confined.images[name] ?? "") : name];
+    let credentials = all;
     if (image === undefined && !mayBeInRegistry(reference)) {
       throw new ImageError("not-found", `the cluster has no image ${reference}`, {
         hint: "flotilla image ls lists its images",
@@ -108,6 +112,9 @@ export class Builds {
     }
     let pulled: NamedImage | undefined;
     if (image === undefined || (pull && image.origin === reference)) {
+      const repository = reference.replace(/(:[^:/]*)?(@.*)?$/, "");
+      if (confined && !confined.granted.includes(repository))
+        credentials = callerOnly(reference, all);
       const summary = await this.#transfers.resolve({ reference, credentials }, context.signal);
       pulled = { ...summary, tags: digest === undefined ? [reference] : [] };
       const holders = known[summary.digest]?.holders ?? [];
@@ -138,6 +145,14 @@ export class Builds {
       });
     return this.#runtime;
   }
+}
+
+/** Each step gets the limits of the whole project. */
+function limitsOf({ cpu, memory }: BuildConfinement): RuntimeExecutorOptions["limits"] {
+  return {
+    ...(cpu !== undefined && { cpuQuotaPercent: cpu / 10 }),
+    ...(memory !== undefined && { memoryMaxBytes: memory }),
+  };
 }
 
 function progressOf(event: BuildEvent): ImageProgress | undefined {

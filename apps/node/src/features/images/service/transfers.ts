@@ -79,7 +79,8 @@ export class Transfers {
     const repository = this.registry(credentials, { retry }).repository(reference);
     const name = repository.reference;
     const current = isDigest(name) ? name : await currentDigest(repository, name, { signal });
-    if (known !== undefined && known.digest === current) return { ...known, origin: reference };
+    if (known !== undefined && known.digest === current && !credentials.callerOnly)
+      return { ...known, origin: reference };
     const source: ImageSource = { ...repository, getDigest: async () => current };
     const wanted = platform === undefined ? "any" : parsePlatform(platform);
     const image = await this.#store.resolve(source, name, {
@@ -87,6 +88,10 @@ export class Transfers {
       cache: true,
       signal,
     });
+    // Otherwise knowing a digest would be enough to get an image from this machine's store.
+    for (const digest of credentials.callerOnly ? [...image.indexDigests, image.digest] : []) {
+      await repository.getManifest(digest, { signal });
+    }
     const summary = { ...summarize(image), origin: reference };
     const [index] = image.indexDigests;
     if (index === undefined || platform !== undefined) return summary;
