@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 import { Command, Help } from "commander";
 import { addAlerts } from "./commands/alert.js";
+import { addAudit } from "./commands/audit.js";
 import { addAutoscale } from "./commands/autoscale/index.js";
 import { addBackups } from "./commands/backups/index.js";
 import { addCloudConfig } from "./commands/cloud-config/index.js";
@@ -90,6 +91,7 @@ export function createProgram(environment: Environment): Command {
   addCloudConfig(program, context, environment);
   addDoctor(program, context);
   addAlerts(program, context);
+  addAudit(program, context);
   addUpdate(program, context);
   addMachines(program, context);
   addMember(program, context);

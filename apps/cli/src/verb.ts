@@ -26,6 +26,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
 
 /** Verbs added since the first release. They never make one of its abbreviations ambiguous. */
 const LATER_VERBS = [
+  "audit",
   "autoscale",
   "backup",
   "cloud-config",

@@ -1,4 +1,5 @@
 import { AlertClient } from "./alerts.js";
+import type { AuditEntry, AuditQuery } from "./api/audit.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 import type { Diagnosis } from "./api/doctor.js";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
@@ -322,6 +323,11 @@ export class Client {
   /** Returns each machine's status and the resource usage of its units. */
   reports(options?: CallOptions): Promise<Reports> {
     return this.#call("GET /flotilla/v1/reports", options);
+  }
+
+  /** Lists entries of the audit trail, oldest first. Older nodes reject with `not-found`. */
+  audit(query: AuditQuery = {}, options?: CallOptions): Promise<AuditEntry[]> {
+    return this.#call("GET /flotilla/v1/audit", { ...options, query: { ...query } });
   }
 
   /** Checks every machine and the cluster as a whole, and returns the problems found. */

@@ -1,5 +1,6 @@
 export { AlertClient } from "./alerts.js";
 export type * from "./api/alerts.js";
+export type * from "./api/audit.js";
 export type * from "./api/backups.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export * from "./api/containers.js";

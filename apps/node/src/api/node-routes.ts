@@ -20,6 +20,7 @@ import { Doctor } from "./doctor/doctor.js";
 import { downMachineRoutes } from "./down-machine-routes.js";
 import type { EventSources } from "./events/cluster-event.js";
 import { eventRoutes } from "./events/event-routes.js";
+import type { EventTimes } from "./events/event-times.js";
 import { execRoutes } from "./exec/exec-routes.js";
 import { FLEET_PREFIXES, fleetApi } from "./fleet/fleet-api.js";
 import { sendJson } from "./http-errors.js";
@@ -54,6 +55,7 @@ export interface NodeRoutesOptions {
   readonly resolvers?: readonly UnitResolver[];
   readonly checks?: readonly Checks[];
   readonly events: EventSources;
+  readonly eventTimes: EventTimes;
   readonly extensions: readonly UnitExtension[];
 }
 
@@ -136,7 +138,7 @@ export class NodeRoutes {
     });
     downMachineRoutes(router, { store, keys, view });
     rebalanceRoute(router, { store, keys, view, models, planner });
-    eventRoutes(router, { store, keys, view, events });
+    eventRoutes(router, { store, keys, view, events, times: this.#options.eventTimes });
     machineRoutes(router, {
       view,
       models,

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { Logger } from "pino";
+import { SnapshotWatch } from "../api/auth/snapshot-watch.js";
 import type { PolicyContext } from "../api/auth/store/policy-context.js";
 import { StoreAuthorizer } from "../api/auth/store/store-authorizer.js";
 import { openDoors } from "../config/api-access.js";
@@ -13,7 +14,7 @@ import { isMachineCertificate } from "../state/identity.js";
 
 /** The access settings derived from the configuration, for requests to and from this machine. */
 export interface MachineAccess {
-  readonly authorizer: StoreAuthorizer;
+  readonly authorizer: SnapshotWatch;
   /** The machine uses the managers' store with a certificate from the built-in CA. */
   readonly isWorker: boolean;
   readonly misspelt: readonly MisspeltVariable[];
@@ -36,7 +37,9 @@ export function machineAccess(
   for (const { what, mend } of openDoors(config)) log.warn({ hint: mend, mend }, what);
   const trustsNetwork = !missesClientTls(config, misspelt);
   return {
-    authorizer: new StoreAuthorizer({ ...context, domain: config.domain, trustsNetwork }),
+    authorizer: new SnapshotWatch(
+      new StoreAuthorizer({ ...context, domain: config.domain, trustsNetwork }),
+    ),
     isWorker: config.store !== "embedded" && hasMachineCertificate(config["store-cert-file"]),
     misspelt,
   };

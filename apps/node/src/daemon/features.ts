@@ -1,4 +1,5 @@
 import { alertsFeature } from "../features/alerts/index.js";
+import { auditFeature } from "../features/audit/index.js";
 import { backupsFeature } from "../features/backups/index.js";
 import { containerStoreFeature } from "../features/container-store/index.js";
 import type { FeatureDefinition } from "../features/feature.js";
@@ -37,6 +38,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   updatesFeature,
   poolsFeature,
   alertsFeature,
+  auditFeature,
   scalingFeature,
   restartsFeature,
   spreadingFeature,

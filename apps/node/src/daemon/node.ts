@@ -13,6 +13,7 @@ import { offlineFindings } from "../agent/offline-findings.js";
 import { ApiServer } from "../api/api-server.js";
 import { Authenticator } from "../api/auth/authenticator.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
+import { EventTimes } from "../api/events/event-times.js";
 import { NodeRoutes } from "../api/node-routes.js";
 import { Peers } from "../api/peers.js";
 import { workerForwarding } from "../api/worker-forwarding.js";
@@ -134,11 +135,14 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const peers = new Peers({ view, authenticator, tls: () => access.tls });
   authenticator.trusted = () => access.tls?.ca;
   authenticator.requiresCertificate = isMachineCertificate(access.tls?.cert);
-  const context = { ...known, directory, member: store, adapted, peers };
+  const context = { ...known, directory, member: store, adapted, peers, snapshots: authorizer };
   const features = await openFeatures(FEATURES, context, closers);
   const resolvers = features.flatMap(({ resolver }) => resolver ?? []);
+  const eventTimes = new EventTimes({ ...known, isWorker });
+  closers.push({ what: "event times", close: () => eventTimes.close() });
   const routes = new NodeRoutes({
     ...known,
+    eventTimes,
     commands: directory.commands,
     health,
     peers,

@@ -5,6 +5,7 @@ import type { Logger } from "pino";
 import type { MachinePresence } from "../agent/machine-presence.js";
 import type { MachineUnits } from "../agent/machine-units.js";
 import type { ApiServer } from "../api/api-server.js";
+import type { SnapshotWatch } from "../api/auth/snapshot-watch.js";
 import type { Checks } from "../api/doctor/checks.js";
 import type { EventSources } from "../api/events/cluster-event.js";
 import type { Peers } from "../api/peers.js";
@@ -39,6 +40,8 @@ export interface FeatureContext {
   readonly planner: ClusterPlanner;
   readonly registry: Registry;
   readonly peers: Peers;
+  /** Reports the snapshots that clients take of this machine's store member. */
+  readonly snapshots: Pick<SnapshotWatch, "observe">;
   readonly machineId: string;
   readonly log: Logger;
 }

@@ -10,8 +10,8 @@ export interface EventBase {
   /** The store revision of the change. The events of one revision are delivered atomically. */
   readonly revision: number;
   /**
-   * When the node saw the change, in milliseconds since the epoch. Absent if the node was not
-   * running then.
+   * When the change happened, in milliseconds since the epoch. Absent if no manager recorded it,
+   * for example because it precedes an upgrade.
    */
   readonly time?: number;
 }

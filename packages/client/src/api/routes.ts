@@ -1,4 +1,5 @@
 import type { AlertRoutes } from "./alerts.js";
+import type { AuditRoutes } from "./audit.js";
 import type { BackupRoutes } from "./backups.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
 import type { ContainerRoutes } from "./containers.js";
@@ -80,6 +81,7 @@ export interface Routes
     IngressRoutes,
     TrustRoutes,
     AlertRoutes,
+    AuditRoutes,
     MembershipRoutes,
     NetworkRoutes,
     ScalingRoutes,

@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { KvError } from "../api/errors.js";
 import type { StoreMemberInfo } from "../api/types.js";
 import type { KeyRange } from "../store/key-range.js";
 
@@ -31,6 +32,11 @@ export interface Authorizer {
   identify(connection: IncomingConnection): Promise<(state: AppliedState) => Access>;
   /** Key prefixes on which access depends. Changes there and in the membership trigger a new check. */
   readonly dependsOn?: readonly string[];
+  /**
+   * Called when the client at `address` (`host:port`) requests a snapshot of the store. The returned
+   * function is called at the end, with the error if the snapshot was refused or not sent whole.
+   */
+  onSnapshot?(address: string): (error?: KvError) => void;
 }
 
 /** A new connection to a member. */

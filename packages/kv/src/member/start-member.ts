@@ -238,7 +238,7 @@ async function openMember(
     (caller) => new LocalKeyValue(backend, services.kv, services.lease, caller),
     counts,
     audit,
-    gate !== undefined,
+    settings.authorizer ?? undefined,
   );
   const connected = (): readonly number[] => transport.connected;
   const health = statusRoutes(backend, { rpc: counts, raft: metrics, connected });

@@ -5,11 +5,10 @@ import {
   type JournalQuery,
   type UnitInfo,
 } from "@flotilla/client";
-import { parseTimestamp } from "@flotilla/units";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { hostNames } from "../../output/machine-names.js";
-import { spanOption } from "../../span-option.js";
+import { timeOption } from "../../span-option.js";
 import { withContainerArguments } from "../../units/pod-arguments.js";
 import { Selection } from "../../units/selection.js";
 import { followUnits } from "./follow.js";
@@ -104,17 +103,8 @@ export function queryOf({
   return {
     follow,
     ...(last === "all" ? {} : { lines: Number(last) }),
-    ...(since === undefined ? {} : { since: timeOf(since) }),
+    ...(since === undefined ? {} : { since: timeOption("--since", since) }),
   };
-}
-
-/** Parses a systemd timestamp, or a time span before now, to milliseconds since the epoch. */
-function timeOf(since: string): number {
-  try {
-    return Math.floor(parseTimestamp(since) / 1_000);
-  } catch {
-    return Date.now() - spanOption("--since", since);
-  }
 }
 
 /**

@@ -1,6 +1,7 @@
 import { type Client, type ClusterEvent, createClient, type EventsQuery } from "@flotilla/client";
 import { type StoreMember, startStore } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
+import { pino } from "pino";
 import { beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { serve } from "../../../test/support/serve.js";
 import { ClusterView } from "../../state/cluster-view.js";
@@ -9,6 +10,7 @@ import { encodeRecord } from "../../state/records.js";
 import type { ApiServer } from "../api-server.js";
 import { Router } from "../router.js";
 import { eventRoutes } from "./event-routes.js";
+import { EventTimes } from "./event-times.js";
 
 const keys = registryKeys("/flotilla/");
 let store: StoreMember;
@@ -19,15 +21,18 @@ beforeEach(async () => {
 });
 
 /** A node with only the event routes, and its own view and listener. */
-async function node(): Promise<{ api: ApiServer; client: Client }> {
+async function node(): Promise<{ api: ApiServer; client: Client; times: EventTimes }> {
   const view = new ClusterView({ store: store.local, keys });
   view.start();
   onTestFinished(() => view[Symbol.asyncDispose]());
   await expect.poll(() => view.listed).toBe(true);
   const router = new Router();
-  eventRoutes(router, { store: store.local, keys, view, heartbeatMs: 50 });
+  const parts = { store: store.local, keys, view };
+  const times = new EventTimes({ ...parts, log: pino({ level: "silent" }), isWorker: false });
+  onTestFinished(() => times.close());
+  eventRoutes(router, { ...parts, times, heartbeatMs: 50 });
   const api = await serve(router);
-  return { api, client: createClient({ endpoints: [api.url] }) };
+  return { api, times, client: createClient({ endpoints: [api.url] }) };
 }
 
 async function want(unit: string, state: "loaded" | "launched"): Promise<number> {
@@ -60,6 +65,33 @@ describe("events", () => {
       { type: "unit-wanted", unit: "b.service", desired: "launched", revision: first + 1 },
     ]);
     expect(seen[2]?.time).toBeGreaterThan(Date.now() - 60_000);
+  });
+
+  it("gives the same times on every node, and after all have restarted", async () => {
+    await want("unseen.service", "loaded");
+    const timesOn = async ({ client }: { client: Client }) =>
+      (await past(client, { back: 100 })).flatMap((e) => ("unit" in e ? [e.time] : []));
+    const [one, two] = [await node(), await node()];
+    const began = Date.now();
+    await want("a.service", "loaded");
+    const stored = () => store.local.range(keys.privatePrefix, { prefix: true });
+    await expect.poll(async () => (await stored()).count, { timeout: 20_000 }).toBe(1);
+    const [unseen, first] = await timesOn(one);
+    expect(unseen).toBeUndefined();
+    expect(first).toBeGreaterThanOrEqual(began);
+    expect(await timesOn(two)).toEqual([undefined, first]);
+
+    await want("b.service", "loaded");
+    await Promise.all([one.times.close(), two.times.close()]);
+    await want("while-down.service", "loaded");
+    const restarted = await node();
+    const last = await want("c.service", "loaded");
+    await restarted.times.close();
+    const later = await node();
+    const times = await timesOn(later);
+    expect(times).toEqual([undefined, first, expect.any(Number), undefined, expect.any(Number)]);
+    expect(times[2]).toBeGreaterThan(first!);
+    expect((await past(later.client, { after: last - 1 }))[0]?.time).toBe(times[4]);
   });
 
   it("resumes on another node without gaps or duplicates", async () => {

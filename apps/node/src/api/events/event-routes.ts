@@ -9,12 +9,13 @@ import { numberOption } from "../query.js";
 import { filteredValue } from "../response-filter.js";
 import type { Call, Router } from "../router.js";
 import { clusterEvent, type EventSources } from "./cluster-event.js";
-import { RevisionClock } from "./revision-clock.js";
+import type { EventTimes, TimeOf } from "./event-times.js";
 
 export interface EventRoutesOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
+  readonly times: Pick<EventTimes, "after">;
   readonly events?: EventSources;
   /** The keepalive interval in milliseconds. Default: 15,000. */
   readonly heartbeatMs?: number;
@@ -26,17 +27,14 @@ export interface EventRoutesOptions {
  * node can resume another node's stream.
  */
 export function eventRoutes(router: Router, options: EventRoutesOptions): void {
-  const clock = new RevisionClock();
-  options.view.onChange(() => clock.note(options.view.revision));
-  clock.note(options.view.revision);
-  router.on("GET /flotilla/v1/events", (call) => new EventStream(call, options, clock).run());
+  router.on("GET /flotilla/v1/events", (call) => new EventStream(call, options).run());
 }
 
 class EventStream {
   readonly #call: Call;
   readonly #options: EventRoutesOptions;
-  readonly #clock: RevisionClock;
   readonly #response: ServerResponse;
+  #timeOf: TimeOf = () => undefined;
   /** The last revision that was sent. */
   #told: number;
   /**
@@ -44,11 +42,10 @@ class EventStream {
    */
   #past: number | undefined;
 
-  constructor(call: Call, options: EventRoutesOptions, clock: RevisionClock) {
+  constructor(call: Call, options: EventRoutesOptions) {
     this.#call = call;
     this.#response = call.response;
     this.#options = options;
-    this.#clock = clock;
     this.#past = options.view.lastChange;
     this.#told = options.view.revision;
   }
@@ -62,6 +59,7 @@ class EventStream {
       this.#told = after;
       await this.#refuseForgotten(after);
     }
+    this.#timeOf = await this.#options.times.after(this.#told, signal);
     this.#response.writeHead(200, {
       "content-type": "text/event-stream",
       "cache-control": "no-store",
@@ -119,7 +117,7 @@ class EventStream {
     const { query } = this.#call;
     const [unit, machine] = [query.get("unit"), query.get("machine")];
     return events.flatMap((change) => {
-      const time = this.#clock.timeOf(change.kv.modRevision);
+      const time = this.#timeOf(change.kv.modRevision);
       const event = clusterEvent(change, this.#options.keys, time, this.#options.events);
       if (event === undefined) return [];
       if (unit !== null && !("unit" in event && event.unit === unit)) return [];

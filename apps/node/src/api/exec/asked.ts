@@ -5,6 +5,7 @@ import type { ExecInput, PostExec } from "@flotilla/client";
 import * as v from "valibot";
 import { messageOf, NodeError } from "../../errors.js";
 import { checked } from "../checked.js";
+import { noteOutcome } from "../observed-request.js";
 import { inTime, readJson } from "../router.js";
 
 /** An exec request: the command and, optionally, its streamed input. */
@@ -56,6 +57,7 @@ export async function readAsked(request: IncomingMessage): Promise<Asked> {
   if (!isGoingOn) return { command: checked(CommandSchema, await readJson(request)) };
   const lines = linesOf(request);
   const { value } = await inTime(request, lines.next());
+  noteOutcome(request, { body: value });
   return { command: checked(CommandSchema, value), input: new CommandInput(request, lines) };
 }
 

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { EXEC_SILENCE_MS, readLines } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import { type MachinesOfUnit, machinesOf } from "../machines-of.js";
+import { noteOutcome } from "../observed-request.js";
 import type { Peers } from "../peers.js";
 import type { Call, Router } from "../router.js";
 import { unitName } from "../unit-routes.js";
@@ -49,6 +50,7 @@ async function untilEnd(call: Call, { input }: Asked, run: () => Promise<void>):
   } catch (error) {
     const cause = input?.failure ?? error;
     if (!call.response.headersSent || !NodeError.is(cause)) throw error;
+    noteOutcome(call.request, { error: cause });
     await endWith({ type: "end", reason: cause.message }, call, input);
   }
 }

@@ -1,7 +1,9 @@
 import { methodCheck } from "../../access/methods.js";
+import type { Authorizer } from "../../access/types.js";
+import { KvError } from "../../api/errors.js";
 import { HAS_LEADER } from "../../api/metadata.js";
 import type { AuditTrail } from "../../audit/audit-trail.js";
-import type { Backend } from "../backend.js";
+import { type Backend, toKvError } from "../backend.js";
 import type { RpcCounts } from "../metrics/rpc-counts.js";
 import type { Services } from "../services/services.js";
 import { clusterMethods, maintenanceMethods } from "./admin.js";
@@ -23,7 +25,7 @@ export function rpcMethods(
   storeFor: StoreFor,
   counts: RpcCounts,
   audit: AuditTrail | null,
-  hasAuthorizer = false,
+  authorizer?: Authorizer,
 ): readonly RpcMethod[] {
   const methods = [
     ...kvMethods(backend, services.kv),
@@ -38,9 +40,31 @@ export function rpcMethods(
     ...electionMethods(backend, storeFor),
   ]
     .map((method) => requireLeader(backend, requireVoter(backend, method)))
-    .map((method) => counts.counted(hasAuthorizer ? requirePolicy(method) : method))
+    .map((method) => counts.counted(authorizer ? requirePolicy(method) : method))
+    .map((method) => reportSnapshots(method, authorizer))
     .map((method) => audit?.audited(method, backend.guard) ?? method);
   return [...methods, ...HEALTH_METHODS.map((method) => counts.counted(method))];
+}
+
+/** Reports the calls of the snapshot method to the authorizer. Other methods are unchanged. */
+function reportSnapshots(method: RpcMethod, authorizer: Authorizer | undefined): RpcMethod {
+  if (method.kind !== "server-stream" || !method.path.endsWith("/Snapshot")) return method;
+  return {
+    ...method,
+    handle: async function* (request, call) {
+      const end = authorizer?.onSnapshot?.(call.address);
+      let failure: KvError | undefined = new KvError("cancelled", "the client stopped reading");
+      try {
+        yield* method.handle(request, call);
+        failure = undefined;
+      } catch (error) {
+        failure = toKvError(error);
+        throw error;
+      } finally {
+        end?.(failure);
+      }
+    },
+  };
 }
 
 /** Methods that a learner serves, as in etcd. Range itself rejects non-serializable reads. */

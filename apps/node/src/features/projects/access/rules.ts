@@ -41,6 +41,8 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/reports": { show: show.reports },
   "GET /flotilla/v1/doctor": { show: show.diagnosis },
   "GET /flotilla/v1/events": { show: show.event },
+  // The handler selects the entries of `caller.project`.
+  "GET /flotilla/v1/audit": {},
   "GET /flotilla/v1/alerts": "refused",
   "GET /flotilla/v1/pools": "refused",
   "GET /flotilla/v1/updates": "refused",

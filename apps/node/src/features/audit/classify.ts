@@ -1,0 +1,84 @@
+import { createRequire } from "node:module";
+import { API_PREFIX, type Route } from "@flotilla/client";
+import type { Access } from "../../api/auth/authenticator.js";
+import { JOIN_ROUTE } from "../../pki/protocol.js";
+import type { Lane } from "./records.js";
+
+/** Routes that the rules of {@link laneOf} would record, although they change and export nothing. */
+const UNRECORDED: ReadonlySet<string> = new Set<Route>([
+  "GET /metrics",
+  "GET /flotilla/v1/events",
+  "GET /flotilla/v1/backups",
+  "GET /flotilla/v1/certificates",
+  "GET /flotilla/v1/join-tokens",
+  "GET /flotilla/v1/tokens",
+  "GET /flotilla/v1/units/:name/processes",
+  "POST /flotilla/v1/path-identity",
+  "POST /flotilla/v1/plan",
+  "POST /flotilla/v1/signatures/target",
+]);
+
+/** Actions whose name does not follow from the route. */
+const ACTIONS: Readonly<Partial<Record<string, string>>> = {
+  "GET /flotilla/v1/units/:name/archive": "cp from",
+  "PUT /flotilla/v1/units/:name/archive": "cp to",
+  "GET /flotilla/v1/units/:name/journal": "logs",
+  "POST /flotilla/v1/units/:name/exec": "exec",
+  "POST /flotilla/v1/units/:name/input": "attach",
+  "POST /flotilla/v1/images/build": "build",
+  "POST /flotilla/v1/projects/:name/deployments": "up",
+  "POST /flotilla/v1/projects/:name/rollback": "rollback",
+  [JOIN_ROUTE]: "join",
+} satisfies Partial<Record<Route | typeof JOIN_ROUTE, string>>;
+
+const VERBS: Readonly<Partial<Record<string, string>>> = {
+  GET: "get",
+  PUT: "set",
+  PATCH: "set",
+  DELETE: "delete",
+};
+
+interface Operation {
+  readonly responses: Readonly<Record<string, { readonly content?: object }>>;
+}
+
+const { paths } = createRequire(import.meta.url)("@flotilla/client/openapi.json") as {
+  readonly paths: Readonly<Record<string, { readonly get?: Operation }>>;
+};
+
+/** The GET routes whose response is a stream or a file instead of a JSON document. */
+const STREAMS = new Set(
+  Object.entries(paths)
+    .filter(([, { get }]) => {
+      const types = Object.values(get?.responses ?? {}).flatMap(({ content = {} }) =>
+        Object.keys(content),
+      );
+      return types.some((type) => type !== "application/json");
+    })
+    .map(([path]) => `GET ${path.replaceAll(/\{(\w+)\}/g, ":$1")}`),
+);
+
+/**
+ * Returns the lane for a route's requests, or undefined if only their refusals are recorded. A new route is
+ * recorded unless it is a GET that gives JSON to the role `read`, or is for machines only.
+ */
+export function laneOf(route: string, access: Access): Lane | undefined {
+  if (route === JOIN_ROUTE) return "changes";
+  if (access === "none" || access === "peer" || access === "machine") return undefined;
+  if (UNRECORDED.has(route)) return undefined;
+  if (access !== "read" || !/^(GET|HEAD) /.test(route)) return "changes";
+  return STREAMS.has(route) ? "logs" : undefined;
+}
+
+/** Returns a short name for a route, such as `secrets set` or `volumes move`. */
+export function actionOf(route: string): string {
+  const named = ACTIONS[route];
+  if (named !== undefined) return named;
+  const [method = "", path = ""] = route.split(" ");
+  const isMount = path.endsWith("/:path");
+  const parts = isMount ? ["fleet"] : path.replace(API_PREFIX, "").split("/");
+  const words = parts.filter((part) => part !== "" && !part.startsWith(":"));
+  // A POST either adds to a collection, whose name is a plural, or ends in its own verb.
+  const verb = VERBS[method] ?? (words.at(-1)?.endsWith("s") ? "create" : undefined);
+  return [...words, ...(verb === undefined ? [] : [verb])].join(" ");
+}
