@@ -1,6 +1,8 @@
 #!/usr/bin/env node
-import { main } from "../dist/main.js";
+import { loadMain } from "../dist/load-main.js";
 
-// Node tells of what its libraries do with an address in place of a host name at each start with TLS.
+// Node warns at every TLS connection to an IP address.
 process.noDeprecation = true;
-process.exitCode = await main(process.argv.slice(2), process.env);
+const argv = process.argv.slice(2);
+const main = await loadMain(argv, process.env);
+process.exitCode = await main(argv, process.env);

@@ -223,7 +223,8 @@ export class Connection {
       ...(endpoint.type === "unix"
         ? { socketPath: endpoint.path, host: endpoint.tlsHost }
         : { host: endpoint.host, port: endpoint.port }),
-      ...(secure ? tls : {}),
+      // Node would derive a server name even without TLS, and its pattern for IPv6 is slow to compile.
+      ...(secure ? tls : { servername: "" }),
       method,
       path,
       agent: false,
