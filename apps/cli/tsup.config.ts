@@ -29,7 +29,6 @@ export default defineConfig([
     noExternal: [BUNDLED],
     external: [/^@flotilla\//],
     minifySyntax: true,
-    minifyWhitespace: true,
     define: { "import.meta.url": "__filename" },
     banner: { js: LIBRARIES.map(licenceOf).join("\n") },
     esbuildOptions(options) {

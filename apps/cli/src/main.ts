@@ -13,9 +13,10 @@ export async function main(
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<number> {
   process.stdout.off("error", endWithPipe).on("error", endWithPipe);
-  const program = createProgram(environment);
+  const showsAll = /^(help|--help|-h) (--all|-a)$/.test(argv.join(" "));
+  const program = createProgram(environment, showsAll);
   try {
-    if (argv.length === 0) program.outputHelp();
+    if (argv.length === 0 || showsAll) program.outputHelp();
     else {
       const words = separatePassedOn(program, withFullVerb(program, argv));
       await program.parseAsync(normalizeOptions(words), { from: "user" });

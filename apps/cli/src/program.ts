@@ -20,7 +20,7 @@ import { addIngress } from "./commands/ingress/index.js";
 import { addInspection } from "./commands/inspect.js";
 import { addKv } from "./commands/kv.js";
 import { addLists } from "./commands/lists.js";
-import { addMachines } from "./commands/machines.js";
+import { addAvailability, addRebalance } from "./commands/machines.js";
 import { addMember } from "./commands/member.js";
 import { addMembership } from "./commands/membership/index.js";
 import { addNetwork } from "./commands/network.js";
@@ -41,16 +41,21 @@ import { addVolumes } from "./commands/volumes/index.js";
 import type { ContextOf } from "./context.js";
 import { createContext, createOutput } from "./create-context.js";
 import { addGlobalOptions, type Environment, tellIgnored } from "./global-options.js";
+import { programHelp } from "./help.js";
 import { tells } from "./output/format-option.js";
 
 const { version } = createRequire(import.meta.url)("@flotilla/cli/package.json") as {
   version: string;
 };
 
-/** Creates the command tree. fleetctl's commands come first, with its flags and output. */
-export function createProgram(environment: Environment): Command {
+/** Creates the command tree. With `showsAll`, its help lists every command and option. */
+export function createProgram(environment: Environment, showsAll = false): Command {
+  const formatHelp = (command: Command, help: Help): string =>
+    command.parent === null
+      ? programHelp(command, help, showsAll)
+      : Help.prototype.formatHelp.call(help, command, help);
   const program = new Command("flotilla")
-    .description("manage a Flotilla cluster")
+    .description("Run applications on a cluster of your own machines.")
     .version(`flotilla version ${version}`)
     .showHelpAfterError("(flotilla help lists the commands)")
     .addHelpText("after", `\nflotilla version ${version}`)
@@ -59,33 +64,25 @@ export function createProgram(environment: Environment): Command {
     .hook("preAction", (_, command) => tellIgnored(program, command));
   addGlobalOptions(program, environment);
   const context: ContextOf = (command) => createContext(command, program, environment);
-  program.commandsGroup("Units:");
   addUnitVerbs(program, context);
   addScale(program, context);
   addAutoscale(program, context);
   addRollouts(program, context);
   addPlan(program, context);
-  program.commandsGroup("Inspection:");
   addInspection(program, context);
   addLists(program, context);
   addServiceConfig(program, context);
   addEvents(program, context);
   addTop(program, context);
   addDashboard(program, context, environment);
-  program.commandsGroup("Applications:");
   addCompose(program, context, environment);
-  program.commandsGroup("Images:");
   addImages(program, context, environment);
   addTrust(program, context, environment);
-  program.commandsGroup("Data:");
   addVolumes(program, context);
   addBackups(program, context, environment);
-  program.commandsGroup("Secrets:");
   addSecrets(program, context, environment);
-  program.commandsGroup("Networking:");
   addNetwork(program, context);
   addIngress(program, context);
-  program.commandsGroup("Machines:");
   addMembership(program, context, environment);
   addPools(program, context, environment);
   addCloudConfig(program, context, environment);
@@ -93,16 +90,16 @@ export function createProgram(environment: Environment): Command {
   addAlerts(program, context);
   addAudit(program, context);
   addUpdate(program, context);
-  addMachines(program, context);
+  addAvailability(program, context);
+  addRebalance(program, context);
   addMember(program, context);
-  addApart(program, sshCommand(context).helpGroup("Machines:"));
-  addApart(program, execCommand(context).helpGroup("Inspection:"));
-  program.commandsGroup("Without a cluster:");
-  addApart(program, unitsCommand(environment).helpGroup("Without a cluster:"));
-  addApart(program, discoveryCommand().helpGroup("Without a cluster:"));
-  addApart(program, superviseCommand().helpGroup("Without a cluster:"));
+  addApart(program, sshCommand(context));
+  addApart(program, execCommand(context));
+  addApart(program, unitsCommand(environment));
+  addApart(program, discoveryCommand());
+  addApart(program, superviseCommand());
   addRaft(program, context);
-  program.commandsGroup("More:").helpCommand(true);
+  program.helpCommand("help [command]", "show the help of a command");
   addKv(program, context);
   addTokens(program, context);
   addContexts(program, createOutput, environment, context);
@@ -125,18 +122,6 @@ function pointToHelp(command: Command, parent: string): void {
   const words = `${parent} ${command.name()}`;
   command.showHelpAfterError(`(see ${words} --help)`);
   for (const each of command.commands) pointToHelp(each, words);
-}
-
-/**
- * Lists the commands before the global options, because readers of the help usually look for a
- * command.
- */
-function formatHelp(command: Command, help: Help): string {
-  const parts = Help.prototype.formatHelp.call(help, command, help).trimEnd().split("\n\n");
-  if (command.parent !== null) return `${parts.join("\n\n")}\n`;
-  const isOptions = (part: string): boolean => part.startsWith("Options:");
-  const sorted = [...parts.filter((part) => !isOptions(part)), ...parts.filter(isOptions)];
-  return `${sorted.join("\n\n")}\n`;
 }
 
 /**

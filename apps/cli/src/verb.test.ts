@@ -28,5 +28,7 @@ it.each([
 it("lists candidates for an ambiguous prefix, and suggests equivalents of other tools' commands", () => {
   expect(() => full("list-u")).toThrow('"list-u" is ambiguous: list-units, list-unit-files');
   expect(() => full("help nonsense")).toThrow('unknown command "nonsense"');
-  expect(() => full("ps")).toThrow(expect.objectContaining({ hint: "flotilla list-units" }));
+  expect(() => full("ps")).toThrow(
+    expect.objectContaining({ hint: "flotilla compose ps, or flotilla list-units" }),
+  );
 });

@@ -8,15 +8,16 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   create: "flotilla submit FILE",
   delete: "flotilla destroy UNIT",
   describe: "flotilla status UNIT, or flotilla explain UNIT",
-  get: "flotilla list-units, list-unit-files, list-machines or services",
+  down: "flotilla compose down",
+  get: "flotilla list-units, list-unit-files, machine ls or services",
   images: "flotilla image ls",
   inspect: "flotilla status UNIT, or flotilla list-units -o json",
   job: "flotilla list-unit-files, start, plan and stop",
   ls: "flotilla list-units",
-  machines: "flotilla list-machines",
-  node: "flotilla list-machines, cordon and drain",
-  nodes: "flotilla list-machines",
-  ps: "flotilla list-units",
+  machines: "flotilla machine ls",
+  node: "flotilla machine ls, cordon and drain",
+  nodes: "flotilla machine ls",
+  ps: "flotilla compose ps, or flotilla list-units",
   pull: "flotilla image pull NAME",
   push: "flotilla image push NAME",
   remove: "flotilla destroy UNIT",
@@ -24,30 +25,18 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   show: "flotilla status UNIT",
 };
 
-/** Verbs added since the first release. They never make one of its abbreviations ambiguous. */
-const LATER_VERBS = [
-  "audit",
-  "autoscale",
-  "backup",
-  "cloud-config",
-  "commit",
-  "compose",
-  "config",
-  "dashboard",
-  "diff",
-  "image",
-  "ingress",
-  "machine",
-  "move",
-  "network",
-  "pool",
-  "run",
-  "secret",
-  "trust",
-  "update",
-  "volume",
-  "service-config",
-];
+/**
+ * The commands that each release added. A new command never makes an earlier abbreviation
+ * ambiguous.
+ */
+const RELEASED_VERBS = [
+  "cat cluster completion context cordon deploy destroy discovery doctor drain events exec explain " +
+    "fd-forward help journal kv list-machines list-unit-files list-units load logs member plan " +
+    "promote raft rebalance restart rollback rollout scale services ssh start status stop submit " +
+    "supervise token top uncordon units unload version",
+  "autoscale cloud-config commit compose config dashboard diff history image ingress machine move " +
+    "network pool run secret service-config trust update volume",
+].map((verbs) => verbs.split(" "));
 
 /**
  * Expands an abbreviated command name. As in fleetctl, any unique prefix works. Throws for an
@@ -66,8 +55,10 @@ export function withFullVerb(program: Command, argv: readonly string[]): string[
     .createHelp()
     .visibleCommands(program)
     .flatMap((command) => namesOf(command).find((name) => name.startsWith(word)) ?? []);
-  const released = begun.filter((name) => !LATER_VERBS.includes(name));
-  const [verb, ...others] = released.length === 1 ? released : begun;
+  const earliest = RELEASED_VERBS.map((verbs) => begun.filter((name) => verbs.includes(name))).find(
+    (names) => names.length > 0,
+  );
+  const [verb, ...others] = earliest?.length === 1 ? earliest : begun;
   if (verb === undefined) return [...argv];
   if (others.length === 0) return argv.with(at, verb);
   throw new CliError(`"${word}" is ambiguous: ${begun.join(", ")}`, { exitCode: 2 });

@@ -1,6 +1,7 @@
 // Generates docs/cli.md. `npm run docs` updates the page.
 import { type Argument, type Command, Help, type Option } from "commander";
 import { expect, it } from "vitest";
+import { commandGroups, SPELLINGS } from "../src/help.js";
 import { createProgram } from "../src/program.js";
 
 const help = new Help();
@@ -13,8 +14,8 @@ This page lists every command and option. [Use the command line](command-line.md
 patterns. [Command output](../apps/cli/docs/output.md) lists the JSON shapes and exit codes.`;
 
 const escaped = (text: string): string =>
-  text.replaceAll(/[\\`*<|]/g, "\\$&").replaceAll(/\s+/g, " ");
-const code = (text: string): string => `\`${text.replaceAll("|", "\\|")}\``;
+  text.replaceAll(/[\\`*<]/g, "\\$&").replaceAll(/\s+/g, " ");
+const code = (text: string): string => `\`${text}\``;
 
 const nameOf = (command: Command): string =>
   command.parent === null ? command.name() : `${nameOf(command.parent)} ${command.name()}`;
@@ -22,54 +23,72 @@ const nameOf = (command: Command): string =>
 const subcommands = (command: Command): Command[] =>
   help.visibleCommands(command).filter((each) => each.name() !== "help");
 
-function table(headings: readonly string[], rows: readonly string[][]): string[] {
-  if (rows.length === 0) return [];
-  const lines = [headings, headings.map(() => "---"), ...rows];
-  return [lines.map((cells) => `| ${cells.join(" | ")} |`).join("\n")];
+function list(rows: readonly string[][]): string[] {
+  return rows.length === 0 ? [] : [rows.map(([term, text]) => `- ${term}: ${text}`).join("\n")];
 }
 
-function parameters(command: Command): string[] {
+const optionRow = (option: Option) => [code(option.flags), escaped(help.optionDescription(option))];
+const optionsOf = (command: Command): Option[] =>
+  help.visibleOptions(command).filter(({ long }) => long !== "--help");
+const tree = (command: Command): Command[] => [command, ...subcommands(command).flatMap(tree)];
+
+/** Returns the rows of the options that many commands have, by their text. */
+function commonRows(commands: readonly Command[]): Map<string, string[]> {
+  const rows = commands.flatMap(optionsOf).map(optionRow);
+  const isCommon = (row: string[]) => rows.filter((other) => `${other}` === `${row}`).length >= 10;
+  return new Map(rows.filter(isCommon).map((row) => [`${row}`, row]));
+}
+
+function section(command: Command, common: Map<string, string[]>): string[] {
+  const isCommon = (option: Option) => common.has(`${optionRow(option)}`);
+  const shared = optionsOf(command)
+    .filter(isCommon)
+    .map(({ short, long }) => `[${short ?? long}]`);
+  const own = optionsOf(command).filter((option) => !isCommon(option));
+  const usage = [
+    nameOf(command),
+    ...shared,
+    own.length > 0 ? command.usage() : command.usage().replace("[options]", "").trim(),
+  ];
+  const aliases = command.aliases().map(code).join(", ");
+  const description = escaped(command.description());
   const argumentRow = (argument: Argument) => [
     code(argument.name()),
     escaped(help.argumentDescription(argument)),
   ];
-  const optionRow = (option: Option) => [
-    code(option.flags),
-    escaped(help.optionDescription(option)),
-  ];
-  const options = help.visibleOptions(command).filter(({ long }) => long !== "--help");
+  const rows = [...help.visibleArguments(command).map(argumentRow), ...own.map(optionRow)];
+  const synopsis = `${code(usage.join(" ").trim())}${aliases && ` (alias: ${aliases})`}`;
   return [
-    ...table(["Argument", "Description"], help.visibleArguments(command).map(argumentRow)),
-    ...table(["Option", "Description"], options.map(optionRow)),
-  ];
-}
-
-function section(command: Command): string[] {
-  const aliases = command.aliases().map(code).join(", ");
-  const description = escaped(command.description());
-  return [
-    `### ${nameOf(command)}`,
-    `\`${nameOf(command)} ${command.usage()}\`${aliases && ` (alias: ${aliases})`}`,
-    description.charAt(0).toUpperCase() + description.slice(1),
-    ...parameters(command),
-    ...subcommands(command).flatMap(section),
+    ...(command.parent?.parent === null ? [`### ${nameOf(command)}`] : []),
+    `${synopsis}: ${description}`,
+    ...list(rows),
   ];
 }
 
 function page(program: Command): string {
-  const commands = subcommands(program);
-  const groups = [...new Set(commands.map((command) => command.helpGroup()))].map((group) => ({
-    title: group.replace(/:$/, ""),
-    members: commands.filter((command) => command.helpGroup() === group),
-  }));
+  const groups = [...commandGroups(program)]
+    .map(([heading, commands]) => ({
+      title: heading.replace(/:$/, ""),
+      members: commands.filter((one) => one.name() !== "help" && !(one.name() in SPELLINGS)),
+    }))
+    .filter(({ members }) => members.length > 0);
+  const common = commonRows(groups.flatMap(({ members }) => members.flatMap(tree)));
   const link = (command: Command) => `[${command.name()}](#flotilla-${command.name()})`;
-  const index = groups.map(({ title, members }) => [title, members.map(link).join(", ")]);
   return `${[
     INTRODUCTION,
-    ...table(["Group", "Commands"], index),
+    ...list(groups.map(({ title, members }) => [title, members.map(link).join(", ")])),
     "## Global options",
-    ...parameters(program),
-    ...groups.flatMap(({ title, members }) => [`## ${title}`, ...members.flatMap(section)]),
+    ...list(optionsOf(program).map(optionRow)),
+    "## Common options",
+    "A command has those that its synopsis shows.",
+    ...list([...common.values()]),
+    ...groups.flatMap(({ title, members }) => [
+      `## ${title}`,
+      ...members.flatMap(tree).flatMap((command) => section(command, common)),
+    ]),
+    "## Other spellings",
+    "These keep working. `list-machines` has fleetctl's columns and options.",
+    ...list(Object.entries(SPELLINGS).map((pair) => pair.map((one) => code(`flotilla ${one}`)))),
   ].join("\n\n")}\n`;
 }
 

@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { skipSleeps } from "../../test/skip-sleeps.js";
 import type { Format } from "../output/format-option.js";
-import { addMachines } from "./machines.js";
+import { addAvailability, addRebalance } from "./machines.js";
 
 // These tests count polls, not elapsed time.
 skipSleeps();
@@ -50,7 +50,8 @@ async function run(
     format,
   );
   const program = new Command();
-  addMachines(program, () => context);
+  addAvailability(program, () => context);
+  addRebalance(program, () => context);
   await program.parseAsync(words.split(" "), { from: "user" }).catch((error: Error) => {
     said.push(error.message);
   });
@@ -127,12 +128,13 @@ it("reports the machines left cordoned when a drain fails", async () => {
     states: async () => [],
   });
   const program = new Command();
-  addMachines(program, () => context);
+  addAvailability(program, () => context);
+  addRebalance(program, () => context);
   const drained = program.parseAsync("drain n-a n-b --block-attempts 1".split(" "), {
     from: "user",
   });
   await expect(drained).rejects.toThrow("gave up waiting for n-a to be empty");
   expect(said).toEqual([
-    "cordoned but not drained: n-b. Continue with flotilla drain n-b, or undo it with flotilla uncordon n-b",
+    "cordoned but not drained: n-b. Continue with flotilla machine drain n-b, or undo it with flotilla machine uncordon n-b",
   ]);
 });

@@ -14,10 +14,10 @@ import { getMachine } from "../ssh/find-machine.js";
 import { poll, type WaitOptions } from "../units/wait.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "./wait-options.js";
 
-/** Adds `cordon`, `uncordon`, `drain` and `rebalance`. */
-export function addMachines(program: Command, context: ContextOf): void {
+/** Adds `cordon`, `uncordon` and `drain`. */
+export function addAvailability(parent: Command, context: ContextOf): void {
   for (const verb of ["cordon", "uncordon"] as const) {
-    tells(program.command(`${verb} <machine...>`))
+    tells(parent.command(`${verb} <machine...>`))
       .description(
         verb === "cordon"
           ? "stop scheduling new units on a machine"
@@ -27,7 +27,7 @@ export function addMachines(program: Command, context: ContextOf): void {
         setCordon(context(command), names, verb === "cordon"),
       );
   }
-  tells(blocking(program.command("drain <machine...>")))
+  tells(blocking(parent.command("drain <machine...>")))
     .description("cordon a machine and move its units to others; undo with uncordon")
     .option("--at-once <n>", "maximum number of units to move concurrently", "1")
     .option("--force", "also move units that leave data behind in anonymous volumes", false)
@@ -43,6 +43,10 @@ export function addMachines(program: Command, context: ContextOf): void {
           force: options.force,
         }),
     );
+}
+
+/** Adds `rebalance`. */
+export function addRebalance(program: Command, context: ContextOf): void {
   tells(blocking(program.command("rebalance")))
     .description(
       "move healthy units to spread replicas and even out the load; units with local data stay",
@@ -125,7 +129,7 @@ async function checkData(
       {
         code: "data-at-risk",
         details: left.map(({ text }) => text),
-        hint: "deploy those units with Sticky=yes (x-flotilla.sticky in Compose), so that flotilla move takes their data along; --force moves them without it",
+        hint: "deploy those units with Sticky=yes (x-flotilla.sticky in Compose), so that flotilla volume move --unit takes their data along; --force moves them without it",
       },
     );
   }
@@ -138,8 +142,8 @@ async function checkData(
  */
 function cordonedStill(names: string): string {
   return (
-    `cordoned but not drained: ${names}. Continue with flotilla drain ${names}, or undo it ` +
-    `with flotilla uncordon ${names}`
+    `cordoned but not drained: ${names}. Continue with flotilla machine drain ${names}, or undo it ` +
+    `with flotilla machine uncordon ${names}`
   );
 }
 
@@ -182,7 +186,7 @@ async function drainOne(
     throw new CliError(`cannot drain ${machine.name} completely`, {
       code: "units-stay",
       details,
-      hint: "flotilla move UNIT MACHINE moves a unit with its volumes; flotilla unload UNIT stops it",
+      hint: "flotilla volume move --unit UNIT MACHINE moves a unit with its volumes; flotilla unload UNIT stops it",
     });
   }
   return { availability, text: `Machine ${legend(context, machine)} is drained\n` };

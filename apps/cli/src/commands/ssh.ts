@@ -85,6 +85,6 @@ async function findTarget(
   if (byMachine !== undefined) return byMachine;
   if (isUnit) return machineOfUnit(api, text);
   throw new CliError(`"${text}" is neither a machine nor a unit`, {
-    hint: "flotilla list-machines and flotilla list-unit-files list them",
+    hint: "flotilla machine ls and flotilla list-unit-files list them",
   });
 }

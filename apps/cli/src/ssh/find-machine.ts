@@ -31,7 +31,7 @@ export async function getMachine(api: Client, text: string): Promise<MachineInfo
   const machine = await findMachine(api, text);
   if (machine !== undefined) return machine;
   throw new CliError(`there is no machine "${text}"`, {
-    hint: "flotilla list-machines lists them; a prefix of an ID is enough",
+    hint: "flotilla machine ls lists them; a prefix of an ID is enough",
   });
 }
 

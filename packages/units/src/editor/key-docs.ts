@@ -444,7 +444,7 @@ Protocol tcp or udp.
 X-Flotilla.ServiceConfig NAME=VALUE to publish with the service, such as a connection string. \${HOST} and \${PORT} stand for its address.
 WhenCutOff Behaviour on a partitioned machine: keep leaves the unit running; stop stops it before it starts elsewhere.
 X-Flotilla.Rebalance yes spreads the instances of a template again once a machine has returned; no never does. The default is yes only for Compose services with a health check.
-X-Flotilla.Sticky yes keeps the unit on its first machine, also while that is down, until flotilla move; no allows it to leave its local data behind.
+X-Flotilla.Sticky yes keeps the unit on its first machine, also while that is down, until flotilla volume move --unit; no allows it to leave its local data behind.
 X-Flotilla.Machine Names of the only machines that may run the unit.
 X-Flotilla.Secret A secret of the cluster that the unit receives: NAME[,type=credential|mount|env][,target=…][,uid=…][,gid=…][,mode=…].
 X-Flotilla.Config A config file of the cluster that the unit receives, with the options of Secret=.

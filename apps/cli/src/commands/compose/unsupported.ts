@@ -6,7 +6,7 @@ import { refuseDockerOptions } from "../images/docker-options.js";
 const VERBS: Readonly<Record<string, string>> = {
   attach: "flotilla compose logs -f SERVICE, or flotilla compose exec SERVICE sh",
   bridge: "flotilla compose convert prints the project as units",
-  commit: "flotilla commit UNIT IMAGE; flotilla compose ps -q SERVICE prints the unit",
+  commit: "flotilla image commit UNIT IMAGE; flotilla compose ps -q SERVICE prints the unit",
   events: "flotilla events",
   export: "flotilla compose cp SERVICE:/ - writes the container's files as a tar archive",
   pause: "flotilla compose stop, or flotilla compose kill -s STOP for the main process",

@@ -18,7 +18,7 @@ async function machineOption({ api }: Context, machine?: string): Promise<{ mach
   return machine === undefined ? {} : { machine: (await getMachine(api, machine)).id };
 }
 
-/** `flotilla diff`, in Docker's format. */
+/** `flotilla image diff`, in Docker's format. */
 export async function diff(
   context: Context,
   unit: string,
@@ -31,7 +31,7 @@ export async function diff(
   );
 }
 
-/** `flotilla commit`. */
+/** `flotilla image commit`. */
 export async function commit(
   context: Context,
   unit: string,

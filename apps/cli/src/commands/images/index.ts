@@ -41,7 +41,7 @@ export function addImages(program: Command, contextOf: ContextOf, environment: E
   const image = program.command("image").description("build, transfer and manage container images");
   addTransfers(image, act, environment);
   addManagement(image, act);
-  addContainerVerbs(program, act, environment);
+  addContainerVerbs(program, image, act, environment);
 }
 
 function addTransfers(image: Command, act: Act, environment: Environment): void {
@@ -161,7 +161,12 @@ function addManagement(image: Command, act: Act): void {
     .action(act((context, { all = false }: { all?: boolean }) => pruneImages(context, all)));
 }
 
-function addContainerVerbs(program: Command, act: Act, environment: Environment): void {
+function addContainerVerbs(
+  program: Command,
+  image: Command,
+  act: Act,
+  environment: Environment,
+): void {
   const runCommand = program
     .command("run <image> [command...]")
     .description("run a container once on the cluster, with its output and exit code")
@@ -187,14 +192,16 @@ function addContainerVerbs(program: Command, act: Act, environment: Environment)
       ),
     );
   refuseDockerOptions(runCommand, RUN_REPLACEMENTS);
-  tells(program.command("diff <unit>"))
-    .description("list the paths that a container has added (A), changed (C) or deleted (D)")
-    .option(...MACHINE)
-    .action(act(diff));
-  tells(program.command("commit <unit> <name>"))
-    .description("create an image from a container's changes")
-    .option("-m, --message <text>", "comment in the image's history")
-    .option("-a, --author <name>", "author of the image")
-    .option(...MACHINE)
-    .action(act(commit));
+  for (const parent of [image, program]) {
+    tells(parent.command("diff <unit>"))
+      .description("list the paths that a container has added (A), changed (C) or deleted (D)")
+      .option(...MACHINE)
+      .action(act(diff));
+    tells(parent.command("commit <unit> <name>"))
+      .description("create an image from a container's changes")
+      .option("-m, --message <text>", "comment in the image's history")
+      .option("-a, --author <name>", "author of the image")
+      .option(...MACHINE)
+      .action(act(commit));
+  }
 }

@@ -1,6 +1,7 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
+import { addAvailability } from "../machines.js";
 import { addJoinTokens } from "./join-tokens.js";
 import { addSshSetup } from "./over-ssh/index.js";
 import { addRoles } from "./roles.js";
@@ -11,10 +12,9 @@ export function addMembership(
   context: ContextOf,
   environment: Environment,
 ): void {
-  const machine = program
-    .command("machine")
-    .description("add, list, promote, demote and remove machines");
+  const machine = program.command("machine").description("set up, list, drain and remove machines");
   addSshSetup(machine, context, environment);
   addJoinTokens(machine, context);
   addRoles(machine, context);
+  addAvailability(machine, context);
 }

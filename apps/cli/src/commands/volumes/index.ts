@@ -15,7 +15,7 @@ import { addSnapshots } from "./snapshots.js";
 import { lossText, standbyText } from "./standby-text.js";
 import { unlinkedText } from "./unlinked.js";
 
-/** Adds `flotilla volume` and `flotilla move`. */
+/** Adds `flotilla volume` and `flotilla volume move --unit`. */
 export function addVolumes(program: Command, context: ContextOf): void {
   const volume = program.command("volume").description("manage the volumes of containers");
   volume
@@ -104,22 +104,27 @@ export function addVolumes(program: Command, context: ContextOf): void {
   addSnapshots(volume, context);
   const ofVolume = volume
     .command("move <name> <machine>")
-    .description("stop a volume's units, copy and verify their volumes, and start them there");
-  addMove(ofVolume, "move", context);
+    .description("stop a volume's units, copy and verify their volumes, and start them there")
+    .option("--unit", "NAME is a unit that has Sticky=yes or named volumes");
+  addMove(ofVolume, context);
   const ofUnit = program
     .command("move <unit> <machine>")
-    .description("move a unit that has Sticky=yes or named volumes, with its volumes");
-  addMove(ofUnit, "moveUnit", context);
+    .description("move a unit that has Sticky=yes or named volumes, with its volumes")
+    .setOptionValue("unit", true);
+  addMove(ofUnit, context);
 }
 
-function addMove(command: Command, method: "move" | "moveUnit", context: ContextOf): void {
+type MoveOptions = Omit<PostMove, "machine"> & { readonly unit?: boolean };
+
+function addMove(command: Command, context: ContextOf): void {
   command
     .option("--no-copy", "use the copy that the machine already has, or start empty")
     .option("--force", "also if a unit cannot run there, or has data outside volumes")
     .addOption(formatOption())
-    .action(async (given: string, machine: string, options: Omit<PostMove, "machine">) => {
+    .action(async (given: string, machine: string, options: MoveOptions) => {
       const { api, output } = context(command);
-      const { copy = true, force } = options;
+      const { copy = true, force, unit } = options;
+      const method = unit ? "moveUnit" : "move";
       const name = method === "move" ? given : unitArgument(given).name.name;
       const before = await api.volumes.list();
       const result = await api.volumes[method](name, { machine, copy, ...(force && { force }) });

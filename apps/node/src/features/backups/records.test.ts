@@ -126,7 +126,9 @@ it("starts nothing on a restored cluster whose data was not restored", async () 
   const unloaded = [...cluster.view.desired].filter(([, { value }]) => value.state === "inactive");
   expect(unloaded.map(([name]) => name).sort()).toEqual(["loose.service", "pinned.service"]);
   expect(["m1", "m2"].map((id) => cluster.value("member", id).removed)).toEqual([true, undefined]);
-  expect(notes.join("\n")).toContain("flotilla move --force --no-copy sticky.service new");
+  expect(notes.join("\n")).toContain(
+    "flotilla volume move --unit --force --no-copy sticky.service new",
+  );
 });
 
 it("keeps a restored cluster's pools from deleting the original's servers", async () => {

@@ -78,7 +78,7 @@ export function start(
   const [first] = selected;
   if (first === undefined) {
     const message = `no machine of channel ${policy.channel} is selected`;
-    throw conflict(message, "check --channel and --selector against flotilla list-machines");
+    throw conflict(message, "check --channel and --selector against flotilla machine ls");
   }
   const hint = first.report
     ? "publish a release that fits the machines"

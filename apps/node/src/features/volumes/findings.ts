@@ -75,11 +75,11 @@ function tieFindings(model: UnitModel, { view }: VolumeContext): Finding[] {
   if (tie === undefined || view.machines.has(tie.machine ?? "")) return [];
   if (activeMove(view, { units: [where], volumes: volumesOf(model) })) return [];
   if (tie.machine === undefined) {
-    const hint = `flotilla move ${where} MACHINE brings its data together`;
+    const hint = `flotilla volume move --unit ${where} MACHINE brings its data together`;
     return [{ severity: "error", code: "data-split", where, what: tie.reason, hint }];
   }
   const what = `it waits: ${tie.reason}, which is down`;
-  const hint = `start that machine; if it is lost, use flotilla backup restore --machine (for an archive: volume restore --machine), or flotilla move --no-copy ${where} MACHINE to start without the data`;
+  const hint = `start that machine; if it is lost, use flotilla backup restore --machine (for an archive: volume restore --machine), or flotilla volume move --unit --no-copy ${where} MACHINE to start without the data`;
   const causedBy = [machineDown(nameOfMachine(view, tie.machine))];
   const explains = [unitDown(where)];
   return [{ severity: "error", code: "data-machine-down", where, what, hint, causedBy, explains }];

@@ -110,7 +110,7 @@ export class VolumeHook implements PreparationHook {
     if (home?.directoryId === undefined || home.directoryId === this.#directoryId) return;
     throw conflict(
       `machine ${home.machineName} was reinstalled, so the data of ${unit} may be gone`,
-      `put the data back, then run flotilla move --force ${unit} ${home.machineName}`,
+      `put the data back, then run flotilla volume move --unit --force ${unit} ${home.machineName}`,
     );
   }
 

@@ -152,7 +152,7 @@ async function editUnits(
     } else if (home !== undefined) {
       awaited.add(home.machine);
       notes.push(
-        `${unit} waits for its data on ${home.machineName}. To start it here: flotilla move --force --no-copy ${unit} ${machine.name}`,
+        `${unit} waits for its data on ${home.machineName}. To start it here: flotilla volume move --unit --force --no-copy ${unit} ${machine.name}`,
       );
     } else if ((lacksPath || (hasPaths && pin)) && wanted && wanted.state !== "inactive") {
       await records.put("desired", unit, { ...wanted, state: "inactive" });

@@ -89,7 +89,9 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
         const { image: parent, ...changes } = await openChanges(container, context);
         const layers = [await store.diff({ ...changes, lease })];
         const created = new Date().toISOString();
-        const history = [{ created, created_by: "flotilla commit", comment: message, author }];
+        const history = [
+          { created, created_by: "flotilla image commit", comment: message, author },
+        ];
         const options = { parent: parent.digest, layers, history, created, author, lease };
         const image = await store.createImage(options);
         await hold(store, image.digest);

@@ -94,7 +94,7 @@ function refuseDataLoss(
   const data = new MachineData(view, models).on(id).map(({ what }) => what);
   if (data.length === 0) return;
   const rescue = view.machines.has(id)
-    ? `run flotilla drain ${name}, then flotilla volume move for each volume that you need and flotilla volume rm --machine ${name} for the others`
+    ? `run flotilla machine drain ${name}, then flotilla volume move for each volume that you need and flotilla volume rm --machine ${name} for the others`
     : "start it and move its data first";
   throw new NodeError("membership-conflict", `cannot remove ${name}: it holds ${data.join(", ")}`, {
     hint: `${rescue}; with --force, the cluster loses that data`,

@@ -1,0 +1,74 @@
+import { type Command, Help } from "commander";
+
+/** The commands of `flotilla --help`, in order. */
+const GROUPS: Readonly<Record<string, string>> = {
+  "Everyday commands:":
+    "compose machine dashboard doctor backup alert volume image secret run update context",
+  "Access:": "project token audit trust",
+  "Cluster:": "cluster top events ssh rebalance ingress network services config pool cloud-config",
+  "Units:":
+    "start stop restart destroy deploy rollout promote rollback history scale autoscale plan " +
+    "list-units status journal exec explain",
+  "Help:": "help version completion",
+};
+
+/** The commands that only `flotilla help --all` adds. */
+const FURTHER_GROUPS: Readonly<Record<string, string>> = {
+  "Unit files:": "submit load unload cat list-unit-files service-config",
+  "Store:": "kv member",
+  "Without a cluster:": "units supervise discovery raft",
+  "Internal:": "fd-forward",
+};
+
+/** Released commands that have a preferred spelling. */
+export const SPELLINGS: Readonly<Record<string, string>> = {
+  "list-machines": "machine ls",
+  cordon: "machine cordon",
+  uncordon: "machine uncordon",
+  drain: "machine drain",
+  diff: "image diff",
+  commit: "image commit",
+  move: "volume move --unit",
+};
+
+/** Returns the program's commands by heading. */
+export function commandGroups(program: Command): Map<string, Command[]> {
+  const visible = new Help().visibleCommands(program);
+  const others = { "Other spellings:": Object.keys(SPELLINGS).join(" ") };
+  return new Map(
+    Object.entries({ ...GROUPS, ...FURTHER_GROUPS, ...others }).map(([heading, names]) => [
+      heading,
+      names.split(" ").flatMap((name) => visible.filter((command) => command.name() === name)),
+    ]),
+  );
+}
+
+/** Formats the program's own help: commands first, because that is what readers look for. */
+export function programHelp(program: Command, help: Help, isComplete: boolean): string {
+  const section = (heading: string, rows: readonly (readonly [string, string])[]): string => {
+    const width = Math.max(18, ...rows.map(([term]) => term.length));
+    return [heading, ...rows.map(([term, text]) => help.formatItem(term, width, text, help))].join(
+      "\n",
+    );
+  };
+  const commandRow = (command: Command): [string, string] => {
+    const preferred = SPELLINGS[command.name()];
+    const names = [command.name(), ...command.aliases()].join(", ");
+    return [names, preferred ? `see flotilla ${preferred}` : command.description()];
+  };
+  const options = help
+    .visibleOptions(program)
+    .filter(({ long }) => isComplete || ["--context", "--endpoint"].includes(long ?? ""));
+  return `${[
+    `Usage: ${help.commandUsage(program)}`,
+    program.description(),
+    ...[...commandGroups(program)]
+      .filter(([heading]) => isComplete || heading in GROUPS)
+      .map(([heading, commands]) => section(heading, commands.map(commandRow))),
+    section(
+      "Options:",
+      options.map((option) => [help.optionTerm(option), help.optionDescription(option)]),
+    ),
+    ...(isComplete ? [] : ["flotilla help --all lists every command and option."]),
+  ].join("\n\n")}\n`;
+}
