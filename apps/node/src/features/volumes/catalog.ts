@@ -125,7 +125,7 @@ export function findMachine(view: ClusterView, given: string): string {
   const [first, second] =
     live.length > 0 ? live : matching(allCopies(view).map(({ machine }) => machine));
   if (first !== undefined && second === undefined) return first;
-  const hint = "flotilla machine ls -o wide shows names and IDs";
+  const hint = "flotilla machine ls lists them";
   if (first === undefined) throw new NodeError("not-found", `no machine ${given} is up`, { hint });
   throw new NodeError("bad-request", `${given} matches several machines`, { hint });
 }
