@@ -77,6 +77,7 @@ export async function convertProject(
     binds: [...binds.plans.values()],
     hostPaths: [...new Set(hostPaths.values())],
     notices: report.notices,
+    keyOf: (service, line) => report.originOf(service, line),
   };
 }
 

@@ -1,3 +1,4 @@
 export { convertProject } from "./convert-project.js";
 export { bindVolumePrefix, isSharedUploadVolume, storedFilePrefix } from "./names.js";
+export { formatKeyPath } from "./report.js";
 export type * from "./types.js";

@@ -12,7 +12,8 @@ export function writeNetworks(context: ServiceContext): void {
   if (pod !== undefined && pod.owner !== name) return;
   const mode = networkMode(context);
   if (mode === undefined) writeAttachments(context);
-  else if (MODES.includes(mode)) unit.raw("Container.Network", mode);
+  else if (MODES.includes(mode))
+    unit.raw("Container.Network", mode, [service.network_mode ? "network_mode" : "networks"]);
   else {
     const hint = "use service:NAME with a service of this project, or a shared network";
     unit.refuse(["network_mode"], `${JSON.stringify(mode)} is not supported`, hint);

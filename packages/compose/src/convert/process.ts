@@ -45,14 +45,16 @@ export function writeSecurity({ service, unit }: ServiceContext): void {
   if (privileged) {
     const message = "the container gets all capabilities, but only the devices that it lists";
     unit.warn(["privileged"], message);
-    unit.raw("Container.AddCapability", "all");
+    unit.raw("Container.AddCapability", "all", ["privileged"]);
   } else {
     if (dropped.length > 0) unit.words("Container.DropCapability", dropped, ["cap_drop"]);
     if (added.length > 0) unit.words("Container.AddCapability", added, ["cap_add"]);
   }
   // The host's user namespace owns the network namespace, so these work only there.
   const managesNetwork = added.some((name) => /^(CAP_)?(NET_ADMIN|NET_RAW|ALL)$/i.test(name));
-  if (privileged || managesNetwork || users === "host") unit.raw("Container.UserNS", "host");
+  const cause = privileged ? "privileged" : managesNetwork ? "cap_add" : "userns_mode";
+  if (privileged || managesNetwork || users === "host")
+    unit.raw("Container.UserNS", "host", [cause]);
   else if (users !== undefined) unit.refuse(["userns_mode"], "only host is supported");
   let noNewPrivileges = false;
   let seccomp = !privileged;
@@ -70,7 +72,10 @@ export function writeSecurity({ service, unit }: ServiceContext): void {
   }
   // Docker's default, which images that use sudo rely on.
   if (!noNewPrivileges) unit.raw("Container.NoNewPrivileges", "false");
-  if (!seccomp) unit.raw("Container.SeccompProfile", "unconfined");
+  if (!seccomp)
+    unit.raw("Container.SeccompProfile", "unconfined", [
+      privileged ? "privileged" : "security_opt",
+    ]);
 }
 
 /** Converts a duration that the loader has validated. An absent one is 0. */

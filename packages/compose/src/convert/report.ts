@@ -13,6 +13,7 @@ export class Report {
   readonly #project: Project;
   readonly #notices = new Map<string, Notice>();
   readonly #problems = new Map<string, Problem>();
+  readonly #origins = new Map<string, KeyPath>();
 
   constructor(project: Project) {
     this.#project = project;
@@ -30,9 +31,19 @@ export class Report {
     this.#notice("warning", path, message);
   }
 
+  /** Records the key that a line of a service's units comes from. */
+  trace(service: string, line: string, path: KeyPath): void {
+    this.#origins.set(`${service}\n${line}`, path);
+  }
+
+  /** Returns what {@link Report.trace} has recorded. */
+  originOf(service: string, line: string): KeyPath | undefined {
+    return this.#origins.get(`${service}\n${line}`);
+  }
+
   /** Records the first problem of a key. */
   refuse(path: KeyPath, message: string, hint?: string): void {
-    const key = keyOf(path);
+    const key = formatKeyPath(path);
     if (!this.#problems.has(key)) this.#problems.set(key, { path, message, hint });
   }
 
@@ -44,10 +55,14 @@ export class Report {
     if (first === undefined) return;
     if (problems.length === 1) {
       const options = { location: locate(first.path), hint: first.hint };
-      throw new ComposeError("unsupported", `${keyOf(first.path)}: ${first.message}`, options);
+      throw new ComposeError(
+        "unsupported",
+        `${formatKeyPath(first.path)}: ${first.message}`,
+        options,
+      );
     }
     const details = problems.flatMap(({ path, message, hint }) => [
-      `${formatLocation(locate(path))}: ${keyOf(path)}: ${message}`,
+      `${formatLocation(locate(path))}: ${formatKeyPath(path)}: ${message}`,
       ...(hint === undefined ? [] : [`  hint: ${hint}`]),
     ]);
     const message = `cannot run project ${name}: it has ${problems.length} problems`;
@@ -55,12 +70,13 @@ export class Report {
   }
 
   #notice(kind: Notice["kind"], path: KeyPath, message: string): void {
-    const key = keyOf(path);
+    const key = formatKeyPath(path);
     this.#notices.set(key, { kind, key, message, location: this.#project.locate(path) });
   }
 }
 
-function keyOf(path: KeyPath): string {
+/** Writes a path as in `services.web.volumes[0]`. */
+export function formatKeyPath(path: KeyPath): string {
   const parts = path.map((part) => (typeof part === "number" ? `[${part}]` : `.${part}`));
   return parts.join("").slice(1);
 }

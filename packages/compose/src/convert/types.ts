@@ -1,5 +1,5 @@
 import type { SourceLocation } from "../errors.js";
-import type { Project } from "../model/project.js";
+import type { KeyPath, Project } from "../model/project.js";
 import type { Mapping } from "../model/values.js";
 
 /** The facts about a local path that decide how it is mounted. */
@@ -85,6 +85,8 @@ export interface Conversion {
   /** The machines' own paths that may hold data. */
   readonly hostPaths: readonly HostPath[];
   readonly notices: readonly Notice[];
+  /** Returns the Compose key behind a line, such as `Network=host`, of a service's units. */
+  readonly keyOf: (service: string, line: string) => KeyPath | undefined;
 }
 
 /** One service as a unit file. */

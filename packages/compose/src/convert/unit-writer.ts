@@ -113,6 +113,10 @@ export class UnitWriter {
       own.length === 0 ? [] : [{ text: `[${section}]`, from: [] }, ...own, { text: "", from: [] }],
     );
     const content = lines.map(({ text }) => text).join("\n");
+    for (const { text, from, isOfProject } of lines) {
+      const path = isOfProject ? from : [...this.#service, ...from];
+      this.#report.trace(`${this.#service[1]}`, text, path);
+    }
     const { diagnostics } = loadUnit(unit, parseUnitFile(content, { file: unit }));
     for (const { severity, code, message, hint, span } of diagnostics) {
       // The cluster drops a line with a bad value and only warns. Other warnings are advice.

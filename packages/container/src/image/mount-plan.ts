@@ -123,8 +123,8 @@ export class MountPlan {
     const entry = await stat(source);
     const destination = await this.#mountPoint(path, entry.isDirectory() ? "directory" : "file");
     const isMapped = this.#firstId > 0 && this.#view.mappable.has(source);
-    // A volume may hold device nodes that were copied from the image.
-    const allowsDevices = isDevice(entry) || isWithin(resolve(source), "/dev");
+    // A volume may hold device nodes from an image or an archive, and a subpath may name one of them.
+    const allowsDevices = !noLinks && (isDevice(entry) || isWithin(resolve(source), "/dev"));
     const flags = ["R", noLinks && "L", isMapped && "m", readOnly && "r", !allowsDevices && "d"];
     this.addHostPath(source, destination, flags.filter(Boolean).join(""));
   }

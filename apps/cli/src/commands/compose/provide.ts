@@ -5,6 +5,7 @@ import { ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
 import { StoredFiles } from "./stored-files.js";
+import { checkConfinement } from "./up/confinement.js";
 import { fetchImages, type ImageOptions, planImages } from "./up/images.js";
 import { checkCluster } from "./up/preflight.js";
 
@@ -31,6 +32,9 @@ export async function provideService(
   const data = await ProjectData.open(invocation, project, { stored, machines, units, states });
   const { services } = data.conversion;
   const service = services.find((one) => one.service === name)!;
+  // It adds a container to those of the service.
+  const oneOff = { ...service, unit: `${project.name}-${name}-run.service` };
+  await checkConfinement(api, project, data.conversion, [oneOff]);
   if (/^Sticky=/m.test(service.content) && !deployedServices(units, project.name).has(name)) {
     await pin();
     return provideService(invocation, project, name, options, () => {

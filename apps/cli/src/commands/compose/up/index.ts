@@ -16,6 +16,7 @@ import { removeUnusedFiles, StoredFiles } from "../stored-files.js";
 import { applyPlans, submitNew } from "./apply.js";
 import { withLiveCount } from "./autoscaled.js";
 import { ClusterPoller, readSnapshot, type Snapshot } from "./cluster-poller.js";
+import { checkConfinement } from "./confinement.js";
 import { containerChanges } from "./container-changes.js";
 import { digestOf, fetchImages, type ImageOptions, planImages } from "./images.js";
 import { explainInterruption } from "./interruption.js";
@@ -77,6 +78,7 @@ export async function up(
       return withLiveCount(service, { units, autoscalers, asked });
     });
   let services = servicesAt(snapshot);
+  await checkConfinement(api, project, conversion, deploymentsOf(services));
   const binds = await data.binds(services);
   const relinked = data.usersOfRelinked(binds);
   const recreates = (service: string): boolean => isForced(service) || relinked.has(service);

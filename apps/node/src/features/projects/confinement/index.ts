@@ -88,14 +88,20 @@ export class Confinement {
   checkScale(project: string, template: string, count: number): void {
     const { view } = this.#options;
     const instances = instancesOf(template, view);
-    if (count <= instances.length) return;
+    // Scaling neither counts nor removes instances such as web@blue.
+    const named = instances.filter((name) => !/@[1-9]\d*\.[a-z]+$/.test(name)).length;
+    if (count + named <= instances.length) return;
     // New instances get the template's file, or that of an instance if there is no template.
     const source = view.units.has(template) ? [template] : instances;
     for (const name of source) {
       const { refusals } = this.#check(project, name, view.units.get(name)!.value.content);
       refuseAny(project, template, refusals);
     }
-    refuseAny(project, template, this.#overLimits(project, [{ name: template, instances: count }]));
+    refuseAny(
+      project,
+      template,
+      this.#overLimits(project, [{ name: template, instances: count + named }]),
+    );
   }
 
   /** Checks that running a command in a unit, or copying files to it, gives no access to the host. */
