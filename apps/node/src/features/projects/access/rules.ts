@@ -23,8 +23,8 @@ export type Rule<T> =
 
 /** The response says nothing about any project. */
 const OPEN = {};
-/** The handlers of images do not know projects yet. */
-const IMAGE = "refused";
+/** The handler works on the images of `caller.project`. */
+const IMAGE = {};
 const OWN_UNIT = { check: check.ownUnit };
 const OWN_PROJECT = { check: check.ownProject };
 const ENTRY = { check: check.entry };
