@@ -16,6 +16,9 @@ const CANDIDATE_RANGES = [
   "198.18.0.0/16",
 ];
 
+/** A range grows only within the private and benchmarking blocks. */
+const PRIVATE_BLOCKS = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "198.18.0.0/15"];
+
 const SUBNET_SIZE = 256;
 
 /** Throws `invalid-argument` unless the text is an IPv4 address in dotted decimal. */
@@ -64,6 +67,21 @@ export function chooseRange(used: readonly string[]): string | undefined {
   return CANDIDATE_RANGES.find((range) => !used.some((network) => overlaps(range, network)));
 }
 
+/**
+ * Returns the range of twice the size that contains this one, or undefined if the added half overlaps
+ * one of the networks or has public addresses.
+ */
+export function widenRange(range: string, used: readonly string[]): string | undefined {
+  const { first, size } = parseCidr(range);
+  const wider = { first: first - (first % (2 * size)), size: 2 * size };
+  const added = formatCidr({ first: wider.first === first ? first + size : wider.first, size });
+  const isPrivate = PRIVATE_BLOCKS.some(
+    (block) => overlaps(block, range) && parseCidr(block).size >= wider.size,
+  );
+  const isFree = !used.some((network) => overlaps(added, network));
+  return isPrivate && isFree ? formatCidr(wider) : undefined;
+}
+
 /** Returns the last sixteenth of a range, which holds the service addresses. */
 export function serviceRange(range: string): string {
   const { first, size } = parseCidr(range);
@@ -75,12 +93,16 @@ export function gatewayAddress(subnet: string): string {
   return formatAddress(parseCidr(subnet).first + 1);
 }
 
-/** Returns the lowest free /24 outside the service range, or undefined if there is none. */
-export function allocateSubnet(range: string, taken: ReadonlySet<string>): string | undefined {
-  const end = parseCidr(serviceRange(range)).first;
-  for (let { first } = parseCidr(range); first < end; first += SUBNET_SIZE) {
+/** Returns the lowest free /24 outside the service addresses, or undefined if there is none. */
+export function allocateSubnet(
+  range: string,
+  taken: ReadonlySet<string>,
+  services: string = serviceRange(range),
+): string | undefined {
+  const all = parseCidr(range);
+  for (let { first } = all; first < all.first + all.size; first += SUBNET_SIZE) {
     const subnet = formatCidr({ first, size: SUBNET_SIZE });
-    if (!taken.has(subnet)) return subnet;
+    if (!taken.has(subnet) && !overlaps(services, subnet)) return subnet;
   }
   return undefined;
 }
@@ -108,8 +130,9 @@ export function allocateServiceAddress(
   range: string,
   name: string,
   taken: ReadonlySet<string>,
+  services: string = serviceRange(range),
 ): string | undefined {
-  const { first, size } = parseCidr(serviceRange(range));
+  const { first, size } = parseCidr(services);
   // FNV-1a.
   const hash = Buffer.from(name).reduce(
     (sum, byte) => Math.imul(sum ^ byte, 0x01000193),

@@ -1,4 +1,4 @@
-import { contains, parseAddress, parseCidr } from "./addresses.js";
+import { contains, parseAddress, parseCidr, serviceRange } from "./addresses.js";
 import { NetworkError } from "./errors.js";
 
 /** The smallest MTU of a tunnel: every IPv4 host accepts packets of this size. */
@@ -53,6 +53,8 @@ export interface Service {
 export interface HostState {
   /** Contains all subnets and service addresses. */
   readonly range: string;
+  /** The part of the range that holds the service addresses. Its last sixteenth by default. */
+  readonly serviceRange?: string | undefined;
   /** This host's /24. */
   readonly subnet: string;
   /** This host's address outside the tunnel. */
@@ -71,13 +73,20 @@ export interface HostState {
 
 /** Returns the containers in the host's own subnet. */
 export function localContainers({ subnet, containers }: HostState): Container[] {
-  return containers.filter(({ address }) => contains(subnet, address));
+  const prefix = subnet.slice(0, subnet.lastIndexOf(".") + 1);
+  return containers.filter(({ address }) => address.startsWith(prefix));
+}
+
+/** Returns the network that holds the service addresses. */
+export function serviceRangeOf(state: HostState): string {
+  return state.serviceRange ?? serviceRange(state.range);
 }
 
 /** Throws `invalid-argument` unless every value that goes into a command has its expected form. */
 export function checkState(state: HostState): void {
   const { range, subnet, endpoint, peers, containers, services, protectedEndpoints } = state;
   parseCidr(range);
+  parseCidr(serviceRangeOf(state));
   for (const peer of [{ subnet, endpoint }, ...peers]) {
     parseAddress(peer.endpoint);
     const isSubnet = parseCidr(peer.subnet).size === 256 && peer.subnet.endsWith(".0/24");

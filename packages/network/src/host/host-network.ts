@@ -1,13 +1,15 @@
-import { contains, gatewayAddress } from "../addresses.js";
+import { contains } from "../addresses.js";
 import { NetworkError } from "../errors.js";
-import { NAMESPACES, PREFIX, TUNNEL_LINKS, VETH_PREFIX, vethName } from "../names.js";
-import { planFirewall } from "../plan/firewall.js";
+import { NAMESPACES, TUNNEL_LINKS, VETH_PREFIX, vethName } from "../names.js";
+import { type ConnectOptions, planDisconnect } from "../plan/connect.js";
+import { planTable } from "../plan/firewall.js";
 import { planStaleFlows } from "../plan/flows.js";
 import { findClash, overlayMtu, planLinks, planWireguard, reachablePeers } from "../plan/links.js";
-import { planResolver } from "../plan/resolver.js";
 import { type Container, type HostState, localContainers } from "../state.js";
 import { commandRunner, type Run, runScript, withInput } from "./commands.js";
-import { type ConnectOptions, createNamespace } from "./namespace.js";
+import { Connector } from "./connector.js";
+import { Firewall } from "./firewall.js";
+import { deleteFlows } from "./flows.js";
 import { observeHost } from "./observe.js";
 import { allowForwarding } from "./other-firewalls.js";
 
@@ -30,12 +32,10 @@ export interface HostNetworkOptions {
 export class HostNetwork {
   readonly #options: HostNetworkOptions;
   readonly #run: Run;
+  readonly #firewall: Firewall;
+  readonly #connector: Connector;
   /** The last state whose links were set up, and the MTU that it got. */
   #linked: { readonly state: HostState; readonly mtu: number } | undefined;
-  /** The rules that the table is known to have. */
-  #rules: string | undefined;
-  /** The table's listing at the last repair, if the rules have not changed since. */
-  #listing: string | undefined;
   /** Local addresses that a state has listed since the last removal of stale links. */
   #listed = new Set<string>();
   /** Connected addresses that no state has listed yet. An `apply` in progress must not remove them. */
@@ -47,6 +47,8 @@ export class HostNetwork {
     }
     this.#options = options;
     this.#run = options.run ?? commandRunner();
+    this.#firewall = new Firewall(this.#run);
+    this.#connector = new Connector(this.#run);
   }
 
   /**
@@ -56,7 +58,7 @@ export class HostNetwork {
    * uses a part of that range and has no containers in it.
    */
   async apply(state: HostState, { repair = false }: { repair?: boolean } = {}): Promise<void> {
-    const rules = planFirewall(state);
+    const table = planTable(state);
     const local = new Set(localContainers(state).map(({ address }) => address));
     for (const address of local) {
       this.#unlisted.delete(address);
@@ -65,12 +67,13 @@ export class HostNetwork {
     const before = this.#linked?.state;
     if (before?.range !== state.range) await this.#refuseClash(state);
     // The firewall comes first, so that no link is ever up without it.
-    await this.#applyFirewall(rules, repair);
+    await (repair ? this.#firewall.repair(table) : this.#firewall.update(table));
     const isFull = repair || before === undefined;
-    if (isFull || topologyOf(before) !== topologyOf(state) || this.#listed.size > local.size) {
-      await this.#applyLinks(state);
-      this.#listed = local;
-    }
+    const gone = [...this.#listed].filter((address) => !local.has(address));
+    if (isFull || topologyOf(before) !== topologyOf(state)) await this.#applyLinks(state);
+    // A link is missing if its container was never connected, or has deleted it.
+    else if (gone.length > 0) await this.#disconnect(gone).catch(() => this.#applyLinks(state));
+    this.#listed = local;
     if (isFull) await allowForwarding(this.#run);
   }
 
@@ -81,11 +84,7 @@ export class HostNetwork {
 
   /** Deletes the tracked connections that the change from one state to the next has made stale. */
   async flushStaleFlows(before: HostState, after: HostState): Promise<void> {
-    const filters = planStaleFlows(before, after);
-    if (filters.length === 0) return;
-    // conntrack also exits with 1 if nothing matched.
-    const lines = filters.map((filter) => `conntrack -D ${filter} >/dev/null 2>&1 || [ $? = 1 ]`);
-    await runScript(this.#run, ["conntrack --version", ...lines]);
+    await deleteFlows(this.#run, planStaleFlows(before, after));
   }
 
   /** Returns the path of a local container's network namespace. */
@@ -103,32 +102,14 @@ export class HostNetwork {
       throw new NetworkError("invalid-argument", `${address} is not in an applied subnet`);
     }
     if (!this.#listed.has(address)) this.#unlisted.add(address);
-    const { state, mtu } = this.#linked;
-    const gateway = gatewayAddress(state.subnet);
-    const link = vethName(address);
-    const namespace = this.#namespaceName(address);
-    const path = this.namespacePath(address);
-    await runScript(this.#run, [
-      ...createNamespace(namespace, options),
-      ...withInput("ip -batch -", [
-        `link add name ${link} mtu ${mtu} type veth peer name eth0 mtu ${mtu} netns ${namespace}`,
-        `address add ${gateway} peer ${address}/32 dev ${link}`,
-        `link set ${link} up`,
-      ]),
-      ...(ports.length > 0 ? [`echo 1 > /proc/sys/net/ipv4/conf/${link}/route_localnet`] : []),
-      ...withInput(`nsenter --net=${path} ip -batch -`, [
-        "link set lo up",
-        `address add ${address}/32 dev eth0`,
-        "link set eth0 up",
-        `route add ${gateway} dev eth0 scope link`,
-        `route add default via ${gateway}`,
-      ]),
-      ...withInput(`nsenter --net=${path} sh -e`, [
-        "echo 1 > /proc/sys/net/ipv4/conf/eth0/route_localnet",
-        `nft '${planResolver(address, gateway)}'`,
-      ]),
-    ]);
-    return path;
+    await this.#connector.connect({
+      ...options,
+      address,
+      namespace: this.#namespaceName(address),
+      mtu: this.#linked.mtu,
+      publishesPorts: ports.length > 0,
+    });
+    return this.namespacePath(address);
   }
 
   #namespaceName(address: string): string {
@@ -142,14 +123,9 @@ export class HostNetwork {
     if (clash !== undefined) throw clash;
   }
 
-  async #applyFirewall(rules: string, repair: boolean): Promise<void> {
-    const list = (): Promise<string> => this.#run(["nft", "-s", "list", "table", "inet", PREFIX]);
-    if (rules === this.#rules && (!repair || (await list().catch(() => "")) === this.#listing))
-      return;
-    this.#rules = this.#listing = undefined;
-    await this.#run(["nft", "-f", "-"], rules);
-    this.#rules = rules;
-    if (repair) this.#listing = await list();
+  async #disconnect(addresses: readonly string[]): Promise<void> {
+    const all = addresses.map((address) => ({ address, namespace: this.#namespaceName(address) }));
+    await this.#run(["ip", "-batch", "-"], `${planDisconnect(all).join("\n")}\n`);
   }
 
   async #applyLinks(state: HostState): Promise<void> {

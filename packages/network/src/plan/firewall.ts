@@ -1,4 +1,5 @@
-import { gatewayAddress, serviceRange } from "../addresses.js";
+import { createHash } from "node:crypto";
+import { gatewayAddress } from "../addresses.js";
 import {
   DNS_PORT,
   PREFIX,
@@ -14,7 +15,9 @@ import {
   type HostState,
   localContainers,
   type PublishedPorts,
+  serviceRangeOf,
 } from "../state.js";
+import { type Chain, type NamedSet, planUpdate, type Table, withTable } from "./table.js";
 
 const ANY_LINK = `"${PREFIX}*"`;
 const VETH = `"${VETH_PREFIX}*"`;
@@ -23,70 +26,171 @@ const TUNNEL = `"${PREFIX}-*"`;
 /** For each container. A flood would otherwise fill the socket of the name server that all share. */
 const DNS_LIMIT = "limit rate over 2000/second burst 200 packets";
 
+type Entry = readonly [id: string, object: Chain | NamedSet];
+
 interface Facts extends HostState {
   readonly gateway: string;
   readonly local: readonly Container[];
-  /** The addresses of the local internal containers. */
-  readonly internal: readonly string[];
-  /** The addresses of the local containers that reach only the outside. */
-  readonly outsideOnly: readonly string[];
 }
 
 /**
- * Returns the input of `nft -f` that replaces all rules of the table in one transaction.
- *
- * The chains are fixed and all sets are anonymous, so `flush table` leaves nothing stale. Deleting the
- * table instead would re-register its hooks, and a packet could pass between the old and the new.
+ * Returns the input of `nft -f` that gives the table a state's rules in one transaction. It leaves
+ * behind unreferenced chains and sets of an earlier state, which `HostNetwork` deletes.
  */
 export function planFirewall(state: HostState): string {
+  const table = planTable(state);
+  const unknown = new Map([...table.keys()].map((id) => [id, undefined]));
+  return withTable(planUpdate(unknown, table).commands);
+}
+
+/**
+ * Returns the table for a state. The shared chains look up containers, services and machines in sets
+ * and maps, so neither a packet's path nor an update grows with their number.
+ */
+export function planTable(state: HostState): Table {
   checkState(state);
-  const local = localContainers(state);
-  const internal = local.filter((container) => container.internal).map(({ address }) => address);
-  const outsideOnly = local.filter((each) => each.outsideOnly).map(({ address }) => address);
   const gateway = gatewayAddress(state.subnet);
-  const facts: Facts = { ...state, gateway, local, internal, outsideOnly };
-  const chains = [
+  const facts: Facts = { ...state, gateway, local: localContainers(state) };
+  return new Map([
     chain("refuse", ["meta l4proto tcp reject with tcp reset", "reject"]),
-    chain("services", serviceRules(facts)),
-    chain("published", local.flatMap(publishRules)),
+    ...machineSets(facts),
+    ...containerSets(facts),
+    ...networkObjects(facts),
+    ...serviceObjects(facts),
+    ...publishObjects(facts),
     chain("from_container", fromContainerRules(facts)),
-    chain("from_tunnel", fromTunnelRules(facts)),
-    chain(
-      "limit_dns",
-      local.map(({ address }) => `ip saddr ${address} ${DNS_LIMIT} drop`),
-    ),
+    chain("from_tunnel", FROM_TUNNEL_RULES),
     chain("to_host", toHostRules(facts)),
     ...filterChains(facts),
     ...natChains(facts),
+  ]);
+}
+
+function machineSets({ backend, peers, protectedEndpoints, protectedPorts }: Facts): Entry[] {
+  const listeners = protectedEndpoints.map(({ address, port }) => `${address} . ${port}`);
+  const tunnels = backend === "vxlan" ? peers.map(({ endpoint }) => endpoint) : [];
+  return [
+    set("vxlan_peers", "ipv4_addr", tunnels),
+    // Every machine has a protected endpoint.
+    set("machines", "ipv4_addr", addressesOf(protectedEndpoints)),
+    set("protected_endpoints", "ipv4_addr . inet_service", listeners),
+    set("protected_ports", "inet_service", protectedPorts.map(String)),
   ];
-  const table = `table inet ${PREFIX}`;
-  return [`add ${table}`, `flush ${table}`, `${table} {`, ...chains, "}", ""].join("\n");
+}
+
+function containerSets({ local, containers }: Facts): Entry[] {
+  const addresses = addressesOf(local);
+  const sources = addresses.map((address) => `"${vethName(address)}" . ${address}`);
+  const hairpins = addresses.map((address) => `${address} . ${address}`);
+  const limits = addresses.map((address) => [address, `jump dns_${address}`] as const);
+  return [
+    set("containers", "ipv4_addr", addressesOf(containers)),
+    set("internal", "ipv4_addr", addressesOf(local.filter((each) => each.internal))),
+    set("outside_only", "ipv4_addr", addressesOf(local.filter((each) => each.outsideOnly))),
+    set("sources", "ifname . ipv4_addr", sources),
+    set("hairpins", "ipv4_addr . ipv4_addr", hairpins),
+    verdictMap("dns_limits", "ipv4_addr", limits),
+    ...addresses.map((address) => chain(`dns_${address}`, [`${DNS_LIMIT} drop`])),
+  ];
+}
+
+/** Each network with a local container is a set, and each local container has a rule for each of its networks. */
+function networkObjects({ local, containers }: Facts): Entry[] {
+  const networks = new Map<string, { readonly id: string; readonly members: string[] }>();
+  for (const name of new Set(local.flatMap((container) => container.networks))) {
+    const hash = createHash("sha256").update(name).digest("hex").slice(0, 24);
+    networks.set(name, { id: `net_${hash}`, members: [] });
+  }
+  for (const container of containers) {
+    for (const name of container.networks) networks.get(name)?.members.push(container.address);
+  }
+  const rule = (name: string): string => {
+    const { id } = networks.get(name)!;
+    return `ip saddr @${id} ip daddr @${id} accept`;
+  };
+  const jumps = local.map(({ address }) => [address, `jump networks_${address}`] as const);
+  return [
+    ...[...networks.values()].map(({ id, members }) => set(id, "ipv4_addr", members)),
+    ...local.map((each) => chain(`networks_${each.address}`, each.networks.map(rule))),
+    verdictMap("networks", "ipv4_addr", jumps),
+  ];
+}
+
+/** Each service has a chain, because a counter that services shared would not go round each one's backends. */
+function serviceObjects({ services }: Facts): Entry[] {
+  const served = services.filter(({ backends }) => backends.length > 0);
+  const chains = served.map(({ address, backends }) => {
+    // The order in which a caller learns of the backends must cause no update.
+    const choices = [...backends].sort().map((backend, i) => `${i} : ${backend}`);
+    const inTurn = `numgen inc mod ${backends.length} map { ${choices.join(", ")} }`;
+    return chain(`service_${address}`, [`dnat ip to ${choices.length > 1 ? inTurn : backends[0]}`]);
+  });
+  const jumps = served.map(({ address }) => [address, `jump service_${address}`] as const);
+  return [...chains, verdictMap("services", "ipv4_addr", jumps)];
+}
+
+/** A single port is looked up in a map. A range stays one rule, however long it is. */
+function publishObjects({ local }: Facts): Entry[] {
+  const onAll: [string, string][] = [];
+  const onOne: [string, string][] = [];
+  const ranges: string[] = [];
+  const chains: Entry[] = [];
+  for (const { address, ports = [], internal } of local) {
+    if (internal || ports.length === 0) continue;
+    const jump = `jump ports_${address}`;
+    const rules = ports.map((each) => publishRule(address, each));
+    chains.push(chain(`ports_${address}`, rules));
+    if (ports.some(({ count }) => count > 1)) ranges.push(jump);
+    for (const { ip = "0.0.0.0", host, protocol } of ports.filter(({ count }) => count === 1)) {
+      if (ip === "0.0.0.0") onAll.push([`${protocol} . ${host}`, jump]);
+      else onOne.push([`${ip} . ${protocol} . ${host}`, jump]);
+    }
+  }
+  return [
+    ...chains,
+    verdictMap("address_ports", "ipv4_addr . inet_proto . inet_service", onOne),
+    verdictMap("ports", "inet_proto . inet_service", onAll),
+    chain("published", [
+      "ip daddr . meta l4proto . th dport vmap @address_ports",
+      "meta l4proto . th dport vmap @ports",
+      ...ranges,
+    ]),
+  ];
+}
+
+function publishRule(address: string, ports: PublishedPorts): string {
+  const { ip = "0.0.0.0", host, container, count, protocol } = ports;
+  const match = `${ip === "0.0.0.0" ? "" : `ip daddr ${ip} `}${protocol} dport ${host}`;
+  if (count === 1) return `${match} dnat ip to ${address}:${container}`;
+  const rule = `${match}-${host + count - 1} dnat ip to ${address}`;
+  if (host === container) return rule;
+  const pairs = Array.from({ length: count }, (_, i) => `${host + i} : ${container + i}`);
+  return `${rule} : ${protocol} dport map { ${pairs.join(", ")} }`;
 }
 
 /** These chains see every packet, so each starts with the rules that accept bulk traffic. */
-function filterChains(facts: Facts): string[] {
-  const { range, subnet, gateway, local, peers } = facts;
-  const sources = local.map(({ address }) => `"${vethName(address)}" . ${address}`);
+function filterChains({ range, subnet, gateway, backend, peers }: Facts): Entry[] {
   const tunnel = `udp dport ${TUNNEL_PORTS.vxlan}`;
-  const endpoints = facts.backend === "vxlan" ? peers.map(({ endpoint }) => endpoint) : [];
+  const ifVxlan = (...rules: string[]): string[] =>
+    backend === "vxlan" && peers.length > 0 ? rules : [];
   return [
     baseChain("sources", "filter hook prerouting priority raw", [
       `iifname ${ANY_LINK} goto own_sources`,
-      ...ifAny(endpoints, (set) => `${tunnel} ip saddr ${set} notrack accept`),
+      ...ifVxlan(`${tunnel} ip saddr @vxlan_peers notrack accept`),
       `iif != "lo" ip saddr ${range} drop`,
       `iif != "lo" ip daddr ${range} drop`,
     ]),
     chain("own_sources", [
       `iifname ${TUNNEL} ip saddr ${range} ip daddr ${subnet} ip saddr != ${subnet} accept`,
       // route_localnet, which ports published on loopback need, would expose the host's loopback.
-      ...ifAny(sources, (set) => `iifname . ip saddr ${set} ip daddr != 127.0.0.0/8 accept`),
+      "iifname . ip saddr @sources ip daddr != 127.0.0.0/8 accept",
       "drop",
     ]),
     // It runs before other firewalls, so that it answers probes even if they drop them.
     baseChain("input", "filter hook input priority filter - 10", [
-      ...ifAny(endpoints, (set) => `${tunnel} ip saddr ${set} accept`),
+      ...ifVxlan(`${tunnel} ip saddr @vxlan_peers accept`),
       `iifname ${ANY_LINK} goto to_host`,
-      ...(endpoints.length > 0 ? [`${tunnel} ct direction reply accept`, `${tunnel} drop`] : []),
+      ...ifVxlan(`${tunnel} ct direction reply accept`, `${tunnel} drop`),
     ]),
     baseChain("forward", "filter hook forward priority filter - 10", [
       "ct state established,related accept",
@@ -99,7 +203,7 @@ function filterChains(facts: Facts): string[] {
       "drop",
     ]),
     baseChain("outgoing", "filter hook output priority raw", [
-      ...ifAny(endpoints, (set) => `${tunnel} ip daddr ${set} notrack accept`),
+      ...ifVxlan(`${tunnel} ip daddr @vxlan_peers notrack accept`),
       // While the DNS server restarts, a resolver retries after silence but gives up after a refusal.
       // Bit 240 is the destination port of the datagram that the ICMP message quotes.
       `ip saddr ${gateway} icmp type destination-unreachable @th,240,16 ${DNS_PORT} drop`,
@@ -107,11 +211,11 @@ function filterChains(facts: Facts): string[] {
   ];
 }
 
-function natChains({ range, subnet, gateway, local }: Facts): string[] {
-  const toServices = `ip daddr ${serviceRange(range)} jump services`;
+function natChains(facts: Facts): Entry[] {
+  const { range, subnet, gateway } = facts;
+  const toServices = "ip daddr vmap @services";
   const toPublished = "fib daddr type local goto published";
   const dns = `ip daddr ${gateway} meta l4proto { tcp, udp } th dport 53`;
-  const hairpins = local.map(({ address }) => `${address} . ${address}`);
   return [
     baseChain("nat_prerouting", "nat hook prerouting priority -110", [
       toServices,
@@ -120,12 +224,12 @@ function natChains({ range, subnet, gateway, local }: Facts): string[] {
     ]),
     baseChain("nat_output", "nat hook output priority -110", [
       toServices,
-      `ip daddr ${serviceRange(range)} goto refuse`,
+      `ip daddr ${serviceRangeOf(facts)} goto refuse`,
       toPublished,
     ]),
     baseChain("nat_postrouting", "nat hook postrouting priority 90", [
       `ip saddr ${subnet} ip daddr != ${range} oif != "lo" masquerade`,
-      ...ifAny(hairpins, (set) => `ip saddr . ip daddr ${set} snat ip to ${gateway}`),
+      `ip saddr . ip daddr @hairpins snat ip to ${gateway}`,
       `oifname ${VETH} ip saddr 127.0.0.0/8 snat ip to ${gateway}`,
       // A host process may have bound an address that other machines do not route to this tunnel.
       `oifname ${TUNNEL} ip saddr != ${subnet} snat ip to ${gateway}`,
@@ -133,49 +237,17 @@ function natChains({ range, subnet, gateway, local }: Facts): string[] {
   ];
 }
 
-function serviceRules({ services }: Facts): string[] {
-  return services.flatMap(({ address, backends }) => {
-    if (backends.length < 2)
-      return backends.map((only) => `ip daddr ${address} dnat ip to ${only}`);
-    const choices = setOf(backends.map((backend, i) => `${i} : ${backend}`));
-    return `ip daddr ${address} dnat ip to numgen inc mod ${backends.length} map ${choices}`;
-  });
-}
-
-function publishRules({ address, ports = [], internal }: Container): string[] {
-  if (internal) return [];
-  return ports.map(({ ip = "0.0.0.0", host, container, count, protocol }: PublishedPorts) => {
-    const match = `${ip === "0.0.0.0" ? "" : `ip daddr ${ip} `}${protocol} dport ${host}`;
-    if (count === 1) return `${match} dnat ip to ${address}:${container}`;
-    const rule = `${match}-${host + count - 1} dnat ip to ${address}`;
-    if (host === container) return rule;
-    const pairs = Array.from({ length: count }, (_, i) => `${host + i} : ${container + i}`);
-    return `${rule} : ${protocol} dport map ${setOf(pairs)}`;
-  });
-}
-
-/** Every machine has a protected endpoint. A cloud's metadata service is link-local. */
-function outsideOnlyRules({ outsideOnly, protectedEndpoints }: Facts): string[] {
-  const machines = protectedEndpoints.map(({ address }) => address);
-  const targets = [
-    "ct status dnat",
-    "ip daddr 169.254.0.0/16",
-    ...ifAny(machines, (set) => `ip daddr ${set}`),
-  ];
-  return targets.flatMap((to) => ifAny(outsideOnly, (set) => `ip saddr ${set} ${to} goto refuse`));
-}
-
-function fromContainerRules(facts: Facts): string[] {
-  const { range, local, containers, internal, protectedEndpoints } = facts;
-  const listeners = protectedEndpoints.map(({ address, port }) => `${address} . ${port}`);
+function fromContainerRules({ range }: Facts): string[] {
+  // A cloud's metadata service is link-local.
+  const inside = ["ct status dnat", "ip daddr 169.254.0.0/16", "ip daddr @machines"];
   return [
-    ...sharedNetworkRules(local, containers),
-    ...ifAny(internal, (set) => `ip saddr ${set} goto refuse`),
-    ...outsideOnlyRules(facts),
+    "ip saddr vmap @networks",
+    "ip saddr @internal goto refuse",
+    ...inside.map((target) => `ip saddr @outside_only ${target} goto refuse`),
     // A port that this host publishes is open to all, whichever networks its container is on.
     `ct status dnat ct original ip daddr != ${range} accept`,
     `ip daddr ${range} goto refuse`,
-    ...ifAny(listeners, (set) => `ip daddr . tcp dport ${set} goto refuse`),
+    "ip daddr . tcp dport @protected_endpoints goto refuse",
     // After NAT, other machines would accept such a packet as this host's own tunnel traffic.
     `udp dport ${TUNNEL_PORTS.vxlan} goto refuse`,
     "accept",
@@ -186,23 +258,18 @@ function fromContainerRules(facts: Facts): string[] {
  * The sender's machine has already checked the connection. This second check covers a sender with an
  * outdated state. It admits unknown sources, because a new container connects before all machines know it.
  */
-function fromTunnelRules({ local, containers }: Facts): string[] {
-  const own = new Set(local);
-  const remote = containers.filter((container) => !own.has(container));
-  const known = remote.map(({ address }) => address);
-  return [
-    `oifname != ${VETH} drop`,
-    ...sharedNetworkRules(remote, local),
-    ...ifAny(known, (set) => `ip saddr ${set} goto refuse`),
-    "accept",
-  ];
-}
+const FROM_TUNNEL_RULES = [
+  `oifname != ${VETH} drop`,
+  "ip daddr vmap @networks",
+  "ip saddr @containers goto refuse",
+  "accept",
+];
 
-function toHostRules({ gateway, internal, outsideOnly, protectedPorts }: Facts): string[] {
-  const tunnels = setOf(Object.values(TUNNEL_PORTS).map(String));
+function toHostRules({ gateway }: Facts): string[] {
+  const tunnels = Object.values(TUNNEL_PORTS).join(", ");
   return [
-    `udp dport ${tunnels} ct direction original goto refuse`,
-    `udp dport ${DNS_PORT} jump limit_dns`,
+    `udp dport { ${tunnels} } ct direction original goto refuse`,
+    `udp dport ${DNS_PORT} ip saddr vmap @dns_limits`,
     "ct state established,related accept",
     `iifname ${TUNNEL} tcp dport ${PROBE_PORT} goto refuse`,
     `iifname ${TUNNEL} udp dport ${PROBE_PORT} goto refuse`,
@@ -210,45 +277,28 @@ function toHostRules({ gateway, internal, outsideOnly, protectedPorts }: Facts):
     `iifname ${TUNNEL} drop`,
     `ip daddr ${gateway} meta l4proto { tcp, udp } th dport ${DNS_PORT} accept`,
     `ip daddr ${gateway} tcp dport ${STORE_PORT} accept`,
-    ...ifAny(protectedPorts.map(String), (set) => `tcp dport ${set} goto refuse`),
-    ...ifAny([...internal, ...outsideOnly], (set) => `ip saddr ${set} goto refuse`),
+    "tcp dport @protected_ports goto refuse",
+    "ip saddr @internal goto refuse",
+    "ip saddr @outside_only goto refuse",
   ];
 }
 
-/** Returns one rule for each network that has both a source and a destination. */
-function sharedNetworkRules(from: readonly Container[], to: readonly Container[]): string[] {
-  const destinations = membersByNetwork(to);
-  return [...membersByNetwork(from)].flatMap(([network, sources]) =>
-    ifAny(
-      destinations.get(network) ?? [],
-      (set) => `ip saddr ${setOf(sources)} ip daddr ${set} accept`,
-    ),
-  );
+function addressesOf(items: readonly { readonly address: string }[]): string[] {
+  return items.map(({ address }) => address);
 }
 
-function membersByNetwork(containers: readonly Container[]): Map<string, string[]> {
-  const members = new Map<string, string[]>();
-  for (const { address, networks } of containers) {
-    for (const network of networks) {
-      if (!members.get(network)?.push(address)) members.set(network, [address]);
-    }
-  }
-  return members;
+function set(name: string, type: string, keys: readonly string[]): Entry {
+  return [`set ${name}`, { kind: "set", type, elements: new Map(keys.map((key) => [key, ""])) }];
 }
 
-/** nft has no empty anonymous set, so a rule that would match nothing is left out. */
-function ifAny(elements: readonly string[], rule: (set: string) => string): string[] {
-  return elements.length === 0 ? [] : [rule(setOf(elements))];
+function verdictMap(name: string, type: string, pairs: Iterable<readonly [string, string]>): Entry {
+  return [`map ${name}`, { kind: "map", type: `${type} : verdict`, elements: new Map(pairs) }];
 }
 
-function setOf(elements: readonly string[]): string {
-  return `{ ${[...new Set(elements)].join(", ")} }`;
+function baseChain(name: string, hook: string, rules: readonly string[]): Entry {
+  return [`chain ${name}`, { kind: "chain", hook, rules }];
 }
 
-function baseChain(name: string, type: string, rules: readonly string[]): string {
-  return chain(name, [`type ${type}; policy accept;`, ...rules]);
-}
-
-function chain(name: string, lines: readonly string[]): string {
-  return [`  chain ${name} {`, ...lines.map((line) => `    ${line}`), "  }"].join("\n");
+function chain(name: string, rules: readonly string[]): Entry {
+  return [`chain ${name}`, { kind: "chain", rules }];
 }

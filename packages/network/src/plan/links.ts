@@ -1,4 +1,4 @@
-import { contains, gatewayAddress, overlaps, serviceRange } from "../addresses.js";
+import { contains, gatewayAddress, overlaps } from "../addresses.js";
 import { NetworkError } from "../errors.js";
 import {
   BRIDGE,
@@ -9,7 +9,13 @@ import {
   VETH_PREFIX,
   vethName,
 } from "../names.js";
-import { checkState, type HostState, localContainers, type Peer } from "../state.js";
+import {
+  checkState,
+  type HostState,
+  localContainers,
+  type Peer,
+  serviceRangeOf,
+} from "../state.js";
 
 /** A network interface of the host. */
 export interface Link {
@@ -94,7 +100,7 @@ export function planLinks(state: HostState, observed: Observed): string[] {
   const oldAddresses = bridge?.addresses.filter((address) => address !== gateway) ?? [];
   const routes = new Set([
     range,
-    serviceRange(range),
+    serviceRangeOf(state),
     ...peers.flatMap(routesTo).map(([to]) => to),
   ]);
   const staleRoutes = observed.routes.filter(
@@ -113,7 +119,7 @@ export function planLinks(state: HostState, observed: Observed): string[] {
     `link set ${BRIDGE} up`,
     // Without it, packets for unassigned addresses would follow the default route.
     `route replace unreachable ${range} proto ${ROUTE_PROTOCOL}`,
-    `route replace ${serviceRange(range)} dev ${BRIDGE} src ${gateway} proto ${ROUTE_PROTOCOL}`,
+    `route replace ${serviceRangeOf(state)} dev ${BRIDGE} src ${gateway} proto ${ROUTE_PROTOCOL}`,
     ...(peers.length === 0 ? [] : planTunnel(state, peers, observed)),
     ...staleLinks.map(({ name }) => `link delete ${name}`),
   ];

@@ -34,6 +34,7 @@ describe("a state", () => {
 
   it.each([
     { range: "10.210.0.0/33" },
+    { serviceRange: "10.210.240.0/20; flush ruleset" },
     { subnet: "10.211.0.0/24" },
     { subnet: "10.210.0.0/23" },
     { endpoint: "192.0.2.1\nEND" },
@@ -55,7 +56,8 @@ describe("a state", () => {
 
   it("keeps the names of its networks out of the rules", () => {
     const containers = state.containers.map((each) => ({ ...each, networks: ['" }\n'] }));
-    expect(planFirewall({ ...state, containers })).toBe(planFirewall(state));
+    const rulesOf = (each: HostState) => planFirewall(each).replaceAll(/net_\w+/g, "NETWORK");
+    expect(rulesOf({ ...state, containers })).toBe(rulesOf(state));
   });
 });
 

@@ -1,0 +1,58 @@
+import { vethName } from "../names.js";
+import { type Connection, planConnect } from "../plan/connect.js";
+import { type Run, runScript } from "./commands.js";
+
+/** Each container in a batch has up to three processes at a time. */
+const BATCH_MAX = 24;
+
+interface Request {
+  readonly connection: Connection;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+}
+
+/** Connects containers. Those that arrive while a script runs share the next one. */
+export class Connector {
+  readonly #run: Run;
+  readonly #waiting: Request[] = [];
+  #isBusy = false;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  connect(connection: Connection): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ connection, resolve, reject });
+      if (!this.#isBusy) void this.#drain();
+    });
+  }
+
+  async #drain(): Promise<void> {
+    this.#isBusy = true;
+    while (this.#waiting.length > 0) {
+      const batch = this.#waiting.splice(0, BATCH_MAX);
+      try {
+        await runScript(this.#run, planConnect(batch.map(({ connection }) => connection)));
+        for (const { resolve } of batch) resolve();
+      } catch (error) {
+        if (batch.length === 1) batch[0]!.reject(error);
+        else for (const request of batch) this.#retryAlone(request);
+      }
+    }
+    this.#isBusy = false;
+  }
+
+  /** One container's failure must not fail the others of its batch. */
+  #retryAlone({ connection, resolve, reject }: Request): void {
+    const undo = [
+      `link delete ${vethName(connection.address)}`,
+      `netns delete ${connection.namespace}`,
+    ];
+    const lines = [
+      ...undo.map((line) => `ip ${line} 2>/dev/null || :`),
+      ...planConnect([connection]),
+    ];
+    runScript(this.#run, lines).then(() => resolve(), reject);
+  }
+}
