@@ -8,6 +8,7 @@ import {
   contains,
   overlaps,
   serviceRange,
+  widenRange,
 } from "./addresses.js";
 
 function exhaust(next: (taken: Set<string>, last?: string) => string | undefined): string[] {
@@ -60,4 +61,15 @@ it("finds an overlap exactly if the shorter prefix is a prefix of the longer", (
     expect(overlaps(`${a}/${m}`, `${b}/${n}`)).toBe(expected);
   });
   fc.assert(property, { seed: 1, numRuns: 500 });
+});
+
+it.each([
+  ["10.210.0.0/16", [], "10.210.0.0/15"],
+  ["10.210.0.0/15", ["10.212.0.0/14"], "10.208.0.0/14"],
+  ["10.210.0.0/15", ["10.209.3.0/24"], undefined],
+  ["172.16.0.0/16", ["172.17.0.0/16"], undefined],
+  ["172.16.0.0/12", [], undefined],
+  ["198.18.0.0/15", [], undefined],
+])("doubles %s beside %j to %s", (range, used, expected) => {
+  expect(widenRange(range, used)).toBe(expected);
 });

@@ -1,15 +1,21 @@
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { readlinkSync } from "node:fs";
+import { readFileSync, readlinkSync } from "node:fs";
+import { text } from "node:stream/consumers";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { removeForwarding } from "../src/host/other-firewalls.js";
-import { commandRunner, HostNetwork } from "../src/index.js";
+import { commandRunner, HostNetwork, type Run } from "../src/index.js";
+import { parseListing } from "../src/plan/table.js";
 import { ask, canRun, has, type Machine, type Place, Site, STORE_PORT } from "./site.js";
 
 const SERVICE = "10.210.240.1";
 const SILENT = { wait: 0.3 };
 const UDP = { protocol: "udp" } as const;
+
+async function rulesOf({ run }: Machine): Promise<Map<string, string>> {
+  return parseListing(await run(["nft", "--stateless", "list", "table", "inet", "flotilla"]));
+}
 
 describe.skipIf(!canRun)("containers on two machines", () => {
   let site: Site;
@@ -262,6 +268,89 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     await site.apply({ repair: true });
     expect(await ask(web, `${SERVICE}:80`)).toBe("db 10.210.0.2");
     expect(await ask(other, "10.210.0.2:80")).toBe("refused");
+  });
+
+  it.each([
+    "flush table inet flotilla",
+    "flush map inet flotilla services; add element inet flotilla internal { 10.210.0.2 }",
+    "insert rule inet flotilla networks_10.210.0.3 accept",
+    "add chain inet flotilla extra { type filter hook forward priority 0; policy drop; }",
+  ])("get their rules back after %s", async (damage) => {
+    const before = await rulesOf(n1);
+    await n1.run(["nft", damage]);
+    expect(await rulesOf(n1)).not.toEqual(before);
+    await site.apply({ repair: true }, [n1]);
+    expect(await rulesOf(n1)).toEqual(before);
+  });
+
+  it("start and stop together with a few programs, and one that fails holds up no other", async () => {
+    const programs: string[] = [];
+    const run: Run = (command, input) => {
+      programs.push(command[0]);
+      return n1.run(command, input);
+    };
+    const network = new HostNetwork({ id: "test", run });
+    const before = site.stateOf(n1);
+    await network.apply(before);
+    const rules = await rulesOf(n1);
+    const added = Array.from({ length: 12 }, (_, i) => ({
+      address: `10.210.0.${100 + i}`,
+      networks: ["back", "new"],
+      ports: [{ host: 7100 + i, container: 80, count: 1, protocol: "tcp" }],
+    }));
+    const service = { address: "10.210.240.2", backends: added.map(({ address }) => address) };
+    const containers = [...before.containers, ...added];
+    const after = { ...before, containers, services: [...before.services, service] };
+    programs.length = 0;
+    await Promise.all(added.map((each) => network.connect(each, { delegate: true })));
+    await network.apply(after);
+    await network.apply(after);
+    expect(programs.splice(0)).toEqual(["sh", "sh", "nft"]);
+    await network.apply(before);
+    await network.flushStaleFlows(after, before);
+    expect(programs.splice(0)).toEqual(["nft", "ip", "sh"]);
+    expect(await rulesOf(n1)).toEqual(rules);
+    expect(await n1.run(["sh", "-c", "ip link; ls /run/netns"])).not.toMatch(/flotillav1\d\d/);
+
+    await n1.run(["mkdir", network.namespacePath(added[1].address)]);
+    const results = await Promise.allSettled(
+      added.slice(0, 3).map((each) => network.connect(each)),
+    );
+    expect(results.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "fulfilled"]);
+    await n1.run(["rmdir", network.namespacePath(added[1].address)]);
+    await site.apply({ repair: true }, [n1]);
+  });
+
+  it("lose no connection while the table of release 0a7e35ad is replaced, or the range widens", async () => {
+    const rules = await rulesOf(n1);
+    const old = readFileSync(new URL("table-0a7e35ad.nft", import.meta.url), "utf8");
+    await n1.run(["nft", "-f", "-"], `delete table inet flotilla\n${old}`);
+    const flow = site.flow(web, `${SERVICE}:80`);
+    expect(await flow()).toBe("db 10.210.0.2");
+    // It connects until its input ends, and prints the number of failures.
+    const script = `$| = 1; print "\\n"; until (IO::Select->new(STDIN)->can_read(0.002)) {
+      IO::Socket::INET->new(PeerAddr => "${SERVICE}:80", Timeout => 30) ? $ok++ : $failed++ }
+      print $ok ? 0 + $failed : "none"`;
+    const [file, ...args] = [
+      ...web.enter,
+      "perl",
+      "-MIO::Select",
+      "-MIO::Socket::INET",
+      "-e",
+      script,
+    ];
+    const client = spawn(file, args);
+    await once(client.stdout, "data");
+    n1.network = new HostNetwork({ id: "test", run: n1.run, wireguardPrivateKey: n1.key });
+    await site.apply({}, [n1]);
+    expect(await rulesOf(n1)).toEqual(rules);
+    const wider = { range: "10.208.0.0/14", serviceRange: "10.210.240.0/20" };
+    await n1.network.apply({ ...site.stateOf(n1), ...wider });
+    expect(await ask(n1, `${SERVICE}:80`)).toBe("db 10.210.0.1");
+    client.stdin.end();
+    expect(await text(client.stdout)).toBe("0");
+    expect(await flow()).toBe("db 10.210.0.2");
+    await site.apply({}, [n1]);
   });
 
   it.for(["iptables-nft", "iptables-legacy"])(

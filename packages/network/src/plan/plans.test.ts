@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 import type { HostState } from "../state.js";
-import { planFirewall } from "./firewall.js";
+import { planFirewall, planTable } from "./firewall.js";
 import { planStaleFlows } from "./flows.js";
 import { findClash, type Observed, planLinks, planWireguard } from "./links.js";
+import { planUpdate } from "./table.js";
 
 const state: HostState = {
   range: "10.210.0.0/16",
@@ -100,4 +101,66 @@ it("ends the TCP connections of a withdrawn backend only if its machine is unrea
   expect(planStaleFlows(state, { ...state, services })).toEqual([`-p udp ${filter}`]);
   const containers = [state.containers[0], { ...state.containers[1], unreachable: true }];
   expect(planStaleFlows(state, { ...state, services, containers })).toEqual([filter]);
+});
+
+describe("a firewall update", () => {
+  const port = (host: number) => [{ host, container: 80, count: 1, protocol: "tcp" }];
+  /** Each service has its own network, a remote instance and, up to 200, a local one with a port. */
+  function cluster(count: number): HostState {
+    const services = Array.from({ length: count }, (_, i) => {
+      const [high, low] = [Math.floor(i / 200), 10 + (i % 200)];
+      const local = high === 0 ? [`10.210.0.${low}`] : [];
+      return {
+        address: `10.210.${241 + high}.${low}`,
+        backends: [...local, `10.210.${high + 2}.${low}`],
+      };
+    });
+    const containers = services.flatMap(({ backends }, i) =>
+      backends.map((address) => ({ address, networks: ["a", `n${i}`], ports: port(2000 + i) })),
+    );
+    return {
+      ...state,
+      containers: [...state.containers, ...containers],
+      services: [...state.services, ...services],
+    };
+  }
+  const update = (before: HostState, after: HostState) =>
+    planUpdate(planTable(before), planTable(after)).commands;
+  const withBackend = (before: HostState, address: string): HostState => ({
+    ...before,
+    containers: [{ address, networks: ["a", "new"], ports: port(80) }, ...before.containers],
+    services: before.services.map((service, i) =>
+      i === 0 ? { ...service, backends: [address, ...service.backends] } : service,
+    ),
+  });
+
+  it.each(["10.210.0.3", "10.210.1.3"])(
+    "for %s is the same with 1 and 2,000 other services",
+    (address) => {
+      const [few, many] = [1, 2000].map((count) => {
+        const [before, after] = [cluster(count), withBackend(cluster(count), address)];
+        return { start: update(before, after), stop: update(after, before) };
+      });
+      expect(many).toEqual(few);
+      expect(few.start.join()).toContain(
+        `2 : ${address === "10.210.0.3" ? "10.210.1.2" : address}`,
+      );
+    },
+  );
+
+  it("is empty if only the order differs", () => {
+    const before = cluster(3);
+    const services = before.services.map((each) => ({
+      ...each,
+      backends: each.backends.toReversed(),
+    }));
+    const after = { ...before, services, containers: before.containers.toReversed() };
+    expect(update(before, after)).toEqual([]);
+  });
+
+  it("leaves the path of a new connection as long as it was", () => {
+    const longest = (count: number) =>
+      Math.max(...[...planTable(cluster(count)).values()].map(({ rules = [] }) => rules.length));
+    expect(longest(2000)).toBe(longest(1));
+  });
 });

@@ -1,6 +1,11 @@
 import type { CachedRecord } from "@flotilla/discovery/dns";
 import { containerHostName, isValidUnitName, parseUnitName } from "@flotilla/units";
-import { type Attachment, liveAttachments, type NetworkView } from "../network/index.js";
+import {
+  type Attachment,
+  liveAttachments,
+  type NetworkView,
+  networkSettings,
+} from "../network/index.js";
 
 /** A container of this machine. Its address identifies it as the source of a query. */
 export interface Client extends Pick<Attachment, "address" | "networks" | "links"> {
@@ -52,7 +57,6 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
   const all = [...new Map([...stored, ...local].map((each) => [each.address, each])).values()];
   const own = all.filter(({ machine }) => machine === machineId);
   const used = new Set(own.flatMap(({ networks }) => networks.map(({ name }) => name)));
-  const [settings] = view.records.networkSettings.values();
   return {
     clients: own.map(({ unit, address, networks, links }) => ({
       ...{ address, networks, links, resolvers: resolversOf(unit) },
@@ -66,6 +70,6 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
     services: [...view.records.serviceAddress]
       .filter(([key]) => used.has(key.slice(0, key.indexOf("/"))))
       .map(([key, { value }]) => [key, value.address]),
-    range: settings?.value.range,
+    range: networkSettings(view)?.range,
   };
 }

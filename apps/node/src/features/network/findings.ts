@@ -10,9 +10,10 @@ import {
 } from "@flotilla/network";
 import { isReachable } from "../../api/is-reachable.js";
 import { messageOf } from "../../errors.js";
-import { type NetworkView, SETTINGS_NAME } from "./attachments.js";
+import type { NetworkView } from "./attachments.js";
 import { hasProgram } from "./availability.js";
 import { explained, type MachineNetwork } from "./machine-network.js";
+import { networkSettings } from "./settings.js";
 
 /** Returns an error as a finding about a machine. */
 export function errorFinding(
@@ -104,15 +105,15 @@ function pathFindings({ peers }: HostState, view: NetworkView, where: string): F
 
 /** Checks the leader's assignments. */
 export function clusterFindings({ records, machines }: NetworkView): Finding[] {
-  const settings = records.networkSettings.get(SETTINGS_NAME)?.value;
+  const settings = networkSettings({ records });
   if (settings === undefined) return [];
-  const { range, backend } = settings;
+  const { range, serviceRange, backend } = settings;
   const findings: Finding[] = [];
   const someHaveWireguard = [...records.networkPeer.values()].some(
     ({ value }) => value.wireguardKey !== undefined && !value.wireguardUserspace,
   );
   const leased = new Set([...records.subnet.values()].map(({ value }) => value.subnet));
-  const isFull = allocateSubnet(range, leased) === undefined;
+  const isFull = allocateSubnet(range, leased, serviceRange) === undefined;
   const isChosen = [...records.networkPeer.values()].some(({ value }) => value.requiredBackend);
   for (const [id, { value: peer }] of records.networkPeer) {
     const where = (machines.get(id) ?? records.member.get(id))?.value.name ?? id;
@@ -120,13 +121,18 @@ export function clusterFindings({ records, machines }: NetworkView): Finding[] {
       findings.push({ severity, code, where, what, hint });
     };
     if (!records.subnet.has(id) && isFull) {
-      const hint = "remove unused machines, or choose a wider --network-range";
+      const hint =
+        "remove unused machines, or upgrade all machines and set a --network-range that contains this one";
       add("error", "network-no-subnet", `${range} has no free subnet for this machine`, hint);
+    }
+    if (serviceRange !== undefined && !peer.canWiden) {
+      const what = `this machine's version cannot connect containers in the widened range ${range}`;
+      add("error", "network-no-subnet", what, "upgrade flotillad on this machine");
     }
     if (peer.requiredRange !== undefined && peer.requiredRange !== range) {
       const what = `--network-range is ${peer.requiredRange}, but the cluster uses ${range}`;
       const hint =
-        "give all machines the same range; it changes only while no container is connected";
+        "give all machines the same range; while containers are connected, it can only widen, and only if all machines are upgraded";
       add("warning", "network-range-differs", what, hint);
     }
     const lacksWireguard = peer.wireguardKey === undefined || peer.wireguardUserspace === true;

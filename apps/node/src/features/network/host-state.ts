@@ -8,12 +8,8 @@ import {
   serviceRange,
 } from "@flotilla/network";
 import type { Records } from "../../state/records.js";
-import {
-  type Attachment,
-  liveAttachments,
-  type NetworkView,
-  SETTINGS_NAME,
-} from "./attachments.js";
+import { type Attachment, liveAttachments, type NetworkView } from "./attachments.js";
+import { networkSettings } from "./settings.js";
 
 type Endpoint = HostState["protectedEndpoints"][number];
 
@@ -35,12 +31,13 @@ export interface LocalFacts {
 /** Returns the desired network of this machine, or undefined until it has a subnet. */
 export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | undefined {
   const { machineId, peer: own, unreachable } = local;
-  const settings = view.records.networkSettings.get(SETTINGS_NAME)?.value;
+  const settings = networkSettings(view);
   const subnet = view.records.subnet.get(machineId)?.value.subnet;
   if (settings === undefined || subnet === undefined || !overlaps(settings.range, subnet)) {
     return undefined;
   }
   const { range, backend } = settings;
+  const pool = settings.serviceRange ?? serviceRange(range);
   const attachments = [
     ...local.attachments.filter(({ address }) => contains(subnet, address)),
     ...liveAttachments(view).filter(({ machine }) => machine !== machineId),
@@ -63,10 +60,11 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     }),
   );
   const services = [...servicesOf(view, attachments, unreachable).values()]
-    .filter(({ address }) => contains(serviceRange(range), address))
+    .filter(({ address }) => contains(pool, address))
     .map(({ address, backends }) => ({ address, backends: backends.map((each) => each.address) }));
   return {
     range,
+    serviceRange: pool,
     subnet,
     endpoint: own.endpoint,
     backend,

@@ -20,6 +20,7 @@ export {
 } from "./attachments.js";
 export { releaseHost } from "./availability.js";
 export type { MachineNetwork } from "./machine-network.js";
+export { networkSettings } from "./settings.js";
 
 const CAPABILITY = "network";
 

@@ -62,6 +62,7 @@ export function peerRecord(
     ...(wireguard?.isUserspace && { wireguardUserspace: true }),
     ...(backend !== "auto" && { requiredBackend: backend }),
     ...(range !== "auto" && { requiredRange: range }),
+    canWiden: true,
     addresses: [...new Set(addresses)].slice(0, PEER_ADDRESSES_MAX),
     controlPorts: [...new Set([...boundPorts, ...ports])].filter((port) => port > 0).slice(0, 16),
     routes: [...new Set(foreignRoutes(observed).map((route) => route.destination))].slice(

@@ -14,11 +14,12 @@ const backend = v.picklist(["vxlan", "wireguard"]);
 /** The most addresses that a `networkPeer` record lists. */
 export const PEER_ADDRESSES_MAX = 64;
 
-const networkSettings = fields({
-  /** Contains all subnets and service addresses. */
-  range: cidr,
-  backend,
-});
+const networkSettings = v.union([
+  fields({ range: cidr, backend }),
+  // Release 0a7e35ad would look for the service addresses at the end of the wider range, and move
+  // them if it led. It cannot read this form, so it changes nothing.
+  fields({ widened: fields({ range: cidr, serviceRange: cidr }), backend }),
+]);
 
 const networkPeer = fields({
   /** The address at which other machines reach this machine's tunnel. */
@@ -39,6 +40,8 @@ const networkPeer = fields({
   routes: v.array(cidr),
   /** The machine needs a subnet even if no unit joins a network. */
   needsSubnet: v.exactOptional(v.boolean()),
+  /** The machine can read the settings of a widened range. */
+  canWiden: v.exactOptional(v.boolean()),
 });
 
 const attachment = fields({

@@ -1,9 +1,10 @@
 import type { NetworkInfo, NetworkMachine } from "@flotilla/client";
 import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
-import { liveAttachments, type NetworkView, SETTINGS_NAME } from "./attachments.js";
+import { liveAttachments, type NetworkView } from "./attachments.js";
 import { chooseBackend } from "./controller/plan-leases.js";
 import { servicesOf } from "./host-state.js";
+import { networkSettings } from "./settings.js";
 
 /** Adds the route that describes the container network. */
 export function networkRoutes(
@@ -18,7 +19,7 @@ export function networkRoutes(
 
 function networkInfo(view: NetworkView, unreachable: ReadonlySet<string>): NetworkInfo {
   const { records } = view;
-  const settings = records.networkSettings.get(SETTINGS_NAME)?.value;
+  const settings = networkSettings(view);
   const peers = [...records.networkPeer.values()].map(({ value }) => value);
   const backend = settings?.backend ?? chooseBackend(peers);
   const machines = [...records.networkPeer].map(([machine, { value }]): NetworkMachine => {

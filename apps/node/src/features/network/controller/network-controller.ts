@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
 import { attachmentOf } from "@flotilla/units";
 import type { Logger } from "pino";
@@ -10,6 +11,7 @@ import type { UnitModels } from "../../../state/unit-models.js";
 import type { ViewChanges } from "../../../state/view-changes.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
 import { liveAttachments, networkRevision, SETTINGS_NAME } from "../attachments.js";
+import { networkSettings, settingsRecord } from "../settings.js";
 import { type Leases, planLeases } from "./plan-leases.js";
 
 /** The parts of the daemon that {@link NetworkController} uses. */
@@ -75,7 +77,7 @@ export class NetworkController implements LeaderDuty {
     const { keys, view, log } = this.#options;
     const { records } = view;
     const current: Leases = {
-      settings: records.networkSettings.get(SETTINGS_NAME)?.value,
+      settings: networkSettings(view),
       subnets: valuesOf(records.subnet, ({ subnet }) => subnet),
       services: valuesOf(records.serviceAddress, ({ address }) => address),
     };
@@ -102,10 +104,10 @@ export class NetworkController implements LeaderDuty {
       })),
     ];
     const { settings } = next;
-    if (settings !== undefined && JSON.stringify(settings) !== JSON.stringify(current.settings)) {
+    if (settings !== undefined && !isDeepStrictEqual(settings, current.settings)) {
       log.info(settings, "setting the container network's range and backend");
       const key = keys.of("networkSettings", SETTINGS_NAME);
-      writes.unshift(putOp(key, encodeRecord("networkSettings", settings)));
+      writes.unshift(putOp(key, encodeRecord("networkSettings", settingsRecord(settings))));
     }
     return writes;
   }

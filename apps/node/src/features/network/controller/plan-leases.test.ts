@@ -1,4 +1,8 @@
-import { expect, it } from "vitest";
+import { contains, overlaps } from "@flotilla/network";
+import * as v from "valibot";
+import { describe, expect, it } from "vitest";
+import { NETWORK_KINDS } from "../records.js";
+import { networkSettings, settingsRecord } from "../settings.js";
 import { chooseBackend, type Leases, planLeases } from "./plan-leases.js";
 
 const peer = (changes = {}) => ({
@@ -62,4 +66,68 @@ it.each([
   [[{ requiredBackend: "vxlan" }, { ...kernel, requiredBackend: "wireguard" }], "wireguard"],
 ])("machines with %j agree on %s", (peers, backend) => {
   expect(chooseBackend(peers.map(peer))).toBe(backend);
+});
+
+describe("a range in use", () => {
+  const fleet = (count: number, changes = {}) =>
+    Object.fromEntries(
+      Array.from({ length: count }, (_, i) => [`m${i}`, peer({ canWiden: true, ...changes })]),
+    );
+  /** Each step goes through the stored record, as the controller's does. */
+  function settle(leases: Leases, peers: object, services = ["n/db"]): Leases {
+    for (let step = 0; step < 4; step++) {
+      const next = planLeases(leases, demand(peers, services));
+      const value = v.parse(NETWORK_KINDS.networkSettings.schema, settingsRecord(next.settings));
+      const records = { networkSettings: new Map([["cluster", { value }]]) };
+      leases = { ...next, settings: networkSettings({ records }) };
+    }
+    return leases;
+  }
+  const full = settle(NONE, fleet(240));
+
+  it("is a /16, stored as release 0a7e35ad reads it, until it is full", () => {
+    expect(settingsRecord(full.settings)).toEqual({ range: "10.210.0.0/16", backend: "vxlan" });
+    expect(full.subnets.size).toBe(240);
+  });
+
+  it("grows to 1,000 machines and keeps every subnet and service address", () => {
+    const grown = settle(full, fleet(1000), ["n/db", "n/new"]);
+    expect(settingsRecord(grown.settings)).toEqual({
+      widened: { range: "10.208.0.0/14", serviceRange: "10.210.240.0/20" },
+      backend: "vxlan",
+    });
+    const subnets = [...new Set(grown.subnets.values())];
+    expect(subnets).toHaveLength(1000);
+    expect(subnets.slice(0, 240)).toEqual([...full.subnets.values()]);
+    expect(subnets.filter((subnet) => overlaps(subnet, "10.210.240.0/20"))).toEqual([]);
+    expect(grown.services.get("n/db")).toBe(full.services.get("n/db"));
+    expect(contains("10.210.240.0/20", grown.services.get("n/new"))).toBe(true);
+    expect(settle(grown, fleet(3)).settings).toEqual(grown.settings);
+  });
+
+  it.each([
+    ["an older machine", { canWiden: undefined }],
+    ["a route into the added half", { routes: ["10.211.55.0/24"] }],
+    ["a machine that requires it", { requiredRange: "10.210.0.0/16" }],
+    ["a wider range that a host uses", { requiredRange: "10.0.0.0/8", routes: ["10.0.0.0/24"] }],
+    ["a wider range elsewhere", { requiredRange: "10.96.0.0/12" }],
+  ])("does not grow with %s", (_, changes) => {
+    expect(settle(full, { ...fleet(240), late: peer({ canWiden: true, ...changes }) })).toEqual(
+      full,
+    );
+  });
+
+  it("widens to a required range that contains it", () => {
+    const grown = settle(full, fleet(240, { requiredRange: "10.208.0.0/12" }));
+    expect(grown).toEqual({
+      ...full,
+      settings: expect.objectContaining({ range: "10.208.0.0/12" }),
+    });
+  });
+
+  it("takes the usual form again when it is renumbered", () => {
+    const grown = settle(full, fleet(241));
+    const next = planLeases(grown, demand(fleet(2, { requiredRange: "10.99.0.0/16" }), [], false));
+    expect(next.settings).toEqual({ range: "10.99.0.0/16", backend: "vxlan" });
+  });
 });

@@ -6,15 +6,17 @@ import {
   contains,
   overlaps,
   serviceRange,
+  widenRange,
 } from "@flotilla/network";
 import { isRange } from "../../../config/network-options.js";
 import type { Records } from "../../../state/records.js";
+import type { NetworkSettings } from "../settings.js";
 
 type Peer = Records["networkPeer"];
 
 /** The leader's assignments. */
 export interface Leases {
-  readonly settings: Records["networkSettings"] | undefined;
+  readonly settings: NetworkSettings | undefined;
   /** By machine ID. */
   readonly subnets: ReadonlyMap<string, string>;
   /** By `NETWORK/ALIAS`. */
@@ -27,27 +29,29 @@ export interface Demand {
   readonly peers: ReadonlyMap<string, Peer>;
   /** The services that units and running containers name, as `NETWORK/ALIAS`. */
   readonly services: ReadonlySet<string>;
-  /** A container has an address, so the range cannot change. */
+  /** A container has an address, so the range can only widen. */
   readonly isInUse: boolean;
 }
 
 /** Returns the next assignments. Each stays while it is needed and fits the range. */
 export function planLeases(current: Leases, demand: Demand): Leases {
   const peers = [...demand.peers.values()];
-  const range = nextRange(current.settings?.range, peers, demand.isInUse);
-  if (range === undefined) return current;
-  const pool = serviceRange(range);
+  const plan = nextPlan(current.settings, peers, demand.isInUse);
+  if (plan === undefined) return current;
+  const { range } = plan;
+  const pool = plan.serviceRange ?? serviceRange(range);
+  const { serviceRange: _, ...kept } = current.settings ?? {};
   const subnets = [...current.subnets].filter(
     ([, net]) => overlaps(range, net) && !overlaps(pool, net),
   );
   const services = [...current.services].filter(([, address]) => contains(pool, address));
   return {
-    settings: { ...current.settings, range, backend: chooseBackend(peers) },
+    settings: { ...kept, ...plan, backend: chooseBackend(peers) },
     subnets: assign(demand.peers.keys(), new Map(subnets), (_, taken) =>
-      allocateSubnet(range, taken),
+      allocateSubnet(range, taken, pool),
     ),
     services: assign(demand.services, new Map(services), (name, taken) =>
-      allocateServiceAddress(range, name, taken),
+      allocateServiceAddress(range, name, taken, pool),
     ),
   };
 }
@@ -60,15 +64,35 @@ export function chooseBackend(peers: readonly Peer[]): Backend {
   return allHaveIt && peers.length > 0 && !required.has("vxlan") ? "wireguard" : "vxlan";
 }
 
-function nextRange(
-  current: string | undefined,
+type AddressPlan = Pick<NetworkSettings, "range" | "serviceRange">;
+
+/** A range widens in place, with all addresses kept: as `network-range` asks, or when it is full. */
+function nextPlan(
+  current: AddressPlan | undefined,
   peers: readonly Peer[],
   isInUse: boolean,
-): string | undefined {
-  if (current !== undefined && isInUse) return current;
-  const required = peers.find((peer) => isRange(peer.requiredRange ?? ""));
-  if (required !== undefined) return required.requiredRange;
+): AddressPlan | undefined {
+  const required = peers.find((peer) => isRange(peer.requiredRange ?? ""))?.requiredRange;
   const used = peers.flatMap(({ routes, endpoint }) => [...routes, `${endpoint}/32`]);
+  const range = isInUse && current ? current.range : (required ?? freeRange(current?.range, used));
+  if (range === undefined) return undefined;
+  const plan = range === current?.range ? current : { range };
+  if (!peers.every(({ canWiden }) => canWiden)) return plan;
+  const pool = plan.serviceRange ?? serviceRange(range);
+  const room = (sizeOf(range) - sizeOf(pool)) / 256;
+  const wanted = required ?? (peers.length > room ? widenRange(range, used) : undefined);
+  if (wanted === undefined || !overlaps(wanted, range) || sizeOf(wanted) <= sizeOf(range))
+    return plan;
+  // The firewall would cut a machine off from the hosts in the added part.
+  const isUsed = used.some((route) => overlaps(wanted, route) && !overlaps(range, route));
+  return isUsed ? plan : { range: wanted, serviceRange: pool };
+}
+
+function sizeOf(network: string): number {
+  return 2 ** (32 - Number(network.split("/")[1]));
+}
+
+function freeRange(current: string | undefined, used: readonly string[]): string | undefined {
   if (current !== undefined && !used.some((route) => overlaps(current, route))) return current;
   // If every candidate clashes, the machines concerned report it.
   return chooseRange(used) ?? current ?? chooseRange([]);
