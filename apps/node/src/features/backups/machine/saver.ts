@@ -210,8 +210,16 @@ export class Saver {
 
   async #succeed({ key, name }: Item, method: string, saved: Saved): Promise<void> {
     this.#outcomes.set(key, { key, ...saved });
-    if (saved.incomplete !== undefined) return;
-    void this.#job.report({ type: "status", text: `saved ${name} (${method})` });
+    if (saved.incomplete === undefined) {
+      return void this.#job.report({ type: "status", text: `saved ${name} (${method})` });
+    }
+    // The cluster's state may be saved already, and an append-only repository keeps the copy.
+    const tags = { ...this.#task.tags, item: "draft", rejects: saved.snapshot };
+    await saveStream(this.#restic, "rejected", async (input) => void input.write(saved.snapshot), {
+      ...this.#job,
+      label: name,
+      tags,
+    });
   }
 
   /** Records a failure of `work` for those of the items that have no outcome yet. */

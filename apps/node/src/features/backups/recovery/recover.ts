@@ -61,7 +61,8 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     await restoreFiles(restic, state.id, directory, signal);
     const manifest = await unsealState(directory, repository.password);
     const time = options.backup === undefined ? Number.POSITIVE_INFINITY : state.time;
-    const good = all.filter((one) => !isAmong(one, manifest.incomplete));
+    const rejected = [...manifest.incomplete, ...all.flatMap(({ rejects }) => rejects ?? [])];
+    const good = all.filter((one) => !isAmong(one, rejected));
     const notes: string[] = [];
     const images = await restoreImages(restic, manifest, all, options, notes);
     const newest = newestByItem(good, { ...state, time });

@@ -19,6 +19,8 @@ export interface Tags {
   readonly volume?: string;
   readonly path?: string;
   readonly project?: string;
+  /** On a `draft` without data: the ID, or its beginning, of a snapshot that lacks files. */
+  readonly rejects?: string;
   /** Present if the item is a single file. */
   readonly file?: string;
   /** The digest of an image; or, for the cluster's state, of all its images, separated by spaces. */
