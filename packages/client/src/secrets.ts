@@ -1,4 +1,4 @@
-import type { PutSecretResult, RemoveSecretQuery, SecretInfo } from "./api/secrets.js";
+import type { KeyRotation, PutSecretResult, RemoveSecretQuery, SecretInfo } from "./api/secrets.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 
@@ -63,6 +63,17 @@ export class SecretClient {
   async importKey(key: string, options: CallOptions = {}): Promise<void> {
     const input = { ...options, body: { key }, timeoutMs: WRITE_MS };
     await call(this.connection, "PUT /flotilla/v1/secret-key", input);
+  }
+
+  /** Starts to replace the cluster key, unless that is in progress. The managers finish it. */
+  rotateKey(options: CallOptions = {}): Promise<KeyRotation> {
+    const input = { ...options, timeoutMs: WRITE_MS };
+    return call(this.connection, "POST /flotilla/v1/secret-key/rotation", input);
+  }
+
+  /** Returns the state of the cluster key's rotation. */
+  keyRotation(options: CallOptions = {}): Promise<KeyRotation> {
+    return call(this.connection, "GET /flotilla/v1/secret-key/rotation", options);
   }
 
   /** Abandons a key that no manager has. Every secret and config file must be set again. */

@@ -21,3 +21,8 @@ export function managerAddresses(members: Members): ManagerAddresses[] {
     .sort(([, a], [, b]) => a.joinedAt - b.joinedAt)
     .map(([, { api, clientUrl }]) => ({ api, clientUrl }));
 }
+
+/** Returns the name of a running machine or a member, or else its ID. */
+export function machineName(view: ClusterView, id: string): string {
+  return (view.machines.get(id) ?? view.records.member.get(id))?.value.name ?? id;
+}

@@ -39,8 +39,28 @@ export interface RemoveSecretQuery {
 
 /** The key that encrypts the cluster's secrets. */
 export interface SecretKey {
-  /** The content of a manager's `secrets.key` file. */
+  /** The content of a manager's `secrets.key` file, and a further line for each retired key. */
   readonly key: string;
+}
+
+/** A machine that a rotation waits for. */
+export interface RotationBlocker {
+  readonly name: string;
+  /** `pending`: it is running and has not finished the step. `too-old`: its release cannot. */
+  readonly reason: "pending" | "down" | "too-old";
+}
+
+/** The state of the last rotation of the cluster key. */
+export interface KeyRotation {
+  /** The ID of the key that encrypts new values. Absent before its first use. */
+  readonly key?: string;
+  /** The managers first fetch the new key. Then all values are encrypted again. */
+  readonly phase: "distribute" | "reencrypt" | "done";
+  readonly waitingFor: readonly RotationBlocker[];
+  /** The managers that are down. They fetch the new key when they return. */
+  readonly down: readonly string[];
+  /** Up to 20 stored values that could not be decrypted, and were left as they are. */
+  readonly unreadable: readonly string[];
 }
 
 /** Routes for secrets and config files. */
@@ -63,6 +83,10 @@ export interface SecretRoutes {
   "GET /flotilla/v1/secret-key": { role: "admin"; gives: SecretKey };
   /** Imports the cluster key after a restore. */
   "PUT /flotilla/v1/secret-key": { role: "admin"; takes: SecretKey; gives: null };
+  /** Returns the state of the cluster key's rotation. */
+  "GET /flotilla/v1/secret-key/rotation": { role: "admin"; gives: KeyRotation };
+  /** Starts to replace the cluster key, unless that is in progress; 409 if a manager is too old. */
+  "POST /flotilla/v1/secret-key/rotation": { role: "admin"; gives: KeyRotation };
   /** Abandons a lost cluster key; 409 if a manager has it. Every secret must be set again. */
   "DELETE /flotilla/v1/secret-key": { role: "admin"; gives: null };
 }

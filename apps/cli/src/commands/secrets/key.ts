@@ -4,6 +4,7 @@ import type { ContextOf } from "../../context.js";
 import { CliError, messageOf } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { readValue } from "./read-value.js";
+import { addKeyRotation } from "./rotate-key.js";
 
 /** Adds `flotilla secret key`. */
 export function addKeyCommands(secret: Command, context: ContextOf): void {
@@ -33,6 +34,7 @@ export function addKeyCommands(secret: Command, context: ContextOf): void {
       await api.secrets.importKey((await readValue(file, warn)).toString("utf8"));
       await output.show({ result: "imported" }, () => "Imported the cluster key\n");
     });
+  addKeyRotation(key, context);
   key
     .command("reset")
     .description("abandon a lost key; every secret and config file must be set again")

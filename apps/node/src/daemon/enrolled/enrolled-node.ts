@@ -1,8 +1,7 @@
-import { rmSync } from "node:fs";
 import { KvError } from "@flotilla/kv";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
-import { clusterKeyPath } from "../../features/secrets/index.js";
+import { clusterKeyPath, KeyFiles } from "../../features/secrets/index.js";
 import { limited } from "../../limited.js";
 import { sleep } from "../../sleep.js";
 import { createNode } from "../node.js";
@@ -97,7 +96,7 @@ export class EnrolledNode implements FlotillaNode {
       if (isExpulsion(error)) await this.#takeNode()?.drain();
       if (NodeError.is(error) && error.code === "machine-removed") {
         enrollment.deleteAuthorityKey();
-        rmSync(clusterKeyPath(read()["data-dir"]), { force: true });
+        await new KeyFiles(clusterKeyPath(read()["data-dir"])).deleteAll();
       }
       throw error;
     }

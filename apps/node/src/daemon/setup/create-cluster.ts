@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { DataDirectory } from "../../config/data-directory.js";
-import { clusterKeyPath, writeClusterKey } from "../../features/secrets/index.js";
+import { clusterKeyPath, KeyFiles } from "../../features/secrets/index.js";
 import { createAuthority } from "../../pki/authority.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { addPendingRecords, clearPendingRecords } from "../../pki/pending-records.js";
@@ -73,7 +73,8 @@ export async function createCluster(
   }
   addPendingRecords(enrollment, records);
   if (backup !== undefined) {
-    if (backup.key !== undefined) await writeClusterKey(clusterKeyPath(directory.path), backup.key);
+    const keyFiles = new KeyFiles(clusterKeyPath(directory.path));
+    for (const key of backup.clusterKeys.toReversed()) await keyFiles.setPrimary(key);
     const sources = { flags: { "data-dir": directory.path }, environment: {} };
     await restoreStore(enrolledConfig(setup, enrollment, sources), backup.file);
   }

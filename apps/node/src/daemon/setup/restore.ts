@@ -5,7 +5,7 @@ import { type DataDirectory, openDataDirectory } from "../../config/data-directo
 import type { Config } from "../../config/options.js";
 import { messageOf, NodeError } from "../../errors.js";
 import { readAuthorityBackup } from "../../features/membership/index.js";
-import { type ClusterKey, readClusterKey, unseal } from "../../features/secrets/index.js";
+import { type ClusterKey, readClusterKeys, unsealWith } from "../../features/secrets/index.js";
 import type { Authority } from "../../pki/authority.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { keyFingerprint } from "../../pki/fingerprint.js";
@@ -21,7 +21,8 @@ export interface Backup {
   readonly file: string;
   readonly clusterId: string;
   readonly members: Members;
-  readonly key: ClusterKey | undefined;
+  /** The keys of the export. The daemon makes the one that the backup uses the primary one. */
+  readonly clusterKeys: readonly ClusterKey[];
   /** Absent without the cluster key, and in a backup of a cluster without a built-in CA. */
   readonly authority: Authority | undefined;
 }
@@ -70,7 +71,7 @@ export async function readBackup(
   keys: RegistryKeys,
   directory: DataDirectory,
 ): Promise<Backup> {
-  const key = keyFile === undefined ? undefined : await readClusterKey(keyFile);
+  const key = keyFile === undefined ? undefined : await readClusterKeys(keyFile);
   if (keyFile !== undefined && key === undefined) {
     throw new NodeError("bad-option", `--cluster-key: ${keyFile} does not exist`);
   }
@@ -79,8 +80,8 @@ export async function readBackup(
     const members = await new MemberTable(member.local, keys).list(new AbortController().signal);
     const authority =
       key &&
-      (await readAuthorityBackup(member.local, keys, async (label, sealed) =>
-        unseal(key, label, sealed),
+      (await readAuthorityBackup(member.local, keys, async (storeKey, sealed) =>
+        unsealWith(key, keys, storeKey, sealed),
       ).catch((cause: unknown) => {
         const message = `--cluster-key: ${keyFile} does not fit ${file}: ${messageOf(cause)}`;
         throw new NodeError("bad-option", message, { hint: "give the key of that cluster", cause });
@@ -91,7 +92,7 @@ export async function readBackup(
         `${why}, the cluster gets a new CA: every machine must join again with a new data directory; keep the old one, which may hold volumes`,
       );
     }
-    return { file, clusterId, members, key, authority };
+    return { file, clusterId, members, clusterKeys: key ?? [], authority };
   });
 }
 

@@ -41,7 +41,8 @@ async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<
   const hasLease = (): boolean => (running?.presence.validMs ?? 0) > 0;
 
   async function loadReceivers(): Promise<readonly SealedReceiver[]> {
-    const version = view.versionOf("alertReceiver");
+    // A rotation of the cluster key encrypts the URLs again.
+    const version = view.versionOf("alertReceiver", "secretKey");
     if (loaded?.version === version) return loaded.all;
     const names = [...view.records.alertReceiver.keys()];
     const all = await withLimit(signal, STORE_MS, (limit) =>

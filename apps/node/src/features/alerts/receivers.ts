@@ -3,7 +3,7 @@ import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, isThere, putOp, unchanged } from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
-import { clusterKeyPath, readClusterKey, type Sealer, unseal } from "../secrets/index.js";
+import { clusterKeyPath, KeyFiles, type Sealer, unsealWith } from "../secrets/index.js";
 import { requestOf } from "./formats.js";
 import type { Receiver } from "./records.js";
 import { send } from "./send.js";
@@ -54,7 +54,7 @@ export class Receivers {
         hint: "flotilla alert rm removes one",
       });
     }
-    const sealed = await this.#sealer.seal(labelOf(name), Buffer.from(url));
+    const sealed = await this.#sealer.seal(this.#urlKey(name), Buffer.from(url));
     const key = keys.of("alertReceiver", name);
     const { succeeded, revision } = await store.txn({
       compare: [unchanged(key, 0)],
@@ -98,10 +98,11 @@ export class Receivers {
     content: Omit<AlertMessage, "cluster" | "machine">,
     signal: AbortSignal,
   ): Promise<void> {
-    const { config, directory } = this.#context;
-    const key = await readClusterKey(clusterKeyPath(directory.path));
-    if (key === undefined) throw new NodeError("failed", `${config.name} lacks the cluster key`);
-    const url = unseal(key, labelOf(name), Buffer.from(sealedUrl, "base64")).toString("utf8");
+    const { config, directory, keys } = this.#context;
+    const { all } = await new KeyFiles(clusterKeyPath(directory.path)).load();
+    if (all === undefined) throw new NodeError("failed", `${config.name} lacks the cluster key`);
+    const sealed = Buffer.from(sealedUrl, "base64");
+    const url = unsealWith(all, keys, this.#urlKey(name), sealed).toString("utf8");
     const message = { cluster: config["cluster-id"], machine: config.name, ...content };
     await send(url, requestOf(receiver.type, message), signal);
   }
@@ -109,10 +110,6 @@ export class Receivers {
   #urlKey(name: string): string {
     return `${this.#context.keys.privatePrefix}alert-urls/${name}`;
   }
-}
-
-function labelOf(name: string): string {
-  return `the URL of receiver ${name}`;
 }
 
 function unknownReceiver(name: string): NodeError {

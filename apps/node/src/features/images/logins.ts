@@ -36,8 +36,8 @@ export class Logins {
   async put(registry: string, credentials: RegistryCredentials): Promise<void> {
     const { store, sealer } = this.#options;
     if (sealer === undefined) throw new NodeError("not-allowed", "a worker cannot store logins");
-    const sealed = await sealer.seal(labelOf(registry), Buffer.from(JSON.stringify(credentials)));
-    await store.put(this.#prefix + registry, sealed);
+    const key = this.#prefix + registry;
+    await store.put(key, await sealer.seal(key, Buffer.from(JSON.stringify(credentials))));
   }
 
   /** Replaces a registry's CA. */
@@ -90,7 +90,7 @@ export class Logins {
       const { kvs } = await store.range(this.#prefix + (only ?? ""), options);
       for (const { key, value } of kvs) {
         const registry = Buffer.from(key).toString().slice(this.#prefix.length);
-        const plain = await sealer.unseal(labelOf(registry), value);
+        const plain = await sealer.unseal(this.#prefix + registry, value);
         logins.set(registry, JSON.parse(Buffer.from(plain).toString()));
       }
     } catch (error) {
@@ -98,8 +98,4 @@ export class Logins {
     }
     return Object.fromEntries(logins);
   }
-}
-
-function labelOf(registry: string): string {
-  return `registry-login/${registry}`;
 }

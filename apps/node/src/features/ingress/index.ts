@@ -11,6 +11,7 @@ import { CertificateStore } from "./certificates/certificate-store.js";
 import { Issuer } from "./certificates/issuer.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { CertificateController } from "./controller/certificate-controller.js";
+import { keyStamps } from "./controller/key-stamps.js";
 import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { ingressFindings } from "./findings.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
@@ -87,6 +88,7 @@ async function openIngress(context: FeatureContext, { secrets, network }: Needs)
       closing.signal.addEventListener("abort", () => controller.close());
       engine.addDuty("ingress proxy", new ProxyUnitController(parts));
       engine.addDuty("ingress certificates", controller);
+      engine.addDuty("ingress key stamps", keyStamps(context));
     },
     async close() {
       closing.abort();

@@ -6,7 +6,7 @@ import {
   formatClusterKey,
   newClusterKey,
   parseClusterKey,
-  readClusterKey,
+  readClusterKeys,
   seal,
   unseal,
   writeClusterKey,
@@ -52,8 +52,8 @@ it("keeps a key that it replaces", async () => {
   const next = newClusterKey();
   await writeClusterKey(file, key);
   await writeClusterKey(file, next);
-  expect(await readClusterKey(file)).toEqual(next);
-  expect(await readClusterKey(`${file}.${key.id}`)).toEqual(key);
+  expect(await readClusterKeys(file)).toEqual([next]);
+  expect(await readClusterKeys(`${file}.${key.id}`)).toEqual([key]);
 });
 
 it("wraps a value for one recipient, from one sender", () => {

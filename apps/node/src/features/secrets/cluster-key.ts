@@ -28,11 +28,21 @@ export function formatClusterKey({ id, bytes }: ClusterKey): string {
 
 /** Parses a key file. Returns undefined if it is not one, or if the key does not match its ID. */
 export function parseClusterKey(text: string): ClusterKey | undefined {
-  const lines = text.split("\n").map((line) => line.trim());
-  const content = lines.filter((line) => line !== "" && !line.startsWith("#")).join("\n");
-  const [, id, encoded = ""] = /^flotilla-key-v1:([0-9a-f]{16}):([\w-]{43})$/.exec(content) ?? [];
-  const key = newClusterKey(Buffer.from(encoded, "base64url"));
-  return key.id === id ? key : undefined;
+  return parseClusterKeys(text)?.[0];
+}
+
+/** Parses an export, which has the cluster key and then the retired ones, one a line. */
+export function parseClusterKeys(text: string): [ClusterKey, ...ClusterKey[]] | undefined {
+  const keys: ClusterKey[] = [];
+  for (const line of text.split("\n").map((each) => each.trim())) {
+    if (line === "" || line.startsWith("#")) continue;
+    const [, id, encoded = ""] = /^flotilla-key-v1:([0-9a-f]{16}):([\w-]{43})$/.exec(line) ?? [];
+    const key = newClusterKey(Buffer.from(encoded, "base64url"));
+    if (key.id !== id) return undefined;
+    keys.push(key);
+  }
+  const [first, ...rest] = keys;
+  return first && [first, ...rest];
 }
 
 /** The key file of a data directory. */
@@ -41,13 +51,15 @@ export function clusterKeyPath(dataDirectory: string): string {
 }
 
 /** Returns undefined if the file does not exist. Throws NodeError if it holds no key. */
-export async function readClusterKey(file: string): Promise<ClusterKey | undefined> {
+export async function readClusterKeys(
+  file: string,
+): Promise<[ClusterKey, ...ClusterKey[]] | undefined> {
   const text = await readFile(file, "utf8").catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;
   });
   if (text === undefined) return undefined;
-  const key = parseClusterKey(text);
-  if (key !== undefined) return key;
+  const keys = parseClusterKeys(text);
+  if (keys !== undefined) return keys;
   throw new NodeError("bad-request", `${file} is not a cluster key, or is damaged`, {
     hint: "use the output of `flotilla secret key export`, or a manager's secrets.key",
   });
@@ -60,7 +72,7 @@ export async function readClusterKey(file: string): Promise<ClusterKey | undefin
 export async function writeClusterKey(file: string, key: ClusterKey): Promise<void> {
   const draft = `${file}.new`;
   await synced(draft, "w", formatClusterKey(key));
-  const old = await readClusterKey(file).catch(() => undefined);
+  const [old] = (await readClusterKeys(file).catch(() => undefined)) ?? [];
   if (old !== undefined && old.id !== key.id) {
     await link(file, `${file}.${old.id}`).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "EEXIST") throw error;
@@ -86,10 +98,16 @@ export function seal(key: ClusterKey, label: string, value: Uint8Array): Buffer 
   return Buffer.concat([...header, encrypt(key.bytes, label, value)]);
 }
 
+/** Returns the ID of the key that encrypted a value, or undefined if it has no such header. */
+export function keyIdOf(sealed: Uint8Array): string | undefined {
+  if (sealed[0] !== FORMAT) return undefined;
+  return Buffer.from(sealed.subarray(1, HEADER_BYTES)).toString("hex");
+}
+
 /** Decrypts the result of {@link seal}. Throws NodeError if the key, the label or the data is wrong. */
 export function unseal(key: ClusterKey, label: string, sealed: Uint8Array): Buffer {
-  const id = Buffer.from(sealed.subarray(1, HEADER_BYTES)).toString("hex");
-  if (sealed[0] === FORMAT && id !== key.id) {
+  const id = keyIdOf(sealed);
+  if (id !== undefined && id !== key.id) {
     const message = `cannot decrypt ${label}: it was encrypted with key ${id}, not ${key.id}`;
     throw new NodeError("bad-request", message, { hint: "set the value again" });
   }

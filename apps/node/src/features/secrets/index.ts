@@ -1,28 +1,26 @@
 import { unitStatus } from "../../agent/unit-status.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
-import { clusterKeyPath, formatClusterKey } from "./cluster-key.js";
+import { clusterKeyPath } from "./cluster-key.js";
 import { SecretController } from "./controller/secret-controller.js";
 import { Delivery } from "./delivery.js";
+import { keyFindings } from "./findings.js";
 import { SecretHook } from "./hook.js";
-import { KeyRing, type Sealer } from "./key-ring.js";
+import { KeyRing } from "./key-ring.js";
 import { findTmpfs, MemoryDirectory } from "./memory-directory.js";
 import { SECRET_KINDS } from "./records.js";
 import { secretResolver } from "./references.js";
+import { KeyRotation } from "./rotation/key-rotation.js";
 import { askThrough, secretPeerRoutes } from "./routes/peer-routes.js";
 import { secretRoutes } from "./routes/secret-routes.js";
+import type { Sealer } from "./sealer.js";
 import { Vault } from "./vault.js";
 
-export {
-  type ClusterKey,
-  clusterKeyPath,
-  readClusterKey,
-  unseal,
-  writeClusterKey,
-} from "./cluster-key.js";
-export type { Sealer } from "./key-ring.js";
-export { currentKeyId, keyHolders } from "./managers.js";
+export { type ClusterKey, clusterKeyPath, readClusterKeys } from "./cluster-key.js";
+export { KeyFiles } from "./key-files.js";
+export { currentKeyId, keyHolders, retiredKeyIds } from "./managers.js";
 export { referencesOf } from "./references.js";
+export { type Sealer, unsealWith } from "./sealer.js";
 export { currentVersion, referenceOf, usesOf, valueId } from "./usage.js";
 export { type Vault, valueKey } from "./vault.js";
 
@@ -35,7 +33,7 @@ export interface Secrets extends Feature {
   readonly sealer: Sealer;
   readonly vault: Vault;
   readonly delivery: Delivery;
-  /** Returns the text of the cluster key's file. Only a manager can. */
+  /** Returns the text of the cluster key and the retired ones. Only a manager can. */
   exportKey(): Promise<string>;
 }
 
@@ -51,6 +49,7 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
   const log = context.log.child({ part: "secrets" });
   let running: RunningParts | undefined;
   let pruning: PassLoop | undefined;
+  let rotation: KeyRotation | undefined;
   const lease = (): bigint | undefined => running?.presence.lease;
   const ring = createRing(context);
   const vault = new Vault({ ...context, sealer: ring });
@@ -83,20 +82,22 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
     sealer: ring,
     vault,
     delivery,
-    exportKey: async () => formatClusterKey(await ring.obtain()),
+    exportKey: () => ring.export(),
     capabilities: ["secret-variables", ...(tmpfs === undefined ? [] : ["secrets"])],
     hooks: [hook],
+    checks: { cluster: () => keyFindings(view) },
     resolver: secretResolver(view),
     start(parts) {
       running = parts;
       ring.start(lease);
-      secretRoutes(parts.router, { view, vault, ring });
+      rotation = new KeyRotation({ ...context, ring, log });
+      secretRoutes(parts.router, { view, vault, ring, rotation });
       secretPeerRoutes(parts.router, { view, ring, delivery });
       parts.engine?.addDuty("secrets", new SecretController({ ...context, log }));
       pruning = new PassLoop({ pass: prune, intervalMs: PRUNE_MS, log });
     },
     async close() {
-      await Promise.all([ring[Symbol.asyncDispose](), pruning?.[Symbol.asyncDispose]()]);
+      await Promise.all([rotation, ring, pruning].map((part) => part?.[Symbol.asyncDispose]()));
       if (running === undefined) return;
       // Units that were handed over to the next daemon are still up.
       if ((await memory.prune("units", isUp)) + hook.active.size === 0) await memory.remove();

@@ -1,4 +1,3 @@
-import { rm } from "node:fs/promises";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { messageOf, NodeError } from "../../errors.js";
@@ -11,12 +10,13 @@ import { encodeRecord } from "../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../state/registry.js";
 import {
   type ClusterKey,
+  formatClusterKey,
+  keyIdOf,
   newClusterKey,
-  readClusterKey,
   seal,
   unseal,
-  writeClusterKey,
 } from "./cluster-key.js";
+import { KeyFiles } from "./key-files.js";
 import {
   type AskManager,
   askKeyHolders,
@@ -25,16 +25,10 @@ import {
   keyHolders,
   managersOf,
   missingKey,
+  retiredKeyIds,
 } from "./managers.js";
+import { labelOf, type Sealer } from "./sealer.js";
 import { TransportKey } from "./transport-key.js";
-
-/** Encrypts values for the store. Works on managers, once the node is up. */
-export interface Sealer {
-  /** Creates the cluster key on first use. Resolves once the key survives the loss of one manager. */
-  seal(label: string, value: Uint8Array): Promise<Uint8Array>;
-  /** Rejects with NodeError if the key is missing, or if the label or the data differs. */
-  unseal(label: string, sealed: Uint8Array): Promise<Uint8Array>;
-}
 
 /** The parts of the daemon that {@link KeyRing} uses. */
 export interface KeyRingOptions {
@@ -66,8 +60,7 @@ export class KeyRing implements Sealer, AsyncDisposable {
   readonly transport: TransportKey = new TransportKey();
   readonly #options: KeyRingOptions;
   readonly #closing = new AbortController();
-  /** The key on this machine's disk, which is not always the cluster's. */
-  #key: ClusterKey | undefined;
+  readonly #files: KeyFiles;
   #lease: () => bigint | undefined = () => undefined;
   #loop: PassLoop | undefined;
   /** Serializes changes to the key file. */
@@ -76,6 +69,7 @@ export class KeyRing implements Sealer, AsyncDisposable {
 
   constructor(options: KeyRingOptions) {
     this.#options = options;
+    this.#files = new KeyFiles(options.file);
   }
 
   /** Starts the background task. `lease` returns the machine's current lease. */
@@ -87,7 +81,7 @@ export class KeyRing implements Sealer, AsyncDisposable {
     let seen = "";
     const stop = view.onChange(() => {
       const revisions = [...view.records.secretManager.values()].map((one) => one.modRevision);
-      const state = `${currentKeyId(view)} ${revisions.join()}`;
+      const state = `${view.records.secretKey.get(CURRENT_KEY)?.modRevision} ${revisions.join()}`;
       if (state !== seen) loop.wake();
       seen = state;
     });
@@ -109,7 +103,18 @@ export class KeyRing implements Sealer, AsyncDisposable {
 
   /** Tells whether this machine can decrypt without asking another. */
   get hasKey(): boolean {
-    return this.#key !== undefined && this.#key.id === currentKeyId(this.#options.view);
+    return this.#key !== undefined;
+  }
+
+  /** How many managers must have a key on disk before it encrypts anything. */
+  get copiesNeeded(): number {
+    const { view, memberCount } = this.#options;
+    return memberCount() > 2 || managersOf(view).length > 1 ? 2 : 1;
+  }
+
+  /** The cluster key, if it is on this machine's disk. */
+  get #key(): ClusterKey | undefined {
+    return this.#files.get(currentKeyId(this.#options.view));
   }
 
   /** Throws NodeError on a worker. */
@@ -122,14 +127,38 @@ export class KeyRing implements Sealer, AsyncDisposable {
     });
   }
 
-  async seal(label: string, value: Uint8Array): Promise<Uint8Array> {
+  async seal(storeKey: string, value: Uint8Array): Promise<Uint8Array> {
+    const label = labelOf(this.#options.keys, storeKey);
     const key = await this.obtain();
     await this.#replicated();
-    return seal(key, label, value);
+    // A rotation may have switched keys during the wait.
+    return seal(this.#key ?? key, label, value);
   }
 
-  async unseal(label: string, sealed: Uint8Array): Promise<Uint8Array> {
-    return unseal(await this.obtain(), label, sealed);
+  async unseal(storeKey: string, sealed: Uint8Array): Promise<Uint8Array> {
+    const current = await this.obtain();
+    const label = labelOf(this.#options.keys, storeKey);
+    return unseal(this.#files.get(keyIdOf(sealed)) ?? current, label, sealed);
+  }
+
+  /** Returns the text of the cluster key and the retired ones, which opens every earlier backup. */
+  async export(): Promise<string> {
+    const { view } = this.#options;
+    const key = await this.obtain();
+    // A backup that was just taken may already use the next key, although this view does not.
+    const next = view.records.secretKey.get(CURRENT_KEY)?.value.rotation?.next;
+    const others = [next, ...retiredKeyIds(view)].flatMap((id) => this.#files.get(id) ?? []);
+    return [key, ...others].map(formatClusterKey).join("");
+  }
+
+  /** Creates the next key of a rotation, and announces that this manager has it. Returns its ID. */
+  createNext(): Promise<string> {
+    return this.#exclusively(async () => {
+      const key = newClusterKey();
+      await this.#files.add(key);
+      await this.#announce();
+      return key.id;
+    });
   }
 
   /** Returns the cluster key, after creating or fetching it if necessary. */
@@ -137,30 +166,37 @@ export class KeyRing implements Sealer, AsyncDisposable {
     this.requireManager();
     // Without a quorum, the background task has not read the file.
     if (this.#options.view.isSaved) await this.#exclusively(() => this.#load());
-    if (this.hasKey && this.#key !== undefined) return this.#key;
+    const known = this.#key;
+    if (known !== undefined) return known;
     const key = await this.#exclusively(async () => {
       await this.#catchUp();
       await this.#load();
       if (currentKeyId(this.#options.view) === undefined) await this.#create();
-      return this.hasKey && this.#key !== undefined ? this.#key : await this.#fetch();
+      return this.#key ?? (await this.#fetchCurrent());
     });
     this.#loop?.wake();
     return key;
   }
 
-  /** Installs an exported key. Throws NodeError if the cluster uses another. */
-  async import(key: ClusterKey): Promise<void> {
+  /** Installs the keys of an export. Throws NodeError if the cluster uses none of them. */
+  async import(given: readonly [ClusterKey, ...ClusterKey[]]): Promise<void> {
     const { view } = this.#options;
     this.requireManager();
     await this.#exclusively(async () => {
       await this.#catchUp();
-      const expected = currentKeyId(view) ?? key.id;
-      if (expected !== key.id) {
-        throw new NodeError("bad-request", `this is key ${key.id}; the cluster uses ${expected}`, {
-          hint: "import the key of the cluster from which the backup was taken",
-        });
+      const expected = currentKeyId(view) ?? given[0].id;
+      const key = given.find(({ id }) => id === expected);
+      if (key === undefined) {
+        throw new NodeError(
+          "bad-request",
+          `this is key ${given[0].id}; the cluster uses ${expected}`,
+          {
+            hint: "import the key of the cluster from which the backup was taken",
+          },
+        );
       }
-      await this.#save(key);
+      await this.#files.setPrimary(key);
+      for (const other of given) await this.#files.add(other);
     });
     await this.obtain();
     await this.#replicated();
@@ -182,15 +218,16 @@ export class KeyRing implements Sealer, AsyncDisposable {
     await view.reaches((await store.txn({ compare, success: [deleteOp(key)] })).revision);
   }
 
-  /** Returns the key, wrapped for a manager. Throws NodeError for any other machine. */
-  wrapFor(machine: string): string {
+  /** Returns a key, wrapped for a manager. Throws NodeError for any other machine. */
+  wrapFor(machine: string, keyId?: string): string {
     const { view } = this.#options;
     const manager = managersOf(view).find(({ id }) => id === machine);
     if (manager === undefined) {
       throw new NodeError("not-allowed", `machine ${machine} is not a manager`);
     }
-    if (!this.hasKey || this.#key === undefined) throw missingKey(view);
-    return this.transport.wrap(manager.publicKey, KEY_LABEL, this.#key.bytes);
+    const key = this.#files.get(keyId ?? currentKeyId(view));
+    if (key === undefined) throw missingKey(view);
+    return this.transport.wrap(manager.publicKey, KEY_LABEL, key.bytes);
   }
 
   #exclusively<T>(change: () => Promise<T>): Promise<T> {
@@ -210,24 +247,15 @@ export class KeyRing implements Sealer, AsyncDisposable {
 
   /** Reads the file again until it holds the cluster's key: an operator may copy it into place. */
   async #load(): Promise<void> {
-    if (this.hasKey) return;
-    this.#key = await readClusterKey(this.#options.file).catch((error: unknown) => {
-      if (!NodeError.is(error)) throw error;
-      return undefined;
-    });
-  }
-
-  async #save(key: ClusterKey): Promise<void> {
-    await writeClusterKey(this.#options.file, key);
-    this.#key = key;
+    if (!this.hasKey) await this.#files.load();
   }
 
   /** The file is synced before the store names the key. If two managers race, the store decides. */
   async #create(): Promise<void> {
-    const { store, keys, view, file } = this.#options;
-    const existing = this.#key;
+    const { store, keys, view } = this.#options;
+    const existing = this.#files.primary;
     const key = existing ?? newClusterKey();
-    await this.#save(key);
+    await this.#files.setPrimary(key);
     const name = keys.of("secretKey", CURRENT_KEY);
     const { succeeded, revision } = await store.txn({
       compare: [unchanged(name, 0)],
@@ -235,25 +263,31 @@ export class KeyRing implements Sealer, AsyncDisposable {
       success: [putOp(name, encodeRecord("secretKey", { id: key.id })), ...this.#announcement()],
     });
     await view.reaches(revision);
-    if (succeeded || existing !== undefined) return;
-    this.#key = undefined;
-    await rm(file, { force: true });
+    if (!succeeded && existing === undefined) await this.#files.deletePrimary();
   }
 
-  async #fetch(): Promise<ClusterKey> {
+  async #fetchCurrent(): Promise<ClusterKey> {
+    const key = await this.#fetch(currentKeyId(this.#options.view) ?? "");
+    await this.#files.setPrimary(key);
+    return key;
+  }
+
+  async #fetch(keyId: string): Promise<ClusterKey> {
     const { view, ask, machineId, log } = this.#options;
     await this.#announce();
-    const request = { machine: machineId, revision: view.revision };
-    const bytes = await askKeyHolders(view, this.transport, KEY_LABEL, (manager) =>
-      ask(manager, "key", request, this.#closing.signal),
-    ).catch((error: unknown) => {
-      // A restored store lists the old managers until their leases expire.
-      throw missingKey(view, keyHolders(view).length === 0 ? undefined : error);
-    });
+    const request = { machine: machineId, revision: view.revision, keyId };
+    const send = (manager: string): Promise<string> =>
+      ask(manager, "key", request, this.#closing.signal);
+    const holders = keyHolders(view, keyId);
+    const bytes = await askKeyHolders(view, this.transport, KEY_LABEL, send, holders).catch(
+      (error: unknown) => {
+        // A restored store lists the old managers until their leases expire.
+        throw missingKey(view, keyHolders(view).length === 0 ? undefined : error);
+      },
+    );
     const key = newClusterKey(bytes);
-    if (key.id !== currentKeyId(view)) throw missingKey(view);
-    await this.#save(key);
-    log.info({ key: key.id }, "received the cluster key");
+    if (key.id !== keyId) throw missingKey(view);
+    log.info({ key: key.id }, "received a cluster key");
     return key;
   }
 
@@ -261,10 +295,12 @@ export class KeyRing implements Sealer, AsyncDisposable {
     const { keys, machineId, role } = this.#options;
     const lease = this.#lease();
     if (lease === undefined) return [];
+    const { primary, otherIds: otherKeyIds } = this.#files;
     const record = encodeRecord("secretManager", {
       publicKey: this.transport.publicKey,
       embedded: role === "member",
-      ...(this.#key === undefined ? {} : { keyId: this.#key.id }),
+      ...(primary && { keyId: primary.id }),
+      otherKeyIds,
     });
     return [putOp(keys.of("secretManager", machineId), record, lease)];
   }
@@ -272,7 +308,11 @@ export class KeyRing implements Sealer, AsyncDisposable {
   async #announce(): Promise<void> {
     const { store, view, machineId } = this.#options;
     const known = view.records.secretManager.get(machineId)?.value;
-    if (known?.publicKey === this.transport.publicKey && known.keyId === this.#key?.id) return;
+    const isCurrent =
+      known?.publicKey === this.transport.publicKey &&
+      known.keyId === this.#files.primary?.id &&
+      known.otherKeyIds?.join() === this.#files.otherIds.join();
+    if (isCurrent) return;
     const success = this.#announcement();
     if (success.length === 0) return;
     const { signal } = this.#closing;
@@ -296,26 +336,31 @@ export class KeyRing implements Sealer, AsyncDisposable {
   }
 
   async #reconcile(): Promise<void> {
-    const { view, file, machineId, log } = this.#options;
-    const isCreated = currentKeyId(view) !== undefined;
-    if (isCreated) await this.#load();
+    const { view, machineId, log } = this.#options;
+    const record = view.records.secretKey.get(CURRENT_KEY)?.value;
+    if (record !== undefined) await this.#load();
     if (this.isManager) {
-      if (isCreated && !this.hasKey) await this.#fetch();
+      const key = record && (this.#key ?? (await this.#fetchCurrent()));
+      if (key && key.id !== this.#files.primary?.id) await this.#files.setPrimary(key);
+      for (const id of [record?.rotation?.next ?? [], record?.retired ?? []].flat()) {
+        if (this.#files.get(id) !== undefined || keyHolders(view, id).length === 0) continue;
+        await this.#files.add(await this.#fetch(id));
+      }
       await this.#announce();
-    } else if (this.hasKey && keyHolders(view).some(({ id }) => id !== machineId)) {
-      // A demoted machine deletes its copy, but never the last one.
-      await rm(file, { force: true });
-      this.#key = undefined;
-      log.info("deleted the cluster key: this machine is a worker");
+      return;
     }
+    // A demoted machine deletes its copies, but never the last one of the cluster key.
+    const isOwn = this.hasKey || retiredKeyIds(view).some((id) => this.#files.get(id));
+    if (!isOwn || keyHolders(view).every(({ id }) => id === machineId)) return;
+    await this.#files.deleteAll();
+    log.info("deleted the cluster key: this machine is a worker");
   }
 
   /** Resolves once two managers have the key on disk, or the only one has. */
   async #replicated(): Promise<void> {
-    const { view, memberCount } = this.#options;
+    const { view } = this.#options;
     const deadline = limited(this.#closing.signal, WAIT_MS);
-    const needed = (): number => (memberCount() > 2 || managersOf(view).length > 1 ? 2 : 1);
-    while (keyHolders(view).length < needed()) {
+    while (keyHolders(view).length < this.copiesNeeded) {
       if (deadline.aborted) {
         const message = "cannot copy the cluster key to a second manager; nothing was stored";
         throw new NodeError("store-unavailable", message, {

@@ -10,10 +10,15 @@ export const CURRENT_KEY = "current";
 export type Manager = Records["secretManager"] & { readonly id: string };
 
 /** A request from one machine to a manager. */
-export interface ManagerRequest {
+interface ManagerRequest {
   readonly machine: string;
   /** The manager waits until its view has this revision, which includes the sender's public key. */
   readonly revision: number;
+}
+
+/** A request for a cluster key; by default the current one. */
+export interface KeyRequest extends ManagerRequest {
+  readonly keyId?: string;
 }
 
 /** A request for one version of a secret or config file, such as `secret:db/3-9f2c1a7e`. */
@@ -25,13 +30,23 @@ export interface ValueRequest extends ManagerRequest {
 export type AskManager = (
   manager: string,
   what: "key" | "values",
-  request: ManagerRequest | ValueRequest,
+  request: KeyRequest | ValueRequest,
   signal: AbortSignal,
 ) => Promise<string>;
 
 /** The ID of the cluster key; undefined before its first use. */
 export function currentKeyId(view: ClusterView): string | undefined {
   return view.records.secretKey.get(CURRENT_KEY)?.value.id;
+}
+
+/** The IDs of the keys that rotations have replaced. Their values stay readable. */
+export function retiredKeyIds(view: ClusterView): readonly string[] {
+  return view.records.secretKey.get(CURRENT_KEY)?.value.retired ?? [];
+}
+
+/** Whether a manager has a key on disk. */
+export function hasKey({ keyId, otherKeyIds = [] }: Manager, id: string | undefined): boolean {
+  return id !== undefined && (keyId === id || otherKeyIds.includes(id));
 }
 
 /**
@@ -48,10 +63,12 @@ export function managersOf(view: ClusterView): Manager[] {
   return embedded.length > 0 ? embedded : all;
 }
 
-/** The running managers that have the cluster key on disk. */
-export function keyHolders(view: ClusterView): Manager[] {
-  const id = currentKeyId(view);
-  return id === undefined ? [] : managersOf(view).filter(({ keyId }) => keyId === id);
+/** The running managers that have a key on disk; by default the cluster key. */
+export function keyHolders(
+  view: ClusterView,
+  id: string | undefined = currentKeyId(view),
+): Manager[] {
+  return managersOf(view).filter((manager) => hasKey(manager, id));
 }
 
 /** The error for a cluster in which no manager has the key, or none that has it answers. */
@@ -73,8 +90,8 @@ export async function askKeyHolders(
   transport: TransportKey,
   label: string,
   ask: (manager: string) => Promise<string>,
+  holders: readonly Manager[] = keyHolders(view),
 ): Promise<Buffer> {
-  const holders = keyHolders(view);
   const first = transport.publicKey.charCodeAt(20) % Math.max(1, holders.length);
   let failure: unknown = missingKey(view);
   for (const { id, publicKey } of [...holders.slice(first), ...holders.slice(0, first)]) {

@@ -15,7 +15,21 @@ const metadata = fields({
 
 const schemas = {
   /** One record, `current`: the ID of the key that encrypts new values. */
-  key: fields({ id: v.string() }),
+  key: fields({
+    id: v.string(),
+    /** The keys that rotations have replaced, oldest first. Managers keep them for older backups. */
+    retired: v.exactOptional(v.array(v.string())),
+    /** Present during a rotation. Managers first fetch `next`, which then becomes `id`. */
+    rotation: v.exactOptional(
+      fields({
+        phase: v.picklist(["distribute", "reencrypt"]),
+        next: v.exactOptional(v.string()),
+        startedAt: v.number(),
+      }),
+    ),
+    /** The paths of values that the last rotation could not decrypt. */
+    unreadable: v.exactOptional(v.array(v.string())),
+  }),
   /** By machine ID, under its lease. Workers cannot write it, so it proves that a machine is a manager. */
   manager: fields({
     /** X25519, of this process. */
@@ -24,6 +38,8 @@ const schemas = {
     embedded: v.boolean(),
     /** The ID of the cluster key on its disk. */
     keyId: v.exactOptional(v.string()),
+    /** The other keys on its disk. Absent if its release cannot rotate the key. */
+    otherKeyIds: v.exactOptional(v.array(v.string())),
   }),
   /** By machine ID, under its lease: the X25519 key to which managers encrypt its units' secrets. */
   recipient: fields({ publicKey: v.string() }),

@@ -6,7 +6,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
-import type { Sealer } from "./key-ring.js";
+import type { Sealer } from "./sealer.js";
 import { referenceOf, type SecretRecord, type Use, usesOf, valueId } from "./usage.js";
 
 /** The parts of the daemon that {@link Vault} uses. */
@@ -76,7 +76,7 @@ export class Vault {
     const found =
       (await store.range(key, { serializable: true, ...(signal && { signal }) })).kvs[0] ??
       (await store.get(key, signal && { signal }));
-    if (found !== null) return await sealer.unseal(id, found.value);
+    if (found !== null) return await sealer.unseal(key, found.value);
     throw new NodeError("not-found", `${id} was removed`, {
       hint: "set it again; the units that use it are then updated",
     });
@@ -111,7 +111,7 @@ export class Vault {
       };
       const success: RequestOp[] = [];
       if (changed) {
-        const sealed = await sealer.seal(id, value);
+        const sealed = await sealer.seal(valueKey(keys, id), value);
         success.push(putOp(key, encodeRecord(kind, record)), {
           type: "put",
           request: { key: Buffer.from(valueKey(keys, id)), value: sealed },

@@ -54,9 +54,9 @@ export async function configure(
         ["owner", owner],
         ["machine", machine],
       ] as const) {
-        const name = credentialsId(credentials, holder);
-        const value = await secrets.sealer.seal(name, Buffer.from(JSON.stringify(access)));
-        await store.put(valueKey(keys, name), value);
+        const key = valueKey(keys, credentialsId(credentials, holder));
+        const value = await secrets.sealer.seal(key, Buffer.from(JSON.stringify(access)));
+        await store.put(key, value);
       }
       for (const one of machines) await probe(director, one, id, operation);
       const before = settingsOf(view);

@@ -5,7 +5,7 @@ import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
 import type { Sealer } from "../../secrets/index.js";
-import { currentKeyId, valueKey } from "../../secrets/index.js";
+import { currentKeyId, retiredKeyIds, valueKey } from "../../secrets/index.js";
 import type { CheckedPair } from "./key-pair.js";
 import type { CertificateRecord, Failure, Issued, Order } from "./next-action.js";
 
@@ -47,7 +47,8 @@ export class CertificateStore {
   ): Promise<Signer & { readonly id: string }> {
     const { store, keys, view, read } = this.#options;
     const known = view.records.ingressSigner.get(name);
-    if (known === undefined || known.value.key.sealedWith !== currentKeyId(view)) {
+    const readable = [currentKeyId(view), ...retiredKeyIds(view)];
+    if (known === undefined || !readable.includes(known.value.key.sealedWith)) {
       const made = await create();
       const { key, writes } = await this.#seal(`ingress-${name}`, made.key, known?.value.key.id);
       const recordKey = keys.of("ingressSigner", name);
@@ -115,7 +116,7 @@ export class CertificateStore {
   ): Promise<{ key: Records["ingressSigner"]["key"]; writes: RequestOp[] }> {
     const { keys, view, sealer } = this.#options;
     const id = `${name}/${randomBytes(4).toString("hex")}`;
-    const value = await sealer.seal(id, Buffer.from(pem));
+    const value = await sealer.seal(valueKey(keys, id), Buffer.from(pem));
     const request = { key: Buffer.from(valueKey(keys, id)), value };
     return {
       key: { id, sealedWith: currentKeyId(view) ?? "" },

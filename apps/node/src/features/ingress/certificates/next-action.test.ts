@@ -13,7 +13,7 @@ const issued = {
   renewal: { checkAt: 100 * DAY },
 };
 const failure = { attempt: "acme 1", count: 1, error: "refused", retryAt: 61 * DAY };
-const at = (days) => ({ now: days * DAY, clusterKeyId: "key" });
+const at = (days) => ({ now: days * DAY, clusterKeyIds: ["rotated", "key"] });
 const order = { type: "obtain", source: "acme" };
 
 it.each([
@@ -38,7 +38,7 @@ it("orders a missing certificate, and renews it after two thirds of its lifetime
 
 it("replaces a certificate from another directory, or one whose key cannot be decrypted", () => {
   expect(nextAction({ ...acme, origin: "https://new.test" }, { issued }, at(1))).toEqual(order);
-  expect(nextAction(acme, { issued }, { ...at(1), clusterKeyId: "reset" })).toEqual(order);
+  expect(nextAction(acme, { issued }, { ...at(1), clusterKeyIds: ["reset"] })).toEqual(order);
 });
 
 it("backs off until the retry time or a change of the settings", () => {
@@ -91,7 +91,7 @@ it("resumes a stored order after the backoff, unless its directory or cluster ke
   expect(nextAction(acme, record, at(60.9)).type).toBe("wait");
   expect(nextAction(acme, record, at(61))).toEqual({ type: "complete", order: stored });
   expect(nextAction({ ...acme, origin: "https://new.test" }, record, at(61))).toEqual(order);
-  expect(nextAction(acme, record, { ...at(61), clusterKeyId: "reset" })).toEqual(order);
+  expect(nextAction(acme, record, { ...at(61), clusterKeyIds: ["reset"] })).toEqual(order);
 });
 
 it("waits as long as the CA asks, up to a week", () => {

@@ -115,9 +115,9 @@ export function nextFailure(
 export function nextAction(
   wanted: Wanted | undefined,
   record: CertificateRecord,
-  { now, clusterKeyId }: { readonly now: number; readonly clusterKeyId: string | undefined },
+  { now, clusterKeyIds }: { readonly now: number; readonly clusterKeyIds: readonly string[] },
 ): Action {
-  const isUsable = record.issued?.key.sealedWith === clusterKeyId;
+  const isUsable = clusterKeyIds.includes(record.issued?.key.sealedWith ?? "");
   const issued = isUsable ? record.issued : undefined;
   if (wanted === undefined) {
     // CAs limit duplicate orders, so the certificate waits for its host to be declared again.
@@ -130,7 +130,7 @@ export function nextAction(
   const canResume =
     wanted.source === "acme" &&
     order?.directory === wanted.origin &&
-    order.key.sealedWith === clusterKeyId;
+    clusterKeyIds.includes(order.key.sealedWith);
   if (isCurrent && now < renewalTime(issued)) {
     const checkAt = wanted.source === "acme" ? (issued.renewal?.checkAt ?? now) : Infinity;
     if (checkAt <= now) return { type: "check-renewal", issued };

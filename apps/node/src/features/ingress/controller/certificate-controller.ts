@@ -4,7 +4,7 @@ import type { LeaderDuty } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import { sleep } from "../../../sleep.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { currentKeyId } from "../../secrets/index.js";
+import { currentKeyId, retiredKeyIds } from "../../secrets/index.js";
 import { problemOf } from "../certificates/acme/task.js";
 import type { CertificateStore, HostState } from "../certificates/certificate-store.js";
 import type { Issuer, Made } from "../certificates/issuer.js";
@@ -64,7 +64,8 @@ export class CertificateController implements LeaderDuty {
   async run(leadership: number): Promise<number | undefined> {
     const { view, routes, certificates } = this.#options;
     const rules = rulesByHost(routes.table().routes);
-    const context = { now: Date.now(), clusterKeyId: currentKeyId(view) };
+    const clusterKeyIds = [currentKeyId(view) ?? [], retiredKeyIds(view)].flat();
+    const context = { now: Date.now(), clusterKeyIds };
     let wakeAt = Infinity;
     for (const host of new Set([...rules.keys(), ...view.records.ingressCertificate.keys()])) {
       const rule = rules.get(host);

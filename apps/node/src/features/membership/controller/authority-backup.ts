@@ -20,7 +20,9 @@ export async function readAuthorityBackup(
 ): Promise<Authority | undefined> {
   const stored = await store.get(keys.privatePrefix + LABEL);
   if (stored === null) return undefined;
-  return JSON.parse(Buffer.from(await unseal(LABEL, stored.value)).toString("utf8")) as Authority;
+  return JSON.parse(
+    Buffer.from(await unseal(keys.privatePrefix + LABEL, stored.value)).toString("utf8"),
+  ) as Authority;
 }
 
 /**
@@ -43,7 +45,10 @@ export async function backUpAuthority(options: {
       const unseal: Sealer["unseal"] = (label, sealed) => sealer.unseal(label, sealed);
       const stored = await readAuthorityBackup(store, keys, unseal).catch(() => undefined);
       if (authority !== undefined && stored?.key !== authority.key && !signal.aborted) {
-        const sealed = await sealer.seal(LABEL, Buffer.from(JSON.stringify(authority)));
+        const sealed = await sealer.seal(
+          keys.privatePrefix + LABEL,
+          Buffer.from(JSON.stringify(authority)),
+        );
         await store.put(keys.privatePrefix + LABEL, sealed, { signal });
       }
       pauseMs = RETRY_MS_MAX;

@@ -10,8 +10,9 @@ import type { Delivery } from "../delivery.js";
 import type { KeyRing } from "../key-ring.js";
 import type { AskManager } from "../managers.js";
 
-const KeyRequest = v.object({ machine: v.string(), revision: v.number() });
-const ValueRequest = v.object({ ...KeyRequest.entries, id: v.string() });
+const sender = { machine: v.string(), revision: v.number() };
+const KeyRequest = v.object({ ...sender, keyId: v.optional(v.string()) });
+const ValueRequest = v.object({ ...sender, id: v.string() });
 const Reply = v.object({ wrapped: v.string() });
 
 /** The limit for a whole request, including the reply's body. */
@@ -32,9 +33,9 @@ export function secretPeerRoutes(router: Router, options: SecretPeerRoutesOption
   const { view, ring, delivery } = options;
   router
     .on("POST /flotilla/v1/local/secrets/key", async ({ request, response }) => {
-      const { machine, revision } = checked(KeyRequest, await readJson(request));
+      const { machine, revision, keyId } = checked(KeyRequest, await readJson(request));
       await view.reaches(revision);
-      sendJson(response, 200, { wrapped: ring.wrapFor(machine) });
+      sendJson(response, 200, { wrapped: ring.wrapFor(machine, keyId) });
     })
     .on(
       "POST /flotilla/v1/local/secrets/values",

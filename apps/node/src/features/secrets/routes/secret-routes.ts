@@ -5,8 +5,9 @@ import { sendJson } from "../../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { formatClusterKey, parseClusterKey } from "../cluster-key.js";
+import { parseClusterKeys } from "../cluster-key.js";
 import type { KeyRing } from "../key-ring.js";
+import type { KeyRotation } from "../rotation/key-rotation.js";
 import { currentVersion, referenceOf, valueId } from "../usage.js";
 import { unknownSecret, type Vault } from "../vault.js";
 
@@ -15,10 +16,12 @@ export interface SecretRoutesOptions {
   readonly view: ClusterView;
   readonly vault: Vault;
   readonly ring: KeyRing;
+  readonly rotation: KeyRotation;
 }
 
 /** Adds the routes for secrets, config files and the cluster key. */
-export function secretRoutes(router: Router, { view, vault, ring }: SecretRoutesOptions): void {
+export function secretRoutes(router: Router, options: SecretRoutesOptions): void {
+  const { view, vault, ring, rotation } = options;
   for (const kind of ["secret", "config"] as const) {
     router
       .on(`GET /flotilla/v1/${kind}s`, ({ response }) => sendJson(response, 200, vault.list(kind)))
@@ -57,21 +60,30 @@ export function secretRoutes(router: Router, { view, vault, ring }: SecretRoutes
     .on(
       "GET /flotilla/v1/secret-key",
       async ({ response }) => {
-        const key = formatClusterKey(await ring.obtain());
+        const key = await ring.export();
         response.setHeader("cache-control", "no-store");
         sendJson(response, 200, { key });
       },
       { manager: true },
     )
     .on("PUT /flotilla/v1/secret-key", async (call) => {
-      const key = parseClusterKey(await readField(call, "key"));
-      if (key === undefined) {
+      const keys = parseClusterKeys(await readField(call, "key"));
+      if (keys === undefined) {
         throw new NodeError("bad-request", "this is not a cluster key, or it is damaged", {
           hint: "use the output of `flotilla secret key export`, or a manager's secrets.key",
         });
       }
-      await ring.import(key);
+      await ring.import(keys);
       call.response.writeHead(204).end();
+    })
+    .on(
+      "GET /flotilla/v1/secret-key/rotation",
+      ({ response }) => sendJson(response, 200, rotation.status()),
+      { manager: true },
+    )
+    .on("POST /flotilla/v1/secret-key/rotation", async ({ response }) => {
+      await rotation.start();
+      sendJson(response, 200, rotation.status());
     })
     .on("DELETE /flotilla/v1/secret-key", async ({ response }) => {
       await ring.reset();
