@@ -52,7 +52,6 @@ import { startUpkeep } from "./upkeep.js";
 
 export { loadImageArchive } from "./archives.js";
 export { imageUsers } from "./pins.js";
-export { ONE_OFF_LABEL } from "./run-unit.js";
 
 /** A deployment has only seconds, so it reports a rate limit instead of waiting for its end. */
 const DEPLOYMENT_RETRY_MS = 2_000;

@@ -8,9 +8,9 @@ import type {
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
 import { messageOf } from "../../errors.js";
+import { ONE_OFF_LABEL } from "../../state/launch.js";
 import { isFromCompose } from "../../state/local-data.js";
 import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
-import { ONE_OFF_LABEL } from "../images/index.js";
 import { conflict, type VolumeContext, waitUntil } from "./context.js";
 import { anonymousName, type CopyName, isStaged, keptCopies, newCopyId } from "./copies.js";
 import type { LocalVolumes, Use } from "./local-volumes.js";

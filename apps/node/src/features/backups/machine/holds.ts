@@ -4,9 +4,8 @@ import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { MachineUnits } from "../../../agent/machine-units.js";
 import { messageOf, NodeError } from "../../../errors.js";
-import { isBatch } from "../../../state/launch.js";
+import { isBatch, ONE_OFF_LABEL } from "../../../state/launch.js";
 import { parseUnit } from "../../../state/unit-models.js";
-import { ONE_OFF_LABEL } from "../../images/index.js";
 
 /** Selects units. */
 export type UnitFilter = (model: UnitModel) => boolean;

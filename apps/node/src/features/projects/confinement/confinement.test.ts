@@ -62,9 +62,11 @@ describe("the list of allowed keys", () => {
   it("refuses every other key of the unit model at its line", () => {
     const others = known.filter(([section, key]) => !isAllowed(section, key));
     expect(others.length).toBeGreaterThan(1_000);
-    const passed = others.filter(([section, key]) => {
-      const { refusals } = checkFile("shop", WEB, withLine(section, `${key}=1`));
-      return !refusals.some((one) => one.line === 5 && one.key === `${key}=`);
+    const passed = [...new Set(others.map(([section]) => section))].flatMap((name) => {
+      const keys = others.flatMap(([section, key]) => (section === name ? `${key}=` : []));
+      const { refusals } = checkFile("shop", WEB, withLine(name, keys.join("1\n").concat("1")));
+      const refused = new Set(refusals.map(({ line, key }) => `${line} ${key}`));
+      return keys.filter((key, index) => !refused.has(`${5 + index} ${key}`));
     });
     expect(passed).toEqual([]);
   });
@@ -95,7 +97,7 @@ it("refuses the values that reach the machine or another project, at their line"
     Container: [
       ...["Volume=/:/host", "Volume=%C:/cache", "Volume=%t/x:/x", "Volume=./x:/x"],
       ...[`Volume=${UPLOAD}/content/x:/x`, "Volume=%C/flotilla-compose/%n/../../content:/x"],
-      ...[`Mount=source=${UPLOAD}/content,type=bind,src=/etc,destination=/x`],
+      ...[`Mount=source=${UPLOAD}/content,type=bind,source=/etc,destination=/x`],
       ...["Mount=type=bind,source=/etc,destination=/x", "Mount=type=volume,src=blog_data,dst=/x"],
       ...["Volume=blog_data:/x", "Volume=shop_a_data:/x", "Volume=shop_a_data.volume:/x"],
       ...["Volume=shop_%i:/x", "Mount=type=volume,src=shop_\\x25i,dst=/x"],

@@ -71,11 +71,11 @@ export function usageOf(
     const next =
       change?.model ?? (content ? models.get(name, { ...rollout!, content }).model : undefined);
     const own = members.map((member) => changed.get(member)?.model ?? units.get(member));
-    const files = [next ?? units.get(name), ...own];
-    const scaled = Math.max(0, ...files.map((model) => model?.flotilla.autoscale?.max ?? 0));
-    const count = Math.max(change?.instances ?? members.length, scaled, autoscaleMax(name));
     // A deployment replaces every instance's file. A template that is only submitted replaces none.
     const isReplaced = change?.model !== undefined && change.instances !== undefined;
+    const files = [next ?? units.get(name), ...(isReplaced ? [] : own)];
+    const scaled = Math.max(0, ...files.map((model) => model?.flotilla.autoscale?.max ?? 0));
+    const count = Math.max(change?.instances ?? members.length, scaled, autoscaleMax(name));
     const amounts = own.map((model) => Math.max(isReplaced ? 0 : amountOf(model), amountOf(next)));
     const added = Math.max(0, count - members.length) * Math.max(...files.map(amountOf));
     total += added + amounts.slice(0, count).reduce((sum, amount) => sum + amount, 0);
