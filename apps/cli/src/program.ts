@@ -26,6 +26,7 @@ import { addMembership } from "./commands/membership/index.js";
 import { addNetwork } from "./commands/network.js";
 import { addPlan } from "./commands/plan.js";
 import { addPools } from "./commands/pool/index.js";
+import { addProjects } from "./commands/project/index.js";
 import { addRaft } from "./commands/raft/index.js";
 import { addSecrets } from "./commands/secrets/index.js";
 import { addServiceConfig } from "./commands/service-config.js";
@@ -76,6 +77,7 @@ export function createProgram(environment: Environment, showsAll = false): Comma
   addTop(program, context);
   addDashboard(program, context, environment);
   addCompose(program, context, environment);
+  addProjects(program, context);
   addImages(program, context, environment);
   addTrust(program, context, environment);
   addVolumes(program, context);

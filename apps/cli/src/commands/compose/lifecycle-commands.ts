@@ -29,6 +29,15 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--dry-run", "print what would be removed and change nothing")
     .addOption(new Option("--remove-orphans").hideHelp())
     .action(action(async () => (await import("./down.js")).down));
+  tells(compose.command("history"))
+    .description("list the project's revisions with their authors, times and images")
+    .action(action(async () => (await import("./history.js")).history));
+  tells(compose.command("rollback [revision]"))
+    .description(
+      "restore all services of a revision (default: the previous one); volumes stay as they are",
+    )
+    .option("-d, --detach", "do not wait until the services are healthy")
+    .action(action(async () => (await import("./rollback.js")).rollback));
   tells(compose.command("restart [services...]"))
     .description("restart containers, one replica after another, and wait for health in between")
     .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")

@@ -1,8 +1,12 @@
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { projectGate } from "./access/index.js";
 import { Confinement, checkRoute, confinementHook } from "./confinement/index.js";
+import { ProjectController } from "./controller.js";
 import { Ownership } from "./ownership.js";
+import { ProjectWriter } from "./project-writer.js";
 import { PROJECT_KINDS } from "./records.js";
+import { RevisionLog } from "./revisions/revision-log.js";
+import { projectRoutes } from "./routes.js";
 
 export type { Ownership };
 
@@ -25,9 +29,17 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
     ownership,
     hooks: [confinementHook],
     resolver: confinement.resolver,
-    start({ router }) {
+    start({ router, engine, resolvers }) {
       router.limit(projectGate({ ...context, ownership, confinement }));
       checkRoute(router, confinement);
+      const writer = new ProjectWriter({ ...context, ownership });
+      const revisions = new RevisionLog({ ...context, ownership, writer });
+      const parts = { ...context, ownership, writer, revisions };
+      projectRoutes(router, { ...parts, confinement, resolvers });
+      engine?.addDuty(
+        "projects",
+        new ProjectController({ ...parts, now: () => performance.now() }),
+      );
     },
   };
 }

@@ -7,6 +7,7 @@ import { encodeRecord } from "../../state/records.js";
 import { isThere, putOp, unchanged } from "../../state/registry.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { listVolumes } from "../volumes/index.js";
+import { coversHost } from "./grants.js";
 import type { ProjectRecord } from "./records.js";
 import { inNamespace, ownedName, resourceId, resourcesOf } from "./resources.js";
 
@@ -47,7 +48,7 @@ export class Ownership {
     if (grants[`${kind}s`].includes(owned)) return true;
     // A wildcard does not cover the host names that other projects have.
     if (kind !== "host" || owner !== undefined) return false;
-    return grants.hosts.some((host) => host.startsWith("*.") && owned.endsWith(host.slice(1)));
+    return grants.hosts.some((host) => coversHost(host, owned));
   }
 
   /** Tells whether a project may publish every port from `first` to `last`. */
@@ -79,7 +80,12 @@ export class Ownership {
     if (!inNamespace(project, kind, name)) return `its name is outside project ${project}`;
     const isDamaged = this.#options.view.unreadable.has(`owners/${resourceId({ kind, name })}`);
     if (owner !== undefined || isDamaged) return "it belongs to another project";
-    return this.exists(kind, name) ? "it exists outside the project" : undefined;
+    if (this.exists(kind, name)) return "it exists outside the project";
+    // Otherwise shop could take shop_a_data before shop_a needs it.
+    const isReserved = [...this.#options.view.records.project.keys()].some(
+      (other) => other.length > project.length && inNamespace(other, kind, name),
+    );
+    return isReserved ? "its name is reserved for another project" : undefined;
   }
 
   /** Makes a project the owner of a new resource. Throws NodeError `not-allowed` if it cannot be. */

@@ -17,12 +17,19 @@ const project = fields({
   }),
   /** Thousandths of a CPU, and bytes. */
   limits: fields({ cpu: v.exactOptional(v.number()), memory: v.exactOptional(v.number()) }),
-  /** The resources that the Compose file declares as external, as `KIND/NAME`. */
+  /** The external resources and revoked host names, as `KIND/NAME`. They are not adopted. */
   external: v.exactOptional(names),
   /** The number of the newest revision. */
   revision: v.exactOptional(v.number()),
   /** A deployment that was announced and has no revision yet. */
-  deployment: v.exactOptional(fields({ author: v.string(), at: v.number() })),
+  deployment: v.exactOptional(
+    fields({
+      author: v.string(),
+      at: v.number(),
+      /** The project had no units when it began. */
+      isDown: v.exactOptional(v.boolean()),
+    }),
+  ),
 });
 
 const owner = fields({
@@ -41,6 +48,11 @@ export const PROJECT_KINDS = {
 
 /** A project's grants, limits and newest revision number. */
 export type ProjectRecord = v.InferOutput<typeof project>;
+
+/** Tells whether a name is valid for a project, by the rule of Compose. */
+export function isProjectName(name: string): boolean {
+  return /^[a-z0-9][a-z0-9_-]{0,127}$/.test(name);
+}
 
 /** Returns the record of a project without grants or limits. */
 export function newProject(now: number): ProjectRecord {

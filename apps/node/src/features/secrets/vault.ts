@@ -6,6 +6,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
+import { retainedReferences } from "../../state/retained.js";
 import type { Sealer } from "./sealer.js";
 import { referenceOf, type SecretRecord, type Use, usesOf, valueId } from "./usage.js";
 
@@ -63,9 +64,13 @@ export class Vault {
   list(kind: SecretKind): SecretInfo[] {
     const { view } = this.#options;
     const uses = usesOf(view);
+    const retained = retainedReferences(view);
     return [...view.records[kind]]
       .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, { value }]) => describe(name, value, uses.get(referenceOf(kind, name))));
+      .map(([name, { value }]) => ({
+        ...describe(name, value, uses.get(referenceOf(kind, name))),
+        ...(retained.has(referenceOf(kind, name)) && { retained: true }),
+      }));
   }
 
   /** Decrypts one version. Throws NodeError if it is gone or the key is missing. */
@@ -137,7 +142,10 @@ export class Vault {
       const known = view.records[kind].get(name);
       if (known === undefined) throw unknownSecret(kind, name);
       for (const guard of this.#removalGuards) guard(kind, name);
-      refuseInUse(`${kind} ${name}`, usesOf(view).get(reference) ?? [], force);
+      const uses = usesOf(view).get(reference) ?? [];
+      const project = retainedReferences(view).get(reference);
+      if (project) uses.push({ by: "rollback", name: `project ${project}`, version: "" });
+      refuseInUse(`${kind} ${name}`, uses, force);
       const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));
       const result = await store.txn({
         compare: [unchanged(key, known.modRevision), ...noNewUses(keys, view)],

@@ -23,10 +23,18 @@ const schemas = {
       }),
     ),
   }),
+  /** The needs of a project's kept revisions, by project. */
+  retained: fields({
+    /** The revisions' templates and units. The record applies while one of them exists. */
+    units: v.array(v.string()),
+    /** `image:DIGEST`, `secret:NAME` and `config:NAME`. */
+    references: v.array(v.string()),
+  }),
 };
 
 /** Record kinds for what has happened to machines and units. Placement does not depend on them. */
 export const HISTORY_KINDS = {
   roster: { folder: "roster", schema: schemas.roster, writer: "manager" },
   departure: { folder: "departures", schema: schemas.departure, writer: "manager" },
+  retained: { folder: "retained", schema: schemas.retained, writer: "manager" },
 } as const;

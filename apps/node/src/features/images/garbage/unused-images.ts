@@ -1,6 +1,7 @@
 import type { Logger } from "pino";
 import type { LeaderDuty } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
+import { retainedReferences } from "../../../state/retained.js";
 import { type Catalog, hasProjectTag } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import { hasUnreadableUsers, imageUsers, pinnedImages } from "../pins.js";
@@ -102,10 +103,13 @@ export class UnusedImages implements LeaderDuty {
   }
 }
 
-/** Returns the images of the revisions that `flotilla rollback --to` offers. */
-function historicImages({ rollouts, units }: ClusterView): Set<string> {
+/** Returns the images of the revisions that `flotilla rollback --to` and `compose rollback` offer. */
+function historicImages(view: ClusterView): Set<string> {
+  const { rollouts, units } = view;
+  const retained = [...retainedReferences(view).keys()].map((one) => one.replace(/^image:/, ""));
   const revisions = [...rollouts].flatMap(([name, { value }]) =>
     [name, ...value.units].some((unit) => units.has(unit)) ? (value.history ?? []) : [],
   );
-  return new Set(revisions.flatMap(({ content }) => [...pinnedImages(content).values()]));
+  const pinned = revisions.flatMap(({ content }) => [...pinnedImages(content).values()]);
+  return new Set([...pinned, ...retained]);
 }

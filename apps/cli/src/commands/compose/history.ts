@@ -1,0 +1,33 @@
+import type { ProjectRevision, RevisionService } from "@flotilla/client";
+import { printable } from "../../output/printable.js";
+import { type Columns, rowsText } from "../../output/rows.js";
+import { shortTime } from "../../output/times.js";
+import { shortDigest } from "../images/printable.js";
+import { refuseOlderDaemon } from "../project/older-daemon.js";
+import { type Invocation, projectNameOf } from "./invocation.js";
+
+const COLUMNS: Columns<ProjectRevision> = {
+  revision: ({ revision }) => `${revision}`,
+  time: ({ at }) => shortTime(at),
+  author: ({ author }) => printable(author ?? ""),
+  action: ({ cause, restores }) => printable(restores ? `${cause} to ${restores}` : cause),
+  services: ({ services, changed }, full) => {
+    const shown = services.filter(({ service }) => full || changed.includes(service));
+    const removed = changed.filter((name) => !services.some(({ service }) => service === name));
+    const texts = [...shown.map(serviceText), ...removed.map((name) => `${name} removed`)];
+    return printable(texts.join(", "));
+  },
+};
+
+/** `flotilla compose history`. A row has the services that changed, or all with `-o wide`. */
+export async function history(invocation: Invocation): Promise<void> {
+  const { api, output } = invocation.context;
+  const project = await projectNameOf(invocation);
+  const revisions = await api.projects.revisions(project).catch(refuseOlderDaemon);
+  await output.show(revisions, (all) => rowsText(all, COLUMNS, Object.keys(COLUMNS), output));
+}
+
+function serviceText({ service, image, digest, replicas = 1 }: RevisionService): string {
+  const count = replicas === 1 ? "" : ` x${replicas}`;
+  return `${service}=${image}${digest ? ` (${shortDigest(digest)})` : ""}${count}`;
+}

@@ -1,0 +1,95 @@
+import type { ProjectResourceKind } from "@flotilla/client";
+import { isConfined } from "../../state/confined.js";
+import type { FeatureContext } from "../feature.js";
+import type { Ownership } from "./ownership.js";
+import { isProjectName } from "./records.js";
+import { inNamespace, type Resource, resourceId, resourcesOf } from "./resources.js";
+
+/** The cluster's state. */
+export interface AdoptionSource extends Pick<FeatureContext, "view" | "models"> {
+  readonly ownership: Ownership;
+}
+
+/** A new owner record. */
+export interface Assignment extends Resource {
+  readonly project: string;
+  /** The name is new to the project, so its earlier logs and events stay hidden. */
+  readonly isNew?: boolean;
+}
+
+/** A resource, and the projects of the units that name it. The empty name stands for other units. */
+export interface Usage extends Resource {
+  readonly users: Set<string>;
+}
+
+/** Returns the users of each resource that a unit names, by {@link resourceId}. */
+export function usageByResource({ view, models, ownership }: AdoptionSource): Map<string, Usage> {
+  const all = new Map<string, Usage>();
+  const seen = new Set<string>();
+  for (const [name, { value }] of view.units) {
+    // Instances of one file name the same resources, unless it has specifiers.
+    const file = `${name.split("@", 1)[0]} ${value.hash}`;
+    if (seen.has(file)) continue;
+    if (!value.content.includes("%")) seen.add(file);
+    const { model, compose } = models.get(name, value);
+    const owner = ownership.ownerOf("unit", name) ?? "";
+    // A limited caller's text cannot speak for a project.
+    const user = isConfined(value.content) ? owner : (compose?.project ?? owner);
+    for (const resource of model ? resourcesOf(model) : [{ kind: "unit", name } as const]) {
+      const id = resourceId(resource);
+      const usage = all.get(id) ?? { ...resource, users: new Set() };
+      all.set(id, usage);
+      usage.users.add(user);
+    }
+  }
+  return all;
+}
+
+/**
+ * Finds the projects and owners that follow from the [X-Compose] sections of units, for deployments
+ * that did not announce themselves. A unit does not say which of its resources are external, so a
+ * project gets only names in its name space that no project with a longer name could have made.
+ */
+export function planAdoption(source: AdoptionSource): {
+  readonly projects: readonly string[];
+  readonly assignments: readonly Assignment[];
+} {
+  const { view, ownership } = source;
+  const usage = usageByResource(source);
+  const deployed = [...usage.values()].flatMap(({ kind, users }) =>
+    kind === "unit" ? [...users] : [],
+  );
+  const known = [...new Set([...deployed, ...view.records.project.keys()])].filter(isProjectName);
+  known.sort((a, b) => b.length - a.length);
+  const assignments: Assignment[] = [];
+  const adopt = (project: string | undefined, kind: ProjectResourceKind, name: string): void => {
+    if (!project || ownership.mayUse(project, kind, name)) return;
+    if (ownership.project(project)?.external?.includes(resourceId({ kind, name }))) return;
+    assignments.push({ project, kind, name });
+  };
+  for (const { kind, name, users } of usage.values()) {
+    const owner = ownership.ownerOf(kind, name);
+    const [only = ""] = users.size === 1 ? users : [];
+    if (kind === "unit") {
+      if (owner === only || !isProjectName(only) || !inNamespace(only, kind, name)) continue;
+      assignments.push({ project: only, kind, name, isNew: owner !== undefined });
+    } else if (owner === undefined && kind === "host") {
+      if (isProjectName(only)) adopt(only, kind, name);
+    } else if (owner === undefined && kind !== "secret" && kind !== "config") {
+      const maker = known.find((project) => inNamespace(project, kind, name));
+      if (maker !== undefined && users.has(maker)) adopt(maker, kind, name);
+    }
+  }
+  // These names are not ambiguous, because a project's name has no dot. No unit names a project's key.
+  const projects = new Set(known);
+  for (const kind of ["secret", "config", "volume"] as const) {
+    const pattern = kind === "volume" ? /^([^.]+)\.bind\./ : /^compose\.([^.]+)\./;
+    for (const name of view.records[kind].keys()) {
+      const project = pattern.exec(name)?.[1] ?? "";
+      const isPlanned = kind === "volume" && usage.get(`volume/${name}`)?.users.has(project);
+      if (!projects.has(project) || isPlanned || ownership.ownerOf(kind, name)) continue;
+      adopt(project, kind, name);
+    }
+  }
+  return { projects: known.filter((name) => !view.records.project.has(name)), assignments };
+}

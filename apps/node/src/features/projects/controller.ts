@@ -1,0 +1,86 @@
+import type { ProjectResourceKind } from "@flotilla/client";
+import type { LeaderDuty } from "../../engine/engine.js";
+import { sameCreation } from "../../state/registry.js";
+import type { FeatureContext } from "../feature.js";
+import { type AdoptionSource, planAdoption } from "./adoption.js";
+import { coversHost } from "./grants.js";
+import type { ProjectWriter } from "./project-writer.js";
+import type { RevisionLog } from "./revisions/revision-log.js";
+
+/** The parts of the daemon that {@link ProjectController} uses. */
+export interface ProjectControllerOptions extends AdoptionSource, Pick<FeatureContext, "keys"> {
+  readonly writer: ProjectWriter;
+  readonly revisions: RevisionLog;
+  /** A monotonic clock in milliseconds. */
+  readonly now: () => number;
+}
+
+/** Adoption reads every unit, so it does not follow every change. */
+const ADOPTION_MS = 1_000;
+const SWEEP_MS = 60_000;
+/** How long a name stays reserved without its resource, and a deployment open without its client. */
+const ABANDONED_MS = 600_000;
+
+/** Adopts Compose projects, frees the names of deleted resources, and ends abandoned deployments. */
+export class ProjectController implements LeaderDuty {
+  readonly #options: ProjectControllerOptions;
+  #adopted = { version: -1, at: -Infinity };
+  #sweptAt = -Infinity;
+  /** When each candidate of the last sweep was first seen. A new leader only acts later. */
+  #since = new Map<string, number>();
+
+  constructor(options: ProjectControllerOptions) {
+    this.#options = options;
+  }
+
+  async run(leadership: number): Promise<number | undefined> {
+    const { view, keys, writer, now } = this.#options;
+    const fence = [sameCreation(keys.engine, leadership)];
+    const version = view.versionOf("unit", "project", "owner", "secret", "config", "volume");
+    if (version !== this.#adopted.version) {
+      const wait = this.#adopted.at + ADOPTION_MS - now();
+      if (wait > 0) return wait;
+      const { projects, assignments } = planAdoption(this.#options);
+      await writer.create(projects, fence);
+      await writer.assign(assignments, fence);
+      this.#adopted = { version, at: now() };
+    }
+    if (view.records.project.size + view.records.owner.size === 0) return undefined;
+    if (now() >= this.#sweptAt + SWEEP_MS) await this.#sweep(leadership);
+    return Math.max(0, this.#sweptAt + SWEEP_MS - now());
+  }
+
+  async #sweep(leadership: number): Promise<void> {
+    const { view, keys, writer, revisions, now } = this.#options;
+    const time = now();
+    const earlier = time - this.#sweptAt > 2 * SWEEP_MS ? new Map<string, number>() : this.#since;
+    this.#sweptAt = time;
+    this.#since = new Map();
+    const isDue = (id: string, revision: number): boolean => {
+      const since = earlier.get(`${id} ${revision}`) ?? time;
+      this.#since.set(`${id} ${revision}`, since);
+      return time - since >= ABANDONED_MS;
+    };
+    const unused = [...view.records.owner].filter(
+      ([id, { value, modRevision }]) => this.#isUnused(id, value.project) && isDue(id, modRevision),
+    );
+    const open = [...view.records.project].filter(
+      ([name, { value, modRevision }]) => value.deployment && isDue(name, modRevision),
+    );
+    const ids = unused.map(([id]) => id);
+    await writer.release(ids, [sameCreation(keys.engine, leadership)]);
+    for (const [name] of open) await revisions.catchUp(name);
+  }
+
+  #isUnused(id: string, project: string): boolean {
+    const { view, ownership } = this.#options;
+    const [kind, name = ""] = id.split(/\/(.*)/) as [ProjectResourceKind, string];
+    const record = ownership.project(project);
+    // An unreadable record may be a resource, or name one.
+    if (view.unreadable.size > 0) return false;
+    if (record === undefined) return true;
+    // The project could not claim an adopted host name again.
+    if (kind === "host" && !record.grants.hosts.some((one) => coversHost(one, name))) return false;
+    return !ownership.exists(kind, name);
+  }
+}

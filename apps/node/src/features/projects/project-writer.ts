@@ -1,0 +1,191 @@
+import type { PostDeployment, PostProjectGrants, ProjectResources } from "@flotilla/client";
+import type { Compare, RequestOp } from "@flotilla/kv";
+import { NodeError } from "../../errors.js";
+import { type GuardedWrite, nested, transactions } from "../../state/guarded-writes.js";
+import { encodeRecord } from "../../state/records.js";
+import { deleteOp, isThere, putOp, unchanged } from "../../state/registry.js";
+import { refuseUnreadable } from "../../state/unreadable.js";
+import { REQUEST_BYTES } from "../../store/node-store.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
+import type { FeatureContext } from "../feature.js";
+import { type AdoptionSource, type Assignment, usageByResource } from "./adoption.js";
+import { coversHost, readHost, withGrants } from "./grants.js";
+import { newProject, type ProjectRecord } from "./records.js";
+import { type Resource, resourceId } from "./resources.js";
+
+/** The parts of the daemon that {@link ProjectWriter} uses. */
+export interface ProjectWriterOptions
+  extends AdoptionSource,
+    Pick<FeatureContext, "store" | "keys"> {}
+
+/** A project's next record, or none to delete it, and the writes that belong to the change. */
+export interface ProjectChange {
+  readonly record: ProjectRecord | undefined;
+  readonly also?: readonly RequestOp[];
+}
+
+/** How often a change is tried if other changes overtake it. */
+const ATTEMPTS = 10;
+/** The external resources that a project's record remembers. */
+const EXTERNAL_MAX = 1_000;
+
+/** The error for a project that does not exist. */
+export function unknownProject(name: string): NodeError {
+  return new NodeError("not-found", `project ${name} does not exist`, {
+    hint: "flotilla project ls lists the projects",
+  });
+}
+
+/** Writes the records of projects and of their resources' owners. */
+export class ProjectWriter {
+  readonly #options: ProjectWriterOptions;
+
+  constructor(options: ProjectWriterOptions) {
+    this.#options = options;
+  }
+
+  /** Creates those projects that do not exist. */
+  create(names: readonly string[], fence: readonly Compare[] = []): Promise<void> {
+    const { keys, view } = this.#options;
+    const record = encodeRecord("project", newProject(Date.now()));
+    const missing = names.filter((name) => !view.records.project.has(name));
+    const writes = missing.map((name) => keys.of("project", name));
+    return this.commit(
+      writes.map((key) => ({ compare: [unchanged(key, 0)], success: [putOp(key, record)] })),
+      fence,
+    );
+  }
+
+  /** Changes a project in one transaction. `change` is called again after a concurrent change. */
+  async update(
+    name: string,
+    change: (known: ProjectRecord) => ProjectChange | Promise<ProjectChange>,
+  ): Promise<void> {
+    const { store, keys, view } = this.#options;
+    const key = keys.of("project", name);
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      refuseUnreadable(view.unreadable.has(`projects/${name}`) ? `projects/${name}` : undefined);
+      const known = view.records.project.get(name);
+      if (known === undefined) throw unknownProject(name);
+      const { record, also = [] } = await change(known.value);
+      if (record === known.value) return;
+      const own = record ? putOp(key, encodeRecord("project", record)) : deleteOp(key);
+      const compare = [unchanged(key, known.modRevision)];
+      const { succeeded, revision } = await store.txn({ compare, success: [own, ...also] });
+      await view.reaches(revision);
+      if (succeeded) return;
+    }
+    throw new NodeError("project-conflict", `project ${name} is being changed by another client`, {
+      hint: "try again",
+    });
+  }
+
+  /** Changes grants and limits. Revoking a host name also ends the project's ownership of it. */
+  async changeGrants(name: string, change: PostProjectGrants): Promise<void> {
+    const revoked = (change.revoke?.hosts ?? []).flatMap((text) => readHost(text) ?? []);
+    let lost: string[] = [];
+    await this.update(name, (known) => {
+      const owned = this.owned(name).flatMap((id) => /^host\/(.*)/.exec(id)?.[1] ?? []);
+      // An adopted host name has no grant.
+      const hosts = change.revoke?.hosts?.filter((text) => {
+        const host = readHost(text) ?? "";
+        return known.grants.hosts.includes(host) || !owned.includes(host);
+      });
+      const revoke = { ...change.revoke, ...(hosts && { hosts }) };
+      const record = withGrants(known, { ...change, revoke });
+      const isIn = (grants: readonly string[], host: string): boolean =>
+        grants.some((grant) => coversHost(grant, host));
+      lost = owned
+        .filter((host) => isIn(revoked, host) && !isIn(record.grants.hosts, host))
+        .map((host) => `host/${host}`);
+      return { record: withExternal(record, lost, []) };
+    });
+    await this.release(lost);
+  }
+
+  /**
+   * Gives a project the resources that an unlimited caller's Compose file defines, unless a unit outside
+   * the project uses them or another project has them. It gives up those that are external.
+   */
+  async declare(project: string, { defines, external }: PostDeployment): Promise<void> {
+    const { ownership } = this.#options;
+    const usage = usageByResource(this.#options);
+    const foreign = listed(external).map(resourceId);
+    const taken = listed(defines).flatMap((resource): Assignment | [] => {
+      const { kind, name } = resource;
+      const exists = ownership.exists(kind, name);
+      const users = [...(usage.get(resourceId(resource))?.users ?? [])];
+      const isShared = users.some((user) => user !== project) || (kind === "unit" && exists);
+      const isOwned = exists && ownership.ownerOf(kind, name) !== undefined;
+      if (isShared || isOwned || ownership.mayUse(project, kind, name)) return [];
+      return { ...resource, project, isNew: !exists };
+    });
+    await this.update(project, (known) => ({
+      record: withExternal(known, foreign, listed(defines).map(resourceId)),
+    }));
+    await this.release(this.owned(project).filter((id) => foreign.includes(id)));
+    await this.assign(taken);
+  }
+
+  /** Writes owner records, in place of those that the view has. */
+  async assign(assignments: readonly Assignment[], fence: readonly Compare[] = []): Promise<void> {
+    const { keys } = this.#options;
+    const byId = new Map(assignments.map((one) => [resourceId(one), one]));
+    // A record's creation marks the start of its owner's tenure, so it is never overwritten.
+    await this.release([...byId.keys()], fence);
+    const writes = [...byId].map(([id, { project, isNew }]) => {
+      const record = encodeRecord("owner", { project, ...(isNew && { since: Date.now() }) });
+      return {
+        compare: [unchanged(keys.of("owner", id), 0), isThere(keys.of("project", project))],
+        success: [putOp(keys.of("owner", id), record)],
+      };
+    });
+    await this.commit(writes, fence);
+  }
+
+  /** Deletes the owner records that the view has for these resources. */
+  release(ids: readonly string[], fence: readonly Compare[] = []): Promise<void> {
+    const { keys, view } = this.#options;
+    const writes = ids.flatMap((id) => {
+      const known = view.records.owner.get(id);
+      const key = keys.of("owner", id);
+      return known
+        ? { compare: [unchanged(key, known.modRevision)], success: [deleteOp(key)] }
+        : [];
+    });
+    return this.commit(writes, fence);
+  }
+
+  /** Returns a project's resources as `KIND/NAME`, sorted. */
+  owned(project: string): string[] {
+    const owners = [...this.#options.view.records.owner];
+    return owners.flatMap(([id, { value }]) => (value.project === project ? id : [])).sort();
+  }
+
+  /** Applies each write whose conditions hold, in as few transactions as possible. */
+  async commit(writes: readonly GuardedWrite[], fence: readonly Compare[] = []): Promise<void> {
+    const { store, view } = this.#options;
+    for (const part of transactions(writes, REQUEST_BYTES / 4, txnOpsMax(store))) {
+      const { revision } = await store.txn({ compare: fence, success: nested(part) });
+      await view.reaches(revision);
+    }
+  }
+}
+
+function listed(resources: ProjectResources = {}): Resource[] {
+  return Object.entries(resources).flatMap(([kind, names]) =>
+    names.map((name) => ({ kind, name }) as Resource),
+  );
+}
+
+/** Returns the same record if its list stays as it is. */
+function withExternal(
+  record: ProjectRecord,
+  added: readonly string[],
+  removed: readonly string[],
+): ProjectRecord {
+  const before = record.external ?? [];
+  const all = new Set([...before.filter((id) => !removed.includes(id)), ...added]);
+  const external = [...all].slice(-EXTERNAL_MAX);
+  return external.join() === before.join() ? record : { ...record, external };
+}

@@ -1,0 +1,133 @@
+import { type RevisionService, splitPins } from "@flotilla/client";
+import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { parseUnitName, type UnitModel } from "@flotilla/units";
+import * as v from "valibot";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { fields } from "../../../state/kinds/kind.js";
+import { podOf, withContainers } from "../../../state/pods.js";
+import { surgeOf } from "../../../state/surge.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import type { FeatureContext } from "../../feature.js";
+import { autoscaleMax } from "../../scaling/index.js";
+import type { Ownership } from "../ownership.js";
+
+/** A template with its instances, a global unit or a timer. */
+export interface UnitGroup {
+  readonly name: string;
+  readonly service: string;
+  /** The stored file, with its pins. */
+  readonly content: string;
+  /** The desired state of each instance, or of the unit itself if it is not a template. */
+  readonly units: Readonly<Record<string, "inactive" | "loaded" | "launched">>;
+  /** The autoscaler decides over the instances. */
+  readonly isAutoscaled: boolean;
+}
+
+/** The stored form of a {@link UnitGroup}. */
+export const UnitGroupSchema: v.GenericSchema<UnitGroup> = fields({
+  name: v.string(),
+  service: v.string(),
+  content: v.string(),
+  units: v.record(v.string(), v.picklist(["inactive", "loaded", "launched"])),
+  isAutoscaled: v.boolean(),
+});
+
+/** The cluster's state. */
+export interface StateSource extends Pick<FeatureContext, "view" | "models"> {
+  readonly ownership: Ownership;
+}
+
+/** Returns a project's services as they are once their rollouts have ended, sorted by unit name. */
+export function deployedGroups(project: string, source: StateSource): UnitGroup[] {
+  const { view, models, ownership } = source;
+  const members = new Map<string, { service: string; names: string[] }>();
+  for (const [name, { value }] of view.units) {
+    if (!name.startsWith(`${project}-`) || podOf(value.content) !== undefined) continue;
+    const { compose } = models.get(name, value);
+    if (compose?.project !== project) continue;
+    if ((ownership.ownerOf("unit", name) ?? project) !== project) continue;
+    const group = parseUnitName(name).template ?? name;
+    const found = members.get(group) ?? { service: compose.service, names: [] };
+    members.set(group, found);
+    found.names.push(name);
+  }
+  return [...members]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([name, { service, names }]) => {
+      const content = wantedFile(name, names, view);
+      const extra = surgeOf(name, view);
+      const running = names.filter((unit) => !unit.includes("@.") && unit !== extra).sort();
+      const units = running.map((unit) => [
+        unit,
+        view.desired.get(unit)?.value.state ?? "inactive",
+      ]);
+      const isAutoscaled = autoscaleMax(view, name) > 0 || hasPolicy(name, content);
+      return { name, service, content, units: Object.fromEntries(units), isAutoscaled };
+    });
+}
+
+/** Tells whether a unit file has an autoscaling policy. */
+export function hasPolicy(name: string, content: string): boolean {
+  return content.includes("Autoscale") && !!parseUnit(name, content).model?.flotilla.autoscale;
+}
+
+/** A rollout updates the template last. */
+function wantedFile(name: string, units: readonly string[], view: ClusterView): string {
+  const own = (view.units.get(name) ?? view.units.get(units[0] ?? ""))?.value.content ?? "";
+  const rollout = view.rollouts.get(name)?.value;
+  if (rollout === undefined) return own;
+  const { phase, hash, before, contents, given } = rollout;
+  if (phase === "reverting") return contents[before[name] ?? ""] ?? own;
+  const isStuck =
+    phase === "failed" &&
+    (given?.over === view.units.get(name)?.modRevision ||
+      units.some((unit) => view.units.get(unit)?.value.hash === hash));
+  return ((phase === "running" || phase === "paused" || isStuck) && contents[hash]) || own;
+}
+
+/** Returns a text that is equal for files that run the same. A secret's version is not part of it. */
+export function versionOf(content: string): string {
+  const { source, pins } = splitPins(content);
+  const images = Object.entries(pins).filter(([key]) => key.startsWith("image:"));
+  return JSON.stringify([source, images]);
+}
+
+/** Returns the services that differ between two states, sorted. */
+export function changedServices(
+  before: readonly UnitGroup[],
+  after: readonly UnitGroup[],
+): string[] {
+  const other = (groups: readonly UnitGroup[], { name }: UnitGroup): UnitGroup | undefined =>
+    groups.find((one) => one.name === name);
+  const differs = (a: UnitGroup, b: UnitGroup | undefined): boolean => {
+    if (b === undefined || versionOf(a.content) !== versionOf(b.content)) return true;
+    const isScaled = Object.keys(a.units).join() !== Object.keys(b.units).join();
+    return isScaled && !a.isAutoscaled && !b.isAutoscaled;
+  };
+  const changed = [
+    ...after.filter((one) => differs(one, other(before, one))),
+    ...before.filter((one) => other(after, one) === undefined),
+  ];
+  return [...new Set(changed.map(({ service }) => service))].sort();
+}
+
+/** Describes the services of a state, including each one in a pod. */
+export function describeServices(groups: readonly UnitGroup[]): RevisionService[] {
+  const services = groups.flatMap(({ name, service, content, units }) => {
+    const { model } = parseUnit(name, content);
+    const { pins } = splitPins(content);
+    const replicas = name.includes("@.") && { replicas: Object.keys(units).length };
+    const serviceOf = (one: UnitModel): string => {
+      const file = model?.pod?.containers.find((each) => each.model === one)?.content;
+      return (file && parseUnit(one.name.name, file).compose?.service) || service;
+    };
+    return (model ? withContainers(model) : []).flatMap((one) => {
+      if (one.container === undefined) return [];
+      const { image } = one.container;
+      const reference = tryParseReference(image);
+      const digest = reference && pins[`image:${formatReference(reference)}`];
+      return { service: serviceOf(one), image, ...(digest && { digest }), ...replicas };
+    });
+  });
+  return services.sort((a, b) => (a.service < b.service ? -1 : 1));
+}

@@ -1,0 +1,218 @@
+import { type ProjectRevision, splitPins } from "@flotilla/client";
+import type { RequestOp } from "@flotilla/kv";
+import * as v from "valibot";
+import { NodeError } from "../../../errors.js";
+import { fields } from "../../../state/kinds/kind.js";
+import { encodeRecord, textOf } from "../../../state/records.js";
+import { deleteOp, noneUnder, putOp } from "../../../state/registry.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import type { FeatureContext } from "../../feature.js";
+import { type ProjectChange, type ProjectWriter, unknownProject } from "../project-writer.js";
+import type { ProjectRecord } from "../records.js";
+import { resourcesOf } from "../resources.js";
+import {
+  changedServices,
+  deployedGroups,
+  describeServices,
+  type StateSource,
+  type UnitGroup,
+  UnitGroupSchema,
+} from "./deployed-state.js";
+
+/** A revision with everything that a rollback needs. */
+export interface StoredRevision extends ProjectRevision {
+  readonly groups: readonly UnitGroup[];
+  /** The named volumes that its units had. */
+  readonly volumes: readonly string[];
+}
+
+/** The facts about a revision that do not follow from the units. */
+export type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at">;
+
+/** The parts of the daemon that {@link RevisionLog} uses. */
+export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "store" | "keys"> {
+  readonly writer: ProjectWriter;
+}
+
+const REVISIONS_MAX = 10;
+/** A revision is one value, and etcd's default --max-request-bytes is 1.5 MiB. */
+const BYTES_MAX = 2 ** 20;
+
+const StoredSchema: v.GenericSchema<StoredRevision> = fields({
+  revision: v.number(),
+  at: v.number(),
+  author: v.exactOptional(v.string()),
+  cause: v.string(),
+  restores: v.exactOptional(v.number()),
+  services: v.array(fields({ service: v.string() })),
+  changed: v.array(v.string()),
+  groups: v.array(UnitGroupSchema),
+  volumes: v.array(v.string()),
+});
+
+/** The revisions of projects. They are under the private prefix, so no machine's view holds them. */
+export class RevisionLog {
+  readonly #options: RevisionLogOptions;
+
+  constructor(options: RevisionLogOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the stored revisions, oldest first. A damaged one is left out. */
+  async stored(project: string): Promise<StoredRevision[]> {
+    const { kvs } = await this.#options.store.range(this.#key(project), { prefix: true });
+    return kvs.flatMap(({ value }) => {
+      try {
+        return v.parse(StoredSchema, JSON.parse(textOf(value)));
+      } catch {
+        return [];
+      }
+    });
+  }
+
+  /** Returns the stored revisions, followed by the deployed state if it is not among them yet. */
+  async list(project: string): Promise<ProjectRevision[]> {
+    const stored = await this.stored(project);
+    const record = this.#options.ownership.project(project);
+    if (record === undefined) throw unknownProject(project);
+    const next = this.#next(project, record, stored, originOf(record));
+    const all = [...stored, ...(next ? [next] : [])];
+    return all.map(({ groups: _groups, volumes: _volumes, ...revision }) => revision);
+  }
+
+  /** Records the state that a deployment starts from, and notes its author. */
+  begin(project: string, author: string): Promise<void> {
+    return this.#options.writer.update(project, async (known) => {
+      const { record = known, also = [] } = await this.#save(project, known, originOf(known));
+      const isDown = deployedGroups(project, this.#options).length === 0;
+      const deployment = { author, at: Date.now(), ...(isDown && { isDown }) };
+      return { record: { ...record, deployment }, also };
+    });
+  }
+
+  /** Records the deployed state, unless the newest revision has it. */
+  async end(project: string, author: string): Promise<void> {
+    const { writer } = this.#options;
+    const origin = { author, cause: "up", at: Date.now() };
+    let isTooLarge = false;
+    await writer.update(project, async (known) => {
+      const change = await this.#save(project, known, origin);
+      isTooLarge = change.also?.length === 0;
+      return change;
+    });
+    if (!isTooLarge) return;
+    throw new NodeError("bad-request", `the unit files of project ${project} exceed 1 MiB in all`);
+  }
+
+  /** Records a state that an interrupted `up`, an older client or another command has left. */
+  catchUp(project: string): Promise<void> {
+    return this.#options.writer.update(project, (known) =>
+      this.#save(project, known, originOf(known)),
+    );
+  }
+
+  /** Returns the change that adds a revision and drops the oldest. One that is too large is skipped. */
+  append(
+    project: string,
+    known: ProjectRecord,
+    stored: readonly StoredRevision[],
+    added: StoredRevision,
+  ): ProjectChange & { readonly record: ProjectRecord } {
+    const { keys } = this.#options;
+    const { deployment: _, ...rest } = known;
+    const value = JSON.stringify(added);
+    if (Buffer.byteLength(value) > BYTES_MAX) return { record: rest, also: [] };
+    const first = added.revision - REVISIONS_MAX + 1;
+    const kept = [...stored.filter(({ revision }) => revision >= first), added];
+    const also = [
+      putOp(this.#key(project, added.revision), value),
+      deleteRange(this.#key(project), this.#key(project, Math.max(first, 0))),
+      putOp(keys.of("retained", project), encodeRecord("retained", retainedBy(kept))),
+    ];
+    return { record: { ...rest, revision: added.revision }, also };
+  }
+
+  /** Builds the revision that follows the stored ones. */
+  build(
+    known: ProjectRecord,
+    stored: readonly StoredRevision[],
+    groups: readonly UnitGroup[],
+    origin: Origin,
+  ): StoredRevision {
+    const before = known.deployment?.isDown ? [] : (stored.at(-1)?.groups ?? []);
+    const volumes = groups
+      .flatMap(({ name, content }) => parseUnit(name, content).model ?? [])
+      .flatMap(resourcesOf)
+      .filter(({ kind, name }) => kind === "volume" && this.#options.view.records.volume.has(name));
+    return {
+      revision: (known.revision ?? 0) + 1,
+      ...origin,
+      services: describeServices(groups),
+      changed: changedServices(before, groups),
+      groups,
+      volumes: [...new Set(volumes.map(({ name }) => name))],
+    };
+  }
+
+  /** Returns the operations that delete all revisions of a project. */
+  deletions(project: string): RequestOp[] {
+    const { key, rangeEnd = key } = noneUnder(this.#key(project));
+    return [
+      { type: "delete", request: { key, rangeEnd } },
+      deleteOp(this.#options.keys.of("retained", project)),
+    ];
+  }
+
+  async #save(project: string, known: ProjectRecord, origin: Origin): Promise<ProjectChange> {
+    const stored = await this.stored(project);
+    const next = this.#next(project, known, stored, origin);
+    if (next === undefined) {
+      const { deployment, ...rest } = known;
+      return { record: deployment === undefined ? known : rest };
+    }
+    return this.append(project, known, stored, next);
+  }
+
+  #next(
+    project: string,
+    known: ProjectRecord,
+    stored: readonly StoredRevision[],
+    origin: Origin,
+  ): StoredRevision | undefined {
+    const groups = deployedGroups(project, this.#options);
+    const before = known.deployment?.isDown ? [] : (stored.at(-1)?.groups ?? []);
+    if (groups.length === 0 || changedServices(before, groups).length === 0) return undefined;
+    return this.build(known, stored, groups, origin);
+  }
+
+  #key(project: string, revision?: number): string {
+    const number = revision?.toString().padStart(10, "0") ?? "";
+    return `${this.#options.keys.privatePrefix}project-revisions/${project}/${number}`;
+  }
+}
+
+function originOf({ deployment }: ProjectRecord): Origin {
+  if (deployment === undefined) return { cause: "found", at: Date.now() };
+  return { cause: "up", author: deployment.author, at: deployment.at };
+}
+
+function deleteRange(from: string, to: string): RequestOp {
+  return { type: "delete", request: { key: Buffer.from(from), rangeEnd: Buffer.from(to) } };
+}
+
+function retainedBy(revisions: readonly StoredRevision[]): {
+  units: string[];
+  references: string[];
+} {
+  const groups = revisions.flatMap((revision) => revision.groups);
+  const references = groups
+    .flatMap(({ content }) => Object.entries(splitPins(content).pins))
+    .flatMap(([key, version]) => {
+      if (key.startsWith("image:")) return `image:${version}`;
+      return /^(secret|config):/.test(key) ? key : [];
+    });
+  return {
+    units: [...new Set(groups.map(({ name }) => name))],
+    references: [...new Set(references)],
+  };
+}

@@ -1,0 +1,137 @@
+import {
+  PROJECT_RESOURCE_KINDS,
+  type ProjectDetail,
+  type ProjectInfo,
+  type ProjectResourceKind,
+} from "@flotilla/client";
+import * as v from "valibot";
+import { checked } from "../../api/checked.js";
+import { sendJson } from "../../api/http-errors.js";
+import { type Call, type Router, readJson } from "../../api/router.js";
+import { NodeError } from "../../errors.js";
+import { GRANT_KINDS } from "./grants.js";
+import { unknownProject } from "./project-writer.js";
+import { isProjectName } from "./records.js";
+import { type RollbackOptions, Rollbacks } from "./revisions/rollback.js";
+
+const names = v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.maxLength(5_000));
+const grants = v.exactOptional(v.record(v.picklist(GRANT_KINDS), names));
+const resources = v.exactOptional(v.record(v.picklist(PROJECT_RESOURCE_KINDS), names));
+const positive = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
+const limit = v.exactOptional(v.nullable(positive));
+
+const GrantsSchema = v.strictObject({
+  grant: grants,
+  revoke: grants,
+  limits: v.exactOptional(v.strictObject({ cpu: limit, memory: limit })),
+});
+const DeploymentSchema = v.object({ defines: resources, external: resources });
+const RollbackSchema = v.strictObject({ revision: v.exactOptional(positive) });
+
+/** Workers do not follow the records of projects. */
+const MANAGER = { manager: true };
+
+/** Adds the routes of projects and their revisions. */
+export function projectRoutes(router: Router, options: RollbackOptions): void {
+  const { view, writer, revisions } = options;
+  const rollbacks = new Rollbacks(options);
+  const list = (): ProjectInfo[] => {
+    const services = servicesByProject(options);
+    return [...view.records.project.keys()].sort().map((name) => info(name, services, options));
+  };
+  router
+    .on("GET /flotilla/v1/projects", ({ response }) => sendJson(response, 200, list()), MANAGER)
+    .on(
+      "GET /flotilla/v1/projects/:name",
+      (call) => sendJson(call.response, 200, detail(nameOf(call), options)),
+      MANAGER,
+    )
+    .on("PUT /flotilla/v1/projects/:name", async (call) => {
+      await writer.create([nameOf(call)]);
+      sendJson(call.response, 200, detail(nameOf(call), options));
+    })
+    .on("DELETE /flotilla/v1/projects/:name", async (call) => {
+      await remove(nameOf(call), options);
+      call.response.writeHead(204).end();
+    })
+    .on("POST /flotilla/v1/projects/:name/grants", async (call) => {
+      await writer.changeGrants(nameOf(call), checked(GrantsSchema, await readJson(call.request)));
+      sendJson(call.response, 200, detail(nameOf(call), options));
+    })
+    .on("POST /flotilla/v1/projects/:name/deployments", async (call) => {
+      const name = nameOf(call);
+      const body = checked(DeploymentSchema, await readJson(call.request));
+      await writer.create([name]);
+      // A limited caller gets its names one by one, as its units and files are admitted.
+      if (call.caller.project === undefined) await writer.declare(name, body);
+      await revisions.begin(name, call.caller.name);
+      call.response.writeHead(204).end();
+    })
+    .on(
+      "GET /flotilla/v1/projects/:name/revisions",
+      async (call) => sendJson(call.response, 200, await revisions.list(nameOf(call))),
+      MANAGER,
+    )
+    .on("POST /flotilla/v1/projects/:name/revisions", async (call) => {
+      await revisions.end(nameOf(call), call.caller.name);
+      call.response.writeHead(204).end();
+    })
+    .on("POST /flotilla/v1/projects/:name/rollback", async (call) => {
+      const { revision } = checked(RollbackSchema, await readJson(call.request));
+      sendJson(call.response, 200, await rollbacks.start(nameOf(call), revision, call.caller));
+    });
+}
+
+function nameOf({ parameters: { name = "" } }: Pick<Call, "parameters">): string {
+  if (isProjectName(name)) return name;
+  throw new NodeError("bad-request", `invalid project name ${JSON.stringify(name)}`, {
+    hint: 'use lowercase letters, digits, "-" and "_", and start with a letter or a digit',
+  });
+}
+
+function servicesByProject({ view, models }: RollbackOptions): Map<string, Set<string>> {
+  const services = new Map<string, Set<string>>();
+  for (const [name, { value }] of view.units) {
+    const { project, service = "" } = models.get(name, value).compose ?? {};
+    if (project) services.set(project, (services.get(project) ?? new Set<string>()).add(service));
+  }
+  return services;
+}
+
+function info(
+  name: string,
+  services: ReadonlyMap<string, ReadonlySet<string>>,
+  { ownership }: RollbackOptions,
+): ProjectInfo {
+  const record = ownership.project(name);
+  if (record === undefined) throw unknownProject(name);
+  const { createdAt, revision, grants, limits } = record;
+  const own = [...(services.get(name) ?? [])].sort();
+  return { name, createdAt, services: own, ...(revision && { revision }), grants, limits };
+}
+
+function detail(name: string, options: RollbackOptions): ProjectDetail {
+  const owns: { [K in ProjectResourceKind]?: string[] } = {};
+  for (const id of options.writer.owned(name)) {
+    const [kind, resource = ""] = id.split(/\/(.*)/) as [ProjectResourceKind, string];
+    owns[kind] = [...(owns[kind] ?? []), resource];
+  }
+  return { ...info(name, servicesByProject(options), options), owns };
+}
+
+/** The project's volumes, secrets and images stay, without an owner. */
+async function remove(name: string, options: RollbackOptions): Promise<void> {
+  const { view, ownership, writer, revisions } = options;
+  await view.refresh();
+  await writer.update(name, () => {
+    const [service] = servicesByProject(options).get(name) ?? [];
+    const unit = [...view.units.keys()].find((one) => ownership.ownerOf("unit", one) === name);
+    if ((service ?? unit) === undefined)
+      return { record: undefined, also: revisions.deletions(name) };
+    const left = service === undefined ? `the unit ${unit}` : `the service ${service}`;
+    throw new NodeError("project-conflict", `cannot remove project ${name}: it has ${left}`, {
+      hint: service ? `flotilla compose -p ${name} down` : `flotilla destroy ${unit}`,
+    });
+  });
+  await writer.release(writer.owned(name));
+}
