@@ -9,6 +9,16 @@ import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 import { readOutcome } from "./images.js";
 
+/** Returns the advice for a failed update. A machine never retries a release that it has rolled back. */
+export function failedUpdateHint({ machines }: Pick<UpdateStatus, "machines">): string {
+  const isRolledBack = machines.some(
+    ({ state, reason }) => state === "failed" && reason?.startsWith("rolled back"),
+  );
+  return isRolledBack
+    ? "run flotilla update rollback, or publish a fixed release under a new version and start that"
+    : "run flotilla update rollback, or fix the cause and run flotilla update resume";
+}
+
 /** Calls for updates of Flotilla itself. */
 export class UpdateClient {
   readonly #connection: Connection;

@@ -48,7 +48,7 @@ it("rolls a crashing release back on the canary, and refuses it from then on", a
   expect(await n1.pidsOf("everywhere.service", 2)).toEqual(pids);
 
   const { findings } = await n1.api.doctor();
-  expect(findings.map((finding) => finding.code)).toContain("update-failed");
+  expect(findings.find(({ code }) => code === "update-failed")?.hint).toContain("a new version");
   await expect(n1.api.updates.resume()).rejects.toThrow("has failed on n2");
   await expect(n1.api.updates.start({ version: "2.0.0" })).rejects.toThrow("has failed on n2");
 });

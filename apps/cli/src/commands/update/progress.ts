@@ -1,5 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { ClientError, type UpdateInfo, type UpdateStatus } from "@flotilla/client";
+import {
+  ClientError,
+  failedUpdateHint,
+  type UpdateInfo,
+  type UpdateStatus,
+} from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -59,6 +64,6 @@ export async function followUpdate({ api, output }: Context, first: UpdateStatus
   await output.show(status, () => (update && update.phase !== "failed" ? headline(update) : ""));
   if (update?.phase !== "failed") return;
   throw new CliError(`the update has stopped: ${update.reason}`, {
-    hint: "run flotilla update rollback, or fix the cause and run flotilla update resume",
+    hint: failedUpdateHint(status),
   });
 }

@@ -1,4 +1,4 @@
-import type { Finding } from "@flotilla/client";
+import { type Finding, failedUpdateHint } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { updateStatus } from "./progress.js";
 
@@ -11,7 +11,7 @@ export function updateFindings(view: ClusterView): Finding[] {
   };
   const name = `the ${update?.isRollback ? "rollback of" : "update to"} ${update?.version}`;
   if (update?.phase === "failed") {
-    const hint = "run flotilla update rollback, or fix the cause and run flotilla update resume";
+    const hint = failedUpdateHint({ machines });
     warn("update-failed", "cluster", `${name} has stopped: ${update.reason}`, hint);
   } else if (update?.phase === "paused") {
     warn("update-paused", "cluster", `${name} is paused`, "run flotilla update resume");
