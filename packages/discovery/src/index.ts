@@ -16,6 +16,6 @@ export {
 } from "./keys.js";
 export type { Endpoint, Protocol, ServiceConfig } from "./record.js";
 export { type Registration, register } from "./register.js";
-export type { RegisterOptions } from "./register-options.js";
+export { type RegisterOptions, recordOf as encodeEndpoint } from "./register-options.js";
 export { type ResolveOptions, resolve } from "./resolve.js";
 export { type ServiceSnapshot, type WatchServiceOptions, watchService } from "./watch-service.js";

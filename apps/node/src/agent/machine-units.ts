@@ -24,6 +24,7 @@ import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
 import { HostUnits } from "./host-units.js";
 import { LeavingUnits } from "./leaving-units.js";
+import { MachineEndpoints } from "./machine-endpoints.js";
 import type { MachinePresence } from "./machine-presence.js";
 import { PodMonitor } from "./pod-monitor.js";
 import { PreparationFailures } from "./preparation-failures.js";
@@ -241,15 +242,18 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     },
     log,
   });
+  const endpoints = new MachineEndpoints({ store, presence, log });
   let { watches } = view;
   view.onChange(() => {
-    if (view.watches !== watches) publisher.reconcile(view.states);
+    if (view.watches === watches) return;
     watches = view.watches;
+    publisher.reconcile(view.states);
+    endpoints.verify();
   });
   presence.onBeat(() => held.lookAgain());
   held.decideBy((name) => agent.mayStart(name));
   const registrar = new ServiceRegistrar({
-    store,
+    endpoints,
     supervisor,
     host: config["public-ip"],
     machineId,
@@ -265,10 +269,6 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
   });
 
   const beforeHandOver: MachineUnits["beforeHandOver"] = [];
-  // A registration that failed for lack of a quorum is repeated.
-  presence.onRegistered(() => {
-    for (const { name, ofTemplate } of supervisor.list()) if (!ofTemplate) registrar.refresh(name);
-  });
 
   return {
     supervisor,

@@ -1,10 +1,11 @@
 import { isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type KeyValue as DiscoveryStore, type Registration, register } from "@flotilla/discovery";
+import { encodeEndpoint, instanceKey } from "@flotilla/discovery";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { FlotillaSection } from "@flotilla/units";
 import type { Logger } from "pino";
 import { messageOf } from "../errors.js";
+import type { MachineEndpoints } from "./machine-endpoints.js";
 import { unitStatus } from "./unit-status.js";
 
 /** The service that a unit provides, and its port on the machine. */
@@ -16,7 +17,7 @@ export type ServiceEndpoint = Required<Pick<FlotillaSection, "service" | "port" 
 };
 
 export interface ServiceRegistrarOptions {
-  readonly store: DiscoveryStore;
+  readonly endpoints: MachineEndpoints;
   readonly supervisor: Supervisor;
   /** The address at which other machines reach this machine's services. */
   readonly host: string;
@@ -40,8 +41,8 @@ const GRACE_MS = 500;
 export class ServiceRegistrar implements AsyncDisposable {
   readonly #options: ServiceRegistrarOptions;
   readonly #stopListening: () => void;
-  /** The last queued step of each unit. A unit's steps run in sequence. */
-  readonly #chains = new Map<string, Promise<Registration | undefined>>();
+  /** The last queued step of each unit, which resolves to the key of its endpoint. A unit's steps run in sequence. */
+  readonly #chains = new Map<string, Promise<string | undefined>>();
   /** Units that are about to stop. */
   readonly #withdrawn = new Set<string>();
   #stopped = false;
@@ -63,23 +64,15 @@ export class ServiceRegistrar implements AsyncDisposable {
   async moveTo(lease: bigint): Promise<void> {
     this.#stopped = true;
     this.#stopListening();
-    const { store } = this.#options;
-    for (const registration of await Promise.all(this.#chains.values())) {
-      if (registration === undefined) continue;
-      // The endpoint's own key is the shortest with this prefix, so it sorts first.
-      const { kvs } = await store.range(registration.key, { prefix: true });
-      const [found] = kvs;
-      if (found !== undefined) {
-        await store.put(registration.key, Buffer.from(found.value).toString("utf8"), { lease });
-      }
-      await registration.deregister();
-    }
+    await this.settled();
+    await this.#options.endpoints.moveTo(lease);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopped = true;
     this.#stopListening();
     await Promise.all([...this.#chains.keys()].map((unit) => this.#enqueue(unit, false)));
+    this.#options.endpoints.close();
   }
 
   /** Call this when a unit's readiness changes. */
@@ -105,12 +98,12 @@ export class ServiceRegistrar implements AsyncDisposable {
     this.#enqueue(status.name, present);
   }
 
-  #enqueue(unit: string, present: boolean): Promise<Registration | undefined> {
+  #enqueue(unit: string, present: boolean): Promise<string | undefined> {
     const before = this.#chains.get(unit) ?? Promise.resolve(undefined);
-    const step = before.then((registration) => this.#step(unit, present, registration));
+    const step = before.then((key) => this.#step(unit, present, key));
     this.#chains.set(unit, step);
-    void step.then((registration) => {
-      if (registration === undefined && this.#chains.get(unit) === step) this.#chains.delete(unit);
+    void step.then((key) => {
+      if (key === undefined && this.#chains.get(unit) === step) this.#chains.delete(unit);
     });
     return step;
   }
@@ -118,28 +111,25 @@ export class ServiceRegistrar implements AsyncDisposable {
   async #step(
     unit: string,
     present: boolean,
-    registration: Registration | undefined,
-  ): Promise<Registration | undefined> {
-    const { log, endpointOf, store, host, machineId, domain, ttlSeconds } = this.#options;
+    key: string | undefined,
+  ): Promise<string | undefined> {
+    const { log, endpointOf, endpoints, host, machineId, domain, ttlSeconds } = this.#options;
+    if (!present) {
+      if (key !== undefined) await endpoints.set(key, undefined);
+      return undefined;
+    }
     try {
-      if (!present) {
-        await registration?.deregister();
-        return undefined;
-      }
       const endpoint = endpointOf(unit);
-      if (registration !== undefined || endpoint === undefined) return registration;
+      if (key !== undefined || endpoint === undefined) return key;
       const id = `${unit}@${machineId.slice(0, 8)}`;
-      const made = await register(store, {
-        ...located({ host, ...endpoint }),
-        id,
-        domain,
-        ttlSeconds,
-      });
+      const record = encodeEndpoint({ ...located({ host, ...endpoint }), id, domain, ttlSeconds });
+      const made = instanceKey(endpoint.service, id, domain);
+      await endpoints.set(made, record);
       log.info({ unit, host, ...endpoint, config: undefined }, "registered in discovery");
       return made;
     } catch (error) {
       log.warn({ unit, reason: messageOf(error) }, "discovery registration failed");
-      return present ? registration : undefined;
+      return key;
     }
   }
 }

@@ -33,8 +33,8 @@ export interface ApiServerOptions {
 
 /** Linux's limit on the path of a unix socket (unix(7)), including the terminating NUL. */
 const SOCKET_PATH_LIMIT = 108;
-/** Maximum concurrent connections per listener. Further ones are closed immediately. */
-const CONNECTION_LIMIT = 1_024;
+/** Maximum concurrent connections per listener. Further ones are closed immediately. Each worker keeps one open. */
+const CONNECTION_LIMIT = 2_048;
 /** Delay before open requests are authorized again, in milliseconds. */
 const RECHECK_MS = 50;
 /** The longest time that a handover waits for changes in progress, in milliseconds. */

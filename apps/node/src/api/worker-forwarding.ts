@@ -3,12 +3,15 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from "node:h
 import { request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import { pipeline } from "node:stream/promises";
+import { STALE_HEADER } from "@flotilla/client";
 import type { ApiTls } from "../config/api-access.js";
 import { messageOf, NodeError } from "../errors.js";
 import { limited } from "../limited.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { expectMachine, liveManagers, type Manager, managerHint } from "./auth/managers.js";
+import { isWorkerRead, READ_AS_HEADER } from "./auth/worker-reads.js";
 import type { Call, Interceptor } from "./router.js";
+import { unitName } from "./unit-routes.js";
 
 /** How long a manager may take to accept a connection, in milliseconds. */
 const CONNECT_MS = 3_000;
@@ -16,40 +19,67 @@ const CONNECT_MS = 3_000;
 const ALWAYS_LOCAL = /^\/(metrics|flotilla\/v1\/cluster)$/;
 /** These change no cluster state, although they are not GET requests. */
 const WITHOUT_WRITES = /^\/flotilla\/v1\/(plan|units\/[^/]+\/(exec|restart))$/;
+/** Only a unit's own machine answers these. */
+const OF_ONE_UNIT =
+  /^\/flotilla\/v1\/units\/[^/]+\/(status|journal|exec|restart|archive|processes)$/;
 
 /** Options of {@link workerForwarding}. */
 export interface WorkerForwardingOptions {
   readonly view: ClusterView;
+  /** Names the manager that sends this worker its records. */
+  readonly feed: { readonly manager: string | undefined };
   readonly tls: () => ApiTls | undefined;
+}
+
+/** The identity under which a request is forwarded. */
+interface Forwarding {
+  readonly managers: readonly Manager[];
+  readonly tls: Partial<ApiTls> | undefined;
+  readonly headers?: IncomingHttpHeaders;
 }
 
 /**
  * Handles the public API of a worker. A request with a bearer token goes to a manager under that
  * token and without the worker's certificate, so the worker gains no privilege. Without a token,
- * the worker answers what it can itself and refuses the rest.
+ * reads of the cluster's state go there under the worker's certificate. The worker answers for its
+ * own units, and refuses the rest.
  */
-export function workerForwarding(options: WorkerForwardingOptions): Interceptor {
+export function workerForwarding({ view, feed, tls }: WorkerForwardingOptions): Interceptor {
   return async (call, { path, needsManager }) => {
-    const { method, headers } = call.request;
-    if (ALWAYS_LOCAL.test(path)) return false;
-    if (/^Bearer /i.test(headers.authorization ?? "")) {
-      await forward(call, options);
+    const { request, response, caller, parameters } = call;
+    // Only managers apply the rules of a project.
+    const isLimited = caller.project !== undefined;
+    if (ALWAYS_LOCAL.test(path) && !isLimited) return false;
+    if (/^Bearer /i.test(request.headers.authorization ?? "")) {
+      const ca = tls()?.ca;
+      const forwarding = { managers: liveManagers(view), tls: ca === undefined ? {} : { ca } };
+      await forward(call, await connectToManager(call, forwarding));
       return true;
     }
-    if (!needsManager && (method === "GET" || WITHOUT_WRITES.test(path))) return false;
-    throw new NodeError(
-      "needs-manager",
-      "this machine is a worker, and the request needs a manager",
-      {
-        hint: managerHint(options.view),
-      },
+    const isRead = request.method === "GET" || WITHOUT_WRITES.test(path);
+    const isElsewhere =
+      view.isPartial && OF_ONE_UNIT.test(path) && !view.units.has(unitName(parameters).name);
+    if (isLimited || needsManager || !isRead || isElsewhere) {
+      const message = "this machine is a worker, and the request needs a manager";
+      throw new NodeError("needs-manager", message, { hint: managerHint(view) });
+    }
+    if (!view.isPartial || !isWorkerRead(request)) return false;
+    // Other managers may be too old to accept it.
+    const managers = liveManagers(view).filter(({ id }) => id === feed.manager);
+    const headers = { [READ_AS_HEADER]: caller.role };
+    const upstream = await connectToManager(call, { managers, tls: tls(), headers }).catch(
+      () => undefined,
     );
+    if (upstream !== undefined) await forward(call, upstream);
+    else response.setHeader(STALE_HEADER, "partial");
+    return upstream !== undefined;
   };
 }
 
-async function forward(call: Call, options: WorkerForwardingOptions): Promise<void> {
-  const { request, response, signal } = call;
-  const upstream = await connectToManager(call, options);
+async function forward(
+  { request, response, signal }: Call,
+  upstream: ClientRequest,
+): Promise<void> {
   // Both directions stream at once: exec and uploads send their body after the response has begun.
   upstream.flushHeaders();
   request.pipe(upstream);
@@ -62,13 +92,10 @@ async function forward(call: Call, options: WorkerForwardingOptions): Promise<vo
   await pipeline(answer, response);
 }
 
-async function connectToManager(
-  call: Call,
-  options: WorkerForwardingOptions,
-): Promise<ClientRequest> {
+async function connectToManager(call: Call, forwarding: Forwarding): Promise<ClientRequest> {
   const failures: string[] = [];
-  for (const manager of liveManagers(options.view)) {
-    const upstream = openRequest(call, manager, options.tls()?.ca);
+  for (const manager of forwarding.managers) {
+    const upstream = openRequest(call, manager, forwarding);
     try {
       const waiting = { signal: limited(call.signal, CONNECT_MS) };
       const [socket] = (await once(upstream, "socket", waiting)) as [Socket];
@@ -85,14 +112,18 @@ async function connectToManager(
   });
 }
 
-function openRequest({ request, signal }: Call, manager: Manager, ca?: string): ClientRequest {
+function openRequest(
+  { request, signal }: Call,
+  manager: Manager,
+  { tls, headers }: Forwarding,
+): ClientRequest {
   const { pathname, search } = new URL(request.url ?? "/", "http://node");
   return httpsRequest(manager.api, {
     method: request.method,
     path: pathname + search,
-    headers: endToEnd(request.headers),
+    headers: { ...endToEnd(request.headers), ...headers },
     agent: false,
-    ca,
+    ...tls,
     checkServerIdentity: expectMachine(manager.id),
     signal,
   }).on("error", () => {});

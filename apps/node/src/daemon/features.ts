@@ -1,3 +1,4 @@
+import type { FollowerRules } from "../api/feed/feed-records.js";
 import { alertsFeature } from "../features/alerts/index.js";
 import { auditFeature } from "../features/audit/index.js";
 import { backupsFeature } from "../features/backups/index.js";
@@ -49,6 +50,11 @@ export const FEATURES: readonly FeatureDefinition[] = [
 /** The kinds of records that the features add. */
 export const FEATURE_KINDS: Readonly<Record<string, RecordKind>> = Object.fromEntries(
   FEATURES.flatMap(({ kinds = {} }) => Object.entries(kinds)),
+);
+
+/** The features' additions to what workers follow. */
+export const FOLLOWER_RULES: readonly FollowerRules[] = FEATURES.flatMap(
+  ({ followers }) => followers ?? [],
 );
 
 /** The features' rules about where units may run. */

@@ -14,6 +14,8 @@ import { ApiServer } from "../api/api-server.js";
 import { Authenticator } from "../api/auth/authenticator.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
 import { EventTimes } from "../api/events/event-times.js";
+import { FeedServer } from "../api/feed/feed-server.js";
+import { workerFeed } from "../api/feed/worker-feed.js";
 import { NodeRoutes } from "../api/node-routes.js";
 import { Peers } from "../api/peers.js";
 import { workerForwarding } from "../api/worker-forwarding.js";
@@ -40,7 +42,7 @@ import { daemonStore } from "../store/daemon-store.js";
 import { openStore } from "../store/open-store.js";
 import { VERSION } from "../version.js";
 import { machineAccess } from "./access.js";
-import { CONSTRAINTS, FEATURE_KINDS, FEATURES } from "./features.js";
+import { CONSTRAINTS, FEATURE_KINDS, FEATURES, FOLLOWER_RULES } from "./features.js";
 import { startsOffline } from "./offline-start.js";
 import { openFeatures } from "./open-features.js";
 import { startRollCall } from "./roll-call.js";
@@ -99,7 +101,14 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const { keyValue } = adapted;
   const { requestBytes } = store;
 
+  const access = new ApiCertificate(config);
+  const ttlMs = config["machine-ttl"] * 1_000;
+  const feedParts = { store: keyValue, keys, machineId, ttlMs, log };
+  const feed = isWorker
+    ? workerFeed({ ...feedParts, view: listedView, tls: () => access.tls })
+    : undefined;
   const view = new ClusterView({
+    feed,
     store: keyValue,
     keys,
     constraints: CONSTRAINTS,
@@ -111,16 +120,15 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const skipsGrace = directory.isNew || options.clusterIsRunning || config["force-new-cluster"];
   const grace = new RestartGrace(view, {
     graceMs: skipsGrace ? 0 : config["restart-grace"] * 1_000,
-    ttlMs: config["machine-ttl"] * 1_000,
+    ttlMs,
     now: () => performance.now(),
   });
-  const access = new ApiCertificate(config);
   const mayLead = config.engine && !isWorker;
   const brake = mayLead
     ? new FailoverBrake({
         view,
         models,
-        ttlMs: config["machine-ttl"] * 1_000,
+        ttlMs,
         now: () => performance.now(),
         probe: (machine) => probeMachine(machine, access.tls),
         countLate: () => countLateMachines(store, keys),
@@ -152,7 +160,11 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     events: Object.assign({}, ...features.map(({ events }) => events)),
     extensions: features.flatMap(({ unitRoutes }) => unitRoutes ?? []),
   });
-  if (isWorker) routes.router.intercept(workerForwarding({ view, tls: () => access.tls }));
+  if (feed) routes.router.intercept(workerForwarding({ view, feed, tls: () => access.tls }));
+  else {
+    const hasStore = (): boolean => health().store;
+    new FeedServer({ ...known, rules: FOLLOWER_RULES, hasStore }).addRoute(routes.router);
+  }
   const api = await ApiServer.start({
     router: routes.router,
     address: parseAddress(config["listen-api"]),

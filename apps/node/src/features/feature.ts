@@ -8,6 +8,7 @@ import type { ApiServer } from "../api/api-server.js";
 import type { SnapshotWatch } from "../api/auth/snapshot-watch.js";
 import type { Checks } from "../api/doctor/checks.js";
 import type { EventSources } from "../api/events/cluster-event.js";
+import type { FollowerRules } from "../api/feed/feed-records.js";
 import type { Peers } from "../api/peers.js";
 import type { Router } from "../api/router.js";
 import type { UnitExtension } from "../api/unit-extension.js";
@@ -86,6 +87,8 @@ export interface FeatureDefinition<Opened extends Feature = Feature, Needs = unk
   readonly name: string;
   /** The store checks workers' writes before any feature is open, so kinds are declared here. */
   readonly kinds?: Readonly<Record<string, RecordKind>>;
+  /** Makes workers follow records of other kinds that this feature reads on them. */
+  readonly followers?: FollowerRules;
   readonly constraint?: PlacementConstraint;
   /** The features that `open` receives. They are opened earlier and closed later. */
   readonly needs?: { readonly [K in keyof Needs]: FeatureDefinition<Needs[K] & Feature> };

@@ -4,6 +4,7 @@ import { ConcernedMachines } from "./concerned-machines.js";
 import { type RegistryKeys, splitKey } from "./keys.js";
 import type { PlacementConstraint } from "./placement-constraint.js";
 import { RecordDecoder } from "./record-decoder.js";
+import type { FeedBatch, RecordFeed } from "./record-feed.js";
 import { type Records, textOf } from "./records.js";
 import { ViewChanges } from "./view-changes.js";
 
@@ -29,6 +30,8 @@ export interface ClusterViewOptions {
   readonly retryMs?: { readonly first: number; readonly max: number };
   /** If false, the view lists again after every reconnect, in case the store was restored. True by default. */
   readonly resume?: boolean;
+  /** On a worker: the view has only the records that it follows, as long as a manager sends them. */
+  readonly feed?: RecordFeed | undefined;
   readonly onError?: (error: unknown) => void;
 }
 
@@ -41,6 +44,8 @@ const REACH_MS = 5_000;
 
 /** After this many milliseconds without watch progress, the store is queried directly. */
 const SILENT_MS = 500;
+/** A feed reports only the revisions that concern the worker, so it is asked sooner. */
+const FEED_SILENT_MS = 20;
 
 /**
  * This node's cache of the cluster registry: one linearizable listing, then every change in order.
@@ -70,6 +75,8 @@ export class ClusterView implements AsyncDisposable {
   readonly states: Map<string, Map<string, Versioned<Records["state"]>>> = new Map();
   /** Keys below the prefix whose value is damaged or has a newer format, such as `desired/web.service`. */
   readonly unreadable: Set<string> = new Set();
+  /** The text of those records, for workers that may be able to read them. */
+  readonly unreadableValues: Map<string, Versioned<string>> = new Map();
   engine: Versioned<string> | undefined;
   revision = 0;
   /** The newest revision that is known to have changed something here. */
@@ -85,6 +92,8 @@ export class ClusterView implements AsyncDisposable {
    * They lack most units of other machines.
    */
   isSaved = false;
+  /** The view has only the records that this worker follows. A missing record may exist in the store. */
+  isPartial = false;
   /** Counts the listings that began a watch. The store may have been restored before each. */
   watches = 0;
 
@@ -102,10 +111,14 @@ export class ClusterView implements AsyncDisposable {
   readonly #decoder: RecordDecoder;
   #listings = 0;
   #asking: Promise<void> | undefined;
+  /** The feed, unless the view follows the store. */
+  #feed: RecordFeed | undefined;
+  #onRecord: ((key: string | undefined) => void) | undefined;
 
   constructor(options: ClusterViewOptions) {
     const { kinds } = options.keys;
     this.#options = options;
+    this.#feed = options.feed;
     this.#decoder = new RecordDecoder(kinds);
     this.constraints = options.constraints ?? [];
     this.records = Object.fromEntries(
@@ -170,6 +183,35 @@ export class ClusterView implements AsyncDisposable {
     return () => this.#listeners.delete(listener);
   }
 
+  /**
+   * Sets the one listener that gets the key, below the prefix, of each record that changes. It gets
+   * undefined before a listing replaces all records.
+   */
+  onRecord(listener: (key: string | undefined) => void): void {
+    this.#onRecord = listener;
+  }
+
+  /** Yields the keys of all records, below the prefix. */
+  *keys(): Generator<string> {
+    const { kinds } = this.#options.keys;
+    for (const kind of Object.keys(kinds) as (keyof Records)[]) {
+      for (const name of this.records[kind].keys()) yield `${kinds[kind].folder}/${name}`;
+    }
+    for (const [unit, states] of this.states) {
+      for (const machine of states.keys()) yield `${kinds.state.folder}/${unit}/${machine}`;
+    }
+    yield* this.unreadable;
+  }
+
+  /**
+   * Makes a worker follow further topics, instead of those that `owner` gave before. Returns whether
+   * the view has their records yet. A worker must not delete anything for lack of a record until then.
+   */
+  include(owner: string, topics: readonly string[]): boolean {
+    const isCovered = this.#options.feed?.include(owner, topics) ?? true;
+    return isCovered || (this.listed && !this.isPartial);
+  }
+
   /** Returns a tracker of which records have changed. It cannot be unsubscribed. */
   follow(): ViewChanges {
     const changes = new ViewChanges();
@@ -190,25 +232,42 @@ export class ClusterView implements AsyncDisposable {
   /** Asks the store, so that the view holds everything written before this call. */
   async refresh(options: { readonly signal?: AbortSignal } = {}): Promise<void> {
     const { store, keys } = this.#options;
+    if (this.#feed !== undefined) {
+      const { revision } = await store.range(keys.cluster, options);
+      return await this.#until(revision, () => this.#feed?.isSettled ?? true, options.signal);
+    }
     if (this.connected && (await this.#catchUp(options))) return;
     const listing = await store.range(keys.prefix, { prefix: true, ...options });
+    if (this.#feed !== undefined) return await this.refresh(options);
     if (listing.revision >= this.revision) this.#reset(listing.kvs, listing.revision);
   }
 
   /** Resolves once the view has seen `revision`, e.g. that of a write of one's own; rejects after 5 s. */
-  async reaches(
+  reaches(revision: number, signal?: AbortSignal, silentMs?: number): Promise<void> {
+    return this.#until(revision, () => true, signal, silentMs);
+  }
+
+  async #until(
     revision: number,
-    signal: AbortSignal = AbortSignal.timeout(REACH_MS),
+    isMet: () => boolean,
+    given: AbortSignal | undefined,
+    silentMs: number = this.#feed === undefined ? SILENT_MS : FEED_SILENT_MS,
   ): Promise<void> {
-    if (this.connected && this.revision >= revision) return;
+    const isDone = (): boolean => this.connected && this.revision >= revision && isMet();
+    if (isDone()) return;
+    const signal = given ?? AbortSignal.timeout(REACH_MS);
     await new Promise<void>((resolve, reject) => {
-      let heard = this.revision;
-      const silence = setInterval(() => {
-        if (this.revision === heard) this.#ask();
-        heard = this.revision;
-      }, SILENT_MS);
+      let silence: NodeJS.Timeout;
+      const listen = (ms: number, heard: number): void => {
+        silence = setTimeout(() => {
+          if (this.#feed !== undefined) this.#feed.sync(revision);
+          else if (this.revision === heard) this.#ask();
+          listen(Math.min(2 * ms, SILENT_MS), this.revision);
+        }, ms);
+      };
+      listen(silentMs, this.revision);
       const finish = (): void => {
-        clearInterval(silence);
+        clearTimeout(silence);
         stop();
         signal.removeEventListener("abort", onAbort);
       };
@@ -217,7 +276,7 @@ export class ClusterView implements AsyncDisposable {
         reject(signal.reason as Error);
       };
       const stop = this.onChange(() => {
-        if (!this.connected || this.revision < revision) return;
+        if (!isDone()) return;
         finish();
         resolve();
       });
@@ -235,7 +294,7 @@ export class ClusterView implements AsyncDisposable {
     const { watches } = this;
     const minModRevision = this.#appliedRevision + 1;
     const listing = await store.range(keys.prefix, { prefix: true, minModRevision, ...options });
-    if (!this.connected || this.watches !== watches) return false;
+    if (!this.connected || this.watches !== watches || this.#feed !== undefined) return false;
     // The watch has continued meanwhile.
     if (listing.revision < this.revision) return true;
     const applied = this.#appliedRevision;
@@ -282,7 +341,7 @@ export class ClusterView implements AsyncDisposable {
     let pause = first;
     while (!this.#abort.signal.aborted) {
       try {
-        await this.#follow(() => {
+        await this.#followAny(() => {
           pause = first;
         });
       } catch (error) {
@@ -296,10 +355,53 @@ export class ClusterView implements AsyncDisposable {
     }
   }
 
+  /** Follows the feed if there is one, and the store for as long as no manager serves the feed. */
+  async #followAny(onListed: () => void): Promise<void> {
+    const { feed } = this.#options;
+    const { signal } = this.#abort;
+    if (feed === undefined) return await this.#follow(onListed, signal);
+    const onBatch = (batch: FeedBatch): void => {
+      if (batch.isListing) onListed();
+      this.#apply(batch);
+    };
+    await feed.follow(() => this.revision, onBatch, signal);
+    const served = new AbortController();
+    const until = AbortSignal.any([signal, served.signal]);
+    void feed.untilServed(until).then(() => served.abort());
+    this.#feed = undefined;
+    try {
+      await this.#follow(onListed, until);
+    } catch (error) {
+      if (!served.signal.aborted) throw error;
+    } finally {
+      this.#feed = feed;
+      served.abort();
+    }
+  }
+
+  #apply({ isListing, revision, records }: FeedBatch): void {
+    const { prefix } = this.#options.keys;
+    const entries = records.map(([name, createRevision = 0, modRevision = 0, text]) => {
+      const key = Buffer.from(prefix + name);
+      if (text === undefined) return { key };
+      return { key, kv: { key, value: Buffer.from(text), createRevision, modRevision } };
+    });
+    if (isListing) {
+      this.watches++;
+      const kvs = entries.flatMap(({ kv }) => kv ?? []);
+      this.#reset(kvs, revision, true);
+      return;
+    }
+    const concerned = new ConcernedMachines();
+    for (const { key, kv } of entries) this.#set(key, kv, concerned);
+    if (entries.length > 0) this.lastChange = revision;
+    this.revision = revision;
+    this.#tell(concerned);
+  }
+
   /** Lists, then watches until the watch ends or fails. */
-  async #follow(onListed: () => void): Promise<void> {
+  async #follow(onListed: () => void, signal: AbortSignal): Promise<void> {
     const { store, keys } = this.#options;
-    const signal = this.#abort.signal;
     let listing = await store.range(keys.prefix, { prefix: true, signal });
     // A refresh may have overtaken this listing, so list again. A restored store stays behind
     // permanently.
@@ -334,7 +436,9 @@ export class ClusterView implements AsyncDisposable {
 
   #replace(kvs: readonly Entry[]): void {
     for (const map of Object.values(this.records)) map.clear();
+    this.#onRecord?.(undefined);
     this.unreadable.clear();
+    this.unreadableValues.clear();
     this.machines.clear();
     this.states.clear();
     this.engine = undefined;
@@ -345,7 +449,8 @@ export class ClusterView implements AsyncDisposable {
     this.#listings++;
   }
 
-  #reset(kvs: readonly KeyValuePair[], revision: number): void {
+  #reset(kvs: readonly Entry[], revision: number, isPartial = false): void {
+    this.isPartial = isPartial;
     this.#replace(kvs);
     this.#keyCount = kvs.length;
     this.isSaved = false;
@@ -364,6 +469,7 @@ export class ClusterView implements AsyncDisposable {
         ? undefined
         : { value, createRevision: kv.createRevision, modRevision: kv.modRevision };
     if (folder === "engine") this.engine = versioned(kv && Buffer.from(kv.value).toString("utf8"));
+    if (folder === "engine") this.#onRecord?.(folder);
     const [name, machine] = rest;
     const kind = this.#options.keys.kindIn(folder);
     if (name === undefined || kind === undefined) return;
@@ -372,8 +478,12 @@ export class ClusterView implements AsyncDisposable {
     concerned.note(this, kind, name, machine);
     const record = versioned(kv && this.#decoder.decode(kind, kv.value));
     const id = rest.join("/");
-    if (kv !== undefined && record === undefined) this.unreadable.add(`${folder}/${id}`);
-    else this.unreadable.delete(`${folder}/${id}`);
+    const path = `${folder}/${id}`;
+    const unreadable = record === undefined ? versioned(kv && textOf(kv.value)) : undefined;
+    if (unreadable !== undefined) this.unreadable.add(path);
+    else this.unreadable.delete(path);
+    remember(this.unreadableValues, path, unreadable);
+    this.#onRecord?.(path);
     if (kind !== "state") {
       if (kind === "schedule") this.#index(id, false);
       remember<unknown>(this.records[kind], id, record);

@@ -16,6 +16,7 @@ import { isIssuedBy } from "./limited-certificate.js";
 import { managerHint } from "./managers.js";
 import { type PeerKey, TOLERANCE_MS } from "./peer-key.js";
 import { findToken } from "./tokens.js";
+import { isWorkerRead, READ_AS_HEADER } from "./worker-reads.js";
 
 /** The access that a route requires: none, a user role, a manager (`peer`), or any machine. */
 export type Access = "none" | Role | "peer" | "machine";
@@ -94,7 +95,8 @@ export class Authenticator {
     );
   }
 
-  #userOf({ headers, socket }: IncomingMessage): Caller & { readonly role: Role } {
+  #userOf(request: IncomingMessage): Caller & { readonly role: Role } {
+    const { headers, socket } = request;
     const [, token] = /^Bearer (\S+)$/i.exec(headers.authorization ?? "") ?? [];
     if (token !== undefined) {
       const known = findToken(token, this.#view.tokens);
@@ -111,6 +113,10 @@ export class Authenticator {
     if (identity.kind === "user") {
       const { role, project } = identity;
       return { kind: "user", name, role, ...(project && { project }) };
+    }
+    const role = USER_ROLES.find((each) => each === headers[READ_AS_HEADER]);
+    if (identity.kind === "machine" && role !== undefined && isWorkerRead(request)) {
+      return { kind: "user", name: `a caller on machine ${identity.name}`, role };
     }
     throw new NodeError("not-allowed", `${name} has no role`, {
       hint: "its subject must have OU=read, OU=deploy or OU=admin",

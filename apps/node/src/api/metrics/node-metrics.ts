@@ -32,7 +32,11 @@ export function nodeMetrics(gauges: NodeGauges): Registry {
     });
   };
   gauge("machines", "Number of live machines.", gauges.machines);
-  gauge("units", "Number of unit files in the cluster.", gauges.units);
+  gauge(
+    "units",
+    "Number of unit files in the cluster. A worker counts those that it follows.",
+    gauges.units,
+  );
   gauge("units_loaded", "Number of units loaded on this machine.", gauges.loadedUnits);
   gauge("units_unplaced", "Number of units waiting for a machine.", gauges.unplacedUnits);
   gauge(

@@ -42,8 +42,13 @@ export type DeliveryState = v.InferOutput<typeof state>;
 
 /** Record kinds for alerts, by the receiver's name. The encrypted URLs are under the private prefix. */
 export const ALERT_KINDS = {
-  alertReceiver: { folder: "alert-receivers", schema: receiver, writer: "manager" },
-  alertState: { folder: "alert-states", schema: state, writer: "manager" },
+  alertReceiver: {
+    folder: "alert-receivers",
+    schema: receiver,
+    writer: "manager",
+    followers: "managers",
+  },
+  alertState: { folder: "alert-states", schema: state, writer: "manager", followers: "managers" },
 } as const;
 
 declare module "../../state/records.js" {

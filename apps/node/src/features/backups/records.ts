@@ -67,11 +67,26 @@ const result = fields({
 /** Record kinds for backups. The encrypted credentials are under the private prefix. */
 export const BACKUP_KINDS = {
   /** One record. Each backup rewrites it: see `isPaused`. */
-  backupSettings: { folder: "backup-settings", schema: settings, writer: "manager" },
+  backupSettings: {
+    folder: "backup-settings",
+    schema: settings,
+    writer: "manager",
+    followers: "managers",
+  },
   /** The operation in progress: `write` for those that lock the repository, and `restore`. */
-  backupOperation: { folder: "backup-operations", schema: operation, writer: "manager" },
+  backupOperation: {
+    folder: "backup-operations",
+    schema: operation,
+    writer: "manager",
+    followers: "all",
+  },
   /** By an item's key, and `verify` and `prune`. */
-  backupResult: { folder: "backup-results", schema: result, writer: "manager" },
+  backupResult: {
+    folder: "backup-results",
+    schema: result,
+    writer: "manager",
+    followers: "managers",
+  },
 } as const;
 
 declare module "../../state/records.js" {

@@ -11,8 +11,10 @@ import type {
 import { JobError, toJobError } from "../../job-error.js";
 import { sleep } from "../../sleep.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { layerTopic } from "./followers.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageSummary, JobOptions, LayerOwner } from "./jobs.js";
+import { idOf, isCompose } from "./layer-ids.js";
 import type { LocalImages } from "./local-images.js";
 import { pinnedImages } from "./pins.js";
 import { displayName, mayBeInRegistry, parseReference } from "./references.js";
@@ -40,10 +42,6 @@ export interface ContainersOptions {
 const RETRY_MS = [1_000, 2_000, 4_000, 8_000];
 
 /** Unit names can contain characters that overlayfs options cannot. */
-const idOf = (unit: string): string => createHash("sha256").update(unit).digest("hex").slice(0, 16);
-
-const isCompose = (content: string): boolean => /^\[X-Compose\]$/m.test(content);
-
 const isOneOff = ({ container }: PreparationRequest["model"]): boolean =>
   container?.labels[ONE_OFF_LABEL] !== undefined;
 
@@ -104,15 +102,15 @@ export class Containers {
       const found = await readdir(this.#options.directory).catch(() => []);
       this.#layers = new Set([...found, ...[...this.#active].map(idOf)]);
     }
-    if (this.#layers.size === 0) return;
     const { view, machineId } = this.#options;
+    if (this.#layers.size === 0) return void view.include("layers", []);
     // After a restart, the agent may not have loaded every unit yet.
     const scheduled = [...view.schedule].flatMap(([name, { value }]) =>
       value.machine === machineId ? name : [],
     );
     const kept = new Set([...loadedUnits(), ...scheduled, ...this.#active].map(idOf));
     const unused = [...this.#layers].filter((id) => !kept.has(id));
-    if (unused.length === 0) return;
+    if (!view.include("layers", unused.map(layerTopic)) || unused.length === 0) return;
     // A Compose container that has no machine, as after a reboot or a finished job, may return.
     for (const [name, { value }] of view.units) {
       if (!view.schedule.has(name) && isCompose(value.content)) kept.add(idOf(name));

@@ -23,6 +23,7 @@ import { ClusterImages } from "./cluster-images.js";
 import { Containers } from "./containers.js";
 import type { EngineImages, EngineImagesOptions } from "./engine-images.js";
 import { copyFindings } from "./findings.js";
+import { IMAGE_FOLLOWERS } from "./followers.js";
 import { Collector } from "./garbage/collector.js";
 import { DiskMonitor } from "./garbage/disk-monitor.js";
 import { UnusedImages } from "./garbage/unused-images.js";
@@ -83,6 +84,7 @@ interface Needs {
 export const imagesFeature: FeatureDefinition<Images, Needs> = {
   name: "images",
   kinds: { ...IMAGE_KINDS, ...TRUST_KINDS },
+  followers: IMAGE_FOLLOWERS,
   constraint: { ...signatureConstraint, storedData: onlyCopies },
   needs: {
     secrets: secretsFeature,

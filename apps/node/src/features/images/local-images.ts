@@ -8,6 +8,7 @@ import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { deleteOp, unchanged } from "../../state/registry.js";
 import { type Catalog, copyName } from "./catalog.js";
+import { imageTopic } from "./followers.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageLocation, JobOptions } from "./jobs.js";
 import type { Logins } from "./logins.js";
@@ -99,11 +100,21 @@ export class LocalImages {
 
   /** Lists this machine's copies of images that were removed from the cluster. */
   obsolete(): string[] {
-    const { view, catalog } = this.#options;
-    const unknown = catalog.ownCopies().filter((digest) => !view.records.image.has(digest));
-    if (unknown.length === 0 || hasUnreadableUsers(view)) return [];
-    const users = imageUsers(view);
+    const unknown = this.#unrecorded();
+    if (!this.#knowsUsers(unknown) || unknown.length === 0) return [];
+    const users = imageUsers(this.#options.view);
     return unknown.filter((digest) => !users.has(digest));
+  }
+
+  #unrecorded(): string[] {
+    const { view, catalog } = this.#options;
+    return catalog.ownCopies().filter((digest) => !view.records.image.has(digest));
+  }
+
+  /** Whether the view shows every unit that uses one of these images. A worker has to ask for them. */
+  #knowsUsers(digests: readonly string[]): boolean {
+    const { view } = this.#options;
+    return view.include("unrecorded images", digests.map(imageTopic)) && !hasUnreadableUsers(view);
   }
 
   /**
@@ -118,7 +129,8 @@ export class LocalImages {
     if (drop.length === 0 && prune === undefined) return 0;
     for (const digest of drop) await this.#withdraw(digest);
     if (!existsSync(directory)) return 0;
-    if (prune === undefined || hasUnreadableUsers(view)) return service.run("collect", { drop });
+    if (prune === undefined || !this.#knowsUsers(this.#unrecorded()))
+      return service.run("collect", { drop });
     const keep = [...view.records.image.keys(), ...imageUsers(view).keys()];
     return service.run("collect", { drop, keep, ...prune });
   }

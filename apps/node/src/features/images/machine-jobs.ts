@@ -86,6 +86,12 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
     },
     commit: ({ unit, ...body }, options) => containers.commit(unit, body, options),
     async collect({ prune }) {
+      if (view.isPartial) {
+        // These ask for the records that decide what is unused.
+        await sweep();
+        local.obsolete();
+        await view.refresh();
+      }
       await sweep();
       return local.collect(local.obsolete(), prune);
     },

@@ -42,15 +42,20 @@ const registryCa = fields({
 /** Record kinds for container images. */
 export const IMAGE_KINDS = {
   /** By digest. */
-  image: { folder: "images", schema: image, writer: "manager" },
+  image: { folder: "images", schema: image, writer: "manager", followers: "all" },
   /** By canonical reference. */
-  imageTag: { folder: "image-tags", schema: imageTag, writer: "manager" },
+  imageTag: { folder: "image-tags", schema: imageTag, writer: "manager", followers: "all" },
   /** By `DIGEST/MACHINE`. It has no lease, because a copy outlasts a restart of its machine. */
-  imageCopy: { folder: "image-copies", schema: imageCopy, writer: "machine" },
+  imageCopy: { folder: "image-copies", schema: imageCopy, writer: "machine", followers: "all" },
   /** By registry host. Unlike a login it is public, so workers read it too. */
-  registryCa: { folder: "registry-cas", schema: registryCa, writer: "manager" },
+  registryCa: { folder: "registry-cas", schema: registryCa, writer: "manager", followers: "all" },
   /** One record, named `cluster`. */
-  buildSettings: { folder: "build-settings", schema: buildSettings, writer: "manager" },
+  buildSettings: {
+    folder: "build-settings",
+    schema: buildSettings,
+    writer: "manager",
+    followers: "all",
+  },
 } as const;
 
 declare module "../../state/records.js" {

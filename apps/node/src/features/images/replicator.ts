@@ -3,6 +3,7 @@ import { messageOf } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import type { Catalog } from "./catalog.js";
+import { imageTopic } from "./followers.js";
 import type { LocalImages } from "./local-images.js";
 import { imageUsers, pinnedImages } from "./pins.js";
 import { pendingPulls } from "./pre-pull.js";
@@ -73,6 +74,8 @@ export class Replicator {
       const { missing, candidates } = catalog.replicas(digest);
       return candidates.slice(0, missing).includes(machineId) && catalog.holders(digest).length > 0;
     });
+    const untagged = wanted.filter((digest) => catalog.tagsOf(digest).length === 0);
+    view.include("replicas", untagged.map(imageTopic));
     if (wanted.length === 0) return [];
     const users = imageUsers(view);
     return wanted.filter((digest) => users.has(digest) || catalog.tagsOf(digest).length > 0);

@@ -14,6 +14,7 @@ import { CertificateController } from "./controller/certificate-controller.js";
 import { keyStamps } from "./controller/key-stamps.js";
 import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { ingressFindings } from "./findings.js";
+import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
 import { INGRESS_KINDS } from "./records.js";
@@ -30,6 +31,7 @@ interface Needs {
 export const ingressFeature: FeatureDefinition<Feature, Needs> = {
   name: "ingress",
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
+  followers: INGRESS_FOLLOWERS,
   needs: { secrets: secretsFeature, network: networkFeature },
   open: openIngress,
 };
@@ -62,6 +64,7 @@ async function openIngress(context: FeatureContext, { secrets, network }: Needs)
           https: config["ingress-https"],
           fetchKey: (id, signal) => delivery.fetch(id, signal),
         });
+  if (proxy !== undefined) view.include("ingress", [PROXY_TOPIC]);
   let addresses: MachineAddresses | undefined;
 
   return {

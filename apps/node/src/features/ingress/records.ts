@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
+import { proxyFollowers } from "./followers.js";
 
 /** A private key. It is stored encrypted, as the value of a secret is. */
 const storedKey = fields({
@@ -73,17 +74,33 @@ const schemas = {
 /** Record kinds for ingress. The routes themselves are in the unit files. */
 export const INGRESS_KINDS = {
   /** One record, `acme`. */
-  ingressSettings: { folder: "ingress-settings", schema: schemas.acme, writer: "manager" },
+  ingressSettings: {
+    folder: "ingress-settings",
+    schema: schemas.acme,
+    writer: "manager",
+    followers: "managers",
+  },
   /** Two records, each created on first use: `ca` and `account`. */
-  ingressSigner: { folder: "ingress-signers", schema: schemas.signer, writer: "manager" },
+  ingressSigner: {
+    folder: "ingress-signers",
+    schema: schemas.signer,
+    writer: "manager",
+    followers: proxyFollowers,
+  },
   /** By host name. */
   ingressCertificate: {
     folder: "ingress-certificates",
     schema: schemas.certificate,
     writer: "manager",
+    followers: proxyFollowers,
   },
   /** By machine ID, under its lease, while Caddy runs there. */
-  ingressProxy: { folder: "ingress-proxies", schema: schemas.proxy, writer: "machine" },
+  ingressProxy: {
+    folder: "ingress-proxies",
+    schema: schemas.proxy,
+    writer: "machine",
+    followers: "machine",
+  },
 } as const;
 
 declare module "../../state/records.js" {

@@ -8,6 +8,7 @@ import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from ".
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
 import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
+import { NETWORK_FOLLOWERS } from "./followers.js";
 import { MachineNetwork } from "./machine-network.js";
 import { NETWORK_KINDS } from "./records.js";
 import { networkRoutes } from "./routes.js";
@@ -34,6 +35,7 @@ export interface Network extends Feature {
 export const networkFeature: FeatureDefinition<Network> = {
   name: "network",
   kinds: NETWORK_KINDS,
+  followers: NETWORK_FOLLOWERS,
   open: openNetwork,
 };
 

@@ -2,6 +2,7 @@ import { attachmentOf } from "@flotilla/units";
 import * as v from "valibot";
 import { fields, type WorkerWrite } from "../../state/kinds/kind.js";
 import { mayAttach } from "./attachment-policy.js";
+import { attachmentFollowers, serviceAddressFollowers } from "./followers.js";
 
 const ipv4 = v.pipe(v.string(), v.ipv4());
 const cidr = v.pipe(
@@ -79,16 +80,32 @@ function mayWriteAttachment({ record, stored, model }: WorkerWrite<AttachmentRec
 /** Record kinds for container networks. None has a lease, so all outlast a restart of flotillad. */
 export const NETWORK_KINDS = {
   /** One record, named `cluster`. It exists once a unit has needed a network. */
-  networkSettings: { folder: "network", schema: networkSettings, writer: "manager" },
+  networkSettings: {
+    folder: "network",
+    schema: networkSettings,
+    writer: "manager",
+    followers: "all",
+  },
   /** By machine ID. A machine keeps its subnet until it is removed from the cluster. */
-  subnet: { folder: "subnets", schema: fields({ subnet: cidr }), writer: "manager" },
+  subnet: {
+    folder: "subnets",
+    schema: fields({ subnet: cidr }),
+    writer: "manager",
+    followers: "all",
+  },
   /** By machine ID. */
-  networkPeer: { folder: "network-peers", schema: networkPeer, writer: "machine" },
+  networkPeer: {
+    folder: "network-peers",
+    schema: networkPeer,
+    writer: "machine",
+    followers: "all",
+  },
   /** By `UNIT/MACHINE`. Read them with `liveAttachments`, which skips those of dead machines. */
   attachment: {
     folder: "attachments",
     schema: attachment,
     writer: "machine",
+    followers: attachmentFollowers,
     mayWrite: mayWriteAttachment,
   },
   /** By `NETWORK/ALIAS`. */
@@ -96,6 +113,7 @@ export const NETWORK_KINDS = {
     folder: "service-addresses",
     schema: fields({ address: ipv4 }),
     writer: "manager",
+    followers: serviceAddressFollowers,
   },
 } as const;
 

@@ -88,11 +88,21 @@ const poolMachine = fields({
 /** Record kinds for machine pools. The API writes `pool`, and the leader writes the others. */
 export const POOL_KINDS = {
   /** By name. */
-  pool: { folder: "pools", schema: pool, writer: "manager" },
+  pool: { folder: "pools", schema: pool, writer: "manager", followers: "managers" },
   /** By the pool's name. */
-  poolStatus: { folder: "pool-status", schema: poolStatus, writer: "manager" },
+  poolStatus: {
+    folder: "pool-status",
+    schema: poolStatus,
+    writer: "manager",
+    followers: "managers",
+  },
   /** By the machine's name. It is written before the server is created, and outlives the server. */
-  poolMachine: { folder: "pool-machines", schema: poolMachine, writer: "manager" },
+  poolMachine: {
+    folder: "pool-machines",
+    schema: poolMachine,
+    writer: "manager",
+    followers: "managers",
+  },
 } as const;
 
 declare module "../../state/records.js" {

@@ -41,9 +41,9 @@ const owner = fields({
 /** Record kinds for projects. Revisions are under the private prefix. */
 export const PROJECT_KINDS = {
   /** By name. */
-  project: { folder: "projects", schema: project, writer: "manager" },
+  project: { folder: "projects", schema: project, writer: "manager", followers: "managers" },
   /** By `KIND/NAME`. */
-  owner: { folder: "owners", schema: owner, writer: "manager" },
+  owner: { folder: "owners", schema: owner, writer: "manager", followers: "managers" },
 } as const;
 
 /** A project's grants, limits and newest revision number. */

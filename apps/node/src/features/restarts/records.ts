@@ -31,7 +31,7 @@ export type RestartRecord = v.InferOutput<typeof RestartSchema>;
 
 /** Record kinds for rolling restarts. */
 export const RESTART_KINDS = {
-  restart: { folder: "restarts", schema: RestartSchema, writer: "manager" },
+  restart: { folder: "restarts", schema: RestartSchema, writer: "manager", followers: "managers" },
 } as const;
 
 /** A machine with this capability carries out rolling restarts when it leads. */

@@ -35,6 +35,7 @@ export const AUTOSCALING_KINDS = {
     folder: "autoscalers",
     schema: schemas.autoscaler,
     writer: "manager",
+    followers: "managers",
     belongsToTemplate: true,
   },
 } as const;

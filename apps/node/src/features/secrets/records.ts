@@ -47,11 +47,21 @@ const schemas = {
 
 /** Record kinds for secrets and config files. The encrypted values are under the private prefix. */
 export const SECRET_KINDS = {
-  secret: { folder: "secrets", schema: metadata, writer: "manager" },
-  config: { folder: "configs", schema: metadata, writer: "manager" },
-  secretKey: { folder: "secret-keys", schema: schemas.key, writer: "manager" },
-  secretManager: { folder: "secret-managers", schema: schemas.manager, writer: "manager" },
-  secretRecipient: { folder: "secret-recipients", schema: schemas.recipient, writer: "machine" },
+  secret: { folder: "secrets", schema: metadata, writer: "manager", followers: "managers" },
+  config: { folder: "configs", schema: metadata, writer: "manager", followers: "managers" },
+  secretKey: { folder: "secret-keys", schema: schemas.key, writer: "manager", followers: "all" },
+  secretManager: {
+    folder: "secret-managers",
+    schema: schemas.manager,
+    writer: "manager",
+    followers: "all",
+  },
+  secretRecipient: {
+    folder: "secret-recipients",
+    schema: schemas.recipient,
+    writer: "machine",
+    followers: "machine",
+  },
 } as const;
 
 declare module "../../state/records.js" {

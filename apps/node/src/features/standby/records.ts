@@ -35,9 +35,14 @@ const standbyReport = fields({
 /** Record kinds for standby volumes. The volume's own record names its epoch and its standby. */
 export const STANDBY_KINDS = {
   /** By machine: the standby volumes whose primary it is. It outlives the machine's leases. */
-  standbyReport: { folder: "standby-reports", schema: standbyReport, writer: "machine" },
+  standbyReport: {
+    folder: "standby-reports",
+    schema: standbyReport,
+    writer: "machine",
+    followers: "all",
+  },
   /** By `running/MACHINE` and `handover/MACHINE`. While one exists, no volume is taken from the machine. */
-  volumeLease: { folder: "volume-leases", schema: fields({}), writer: "machine" },
+  volumeLease: { folder: "volume-leases", schema: fields({}), writer: "machine", followers: "all" },
 } as const;
 
 declare module "../../state/records.js" {

@@ -104,17 +104,37 @@ const channel = fields({
 /** Record kinds for updates of Flotilla itself. None has a lease. */
 export const UPDATE_KINDS = {
   /** By key ID. */
-  updateKey: { folder: "update-keys", schema: fields({ pem: v.string() }), writer: "manager" },
+  updateKey: {
+    folder: "update-keys",
+    schema: fields({ pem: v.string() }),
+    writer: "manager",
+    followers: "all",
+  },
   /** By release ID. */
-  release: { folder: "releases", schema: release, writer: "manager" },
+  release: { folder: "releases", schema: release, writer: "manager", followers: "all" },
   /** One record, `latest`. */
-  update: { folder: "updates", schema: update, writer: "manager" },
+  update: { folder: "updates", schema: update, writer: "manager", followers: "all" },
   /** By machine ID, for machines that have slots. */
-  updateReport: { folder: "update-reports", schema: report, writer: "machine" },
+  updateReport: {
+    folder: "update-reports",
+    schema: report,
+    writer: "machine",
+    followers: "machine",
+  },
   /** By name, for channels that follow a server. */
-  updateChannel: { folder: "update-channels", schema: channel, writer: "manager" },
+  updateChannel: {
+    folder: "update-channels",
+    schema: channel,
+    writer: "manager",
+    followers: "all",
+  },
   /** One record, `latest`. Without it, the format is 1. */
-  storedFormat: { folder: "formats", schema: fields({ usable: v.number() }), writer: "manager" },
+  storedFormat: {
+    folder: "formats",
+    schema: fields({ usable: v.number() }),
+    writer: "manager",
+    followers: "all",
+  },
 } as const;
 
 declare module "../../state/records.js" {

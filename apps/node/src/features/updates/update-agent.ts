@@ -13,6 +13,7 @@ import { PassLoop } from "../../pass-loop.js";
 import { sleep } from "../../sleep.js";
 import { encodeRecord, RECORD_FORMAT } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
+import { observerTopics } from "../../state/topics.js";
 import { VERSION } from "../../version.js";
 import {
   LATEST,
@@ -157,7 +158,8 @@ export class UpdateAgent implements AsyncDisposable {
     let isReported = false;
     while (!signal.aborted) {
       isReported ||= await this.#report({ step: "verifying", trial }).catch(() => false);
-      const isMember = isReported && isJoined() && view.connected;
+      const knowsUnits = view.include("update trial", trial.units.flatMap(observerTopics));
+      const isMember = isReported && isJoined() && view.connected && knowsUnits;
       if (isMember) slots.keepAlive();
       const units = this.#units();
       const problem = isMember ? unitProblem(trial.units, units) : "it lost the cluster";
@@ -169,6 +171,7 @@ export class UpdateAgent implements AsyncDisposable {
         healthy = { since: now, restarts };
       if (problem === undefined && now - healthy.since >= trial.healthyMs) {
         await slots.markGood();
+        view.include("update trial", []);
         return log.info("the new release is healthy and was marked good");
       }
       lastProblem = problem ?? lastProblem;

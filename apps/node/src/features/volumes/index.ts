@@ -14,6 +14,7 @@ import type { CopyName } from "./copies.js";
 import { watchEmptyCopies } from "./empty-copies.js";
 import { Fetcher } from "./fetcher.js";
 import { clusterFindings, machineFindings } from "./findings.js";
+import { VOLUME_FOLLOWERS } from "./followers.js";
 import { VolumeHook } from "./hook.js";
 import { LocalVolumes } from "./local-volumes.js";
 import { dataConstraint, refuseSplitUpdate } from "./placement.js";
@@ -65,6 +66,7 @@ export interface Volumes extends Feature {
 export const volumesFeature: FeatureDefinition<Volumes> = {
   name: "volumes",
   kinds: VOLUME_KINDS,
+  followers: VOLUME_FOLLOWERS,
   constraint: { ...dataConstraint, storedData: storedVolumes },
   open: openVolumes,
 };

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
+import { copyFollowers, moveFollowers, volumeFollowers } from "./followers.js";
 
 /** Names and IDs become paths on a machine. */
 const name = v.pipe(v.string(), v.regex(/^[A-Za-z0-9][\w.-]{0,127}$/));
@@ -87,15 +88,38 @@ const sticky = fields({
 /** Record kinds for data on machines. None has a lease, and destroying a unit removes none. */
 export const VOLUME_KINDS = {
   /** By name. Anonymous volumes have none: each machine uses its newest copy. */
-  volume: { folder: "volumes", schema: volume, writer: "manager", replans: "tied" },
+  volume: {
+    folder: "volumes",
+    schema: volume,
+    writer: "manager",
+    followers: volumeFollowers,
+    replans: "tied",
+  },
   /** By name: a volume that was created without a machine. Its `volume` record takes precedence. */
-  volumeName: { folder: "volume-names", schema: fields({}), writer: "manager" },
+  volumeName: { folder: "volume-names", schema: fields({}), writer: "manager", followers: "all" },
   /** By `NAME@ID/MACHINE`. It is written once the directory is on the disk. */
-  volumeCopy: { folder: "volume-copies", schema: volumeCopy, writer: "machine" },
+  volumeCopy: {
+    folder: "volume-copies",
+    schema: volumeCopy,
+    writer: "machine",
+    followers: copyFollowers,
+  },
   /** By a random ID. It is deleted in the transaction that completes the move. */
-  volumeMove: { folder: "volume-moves", schema: volumeMove, writer: "manager", replans: "tied" },
+  volumeMove: {
+    folder: "volume-moves",
+    schema: volumeMove,
+    writer: "manager",
+    followers: moveFollowers,
+    replans: "tied",
+  },
   /** By unit: the machine of a unit with Sticky=yes. */
-  sticky: { folder: "sticky", schema: sticky, writer: "manager", replans: "unit" },
+  sticky: {
+    folder: "sticky",
+    schema: sticky,
+    writer: "manager",
+    followers: "unit",
+    replans: "unit",
+  },
 } as const;
 
 declare module "../../state/records.js" {

@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { rolloutFollowers, scheduleFollowers, stateFollowers, unitFollowers } from "../topics.js";
 import { fields } from "./kind.js";
 
 const DesiredSchema = v.picklist(["inactive", "loaded", "launched"]);
@@ -196,15 +197,49 @@ const schemas = {
 
 /** Record kinds for units and machines. */
 export const CORE_KINDS = {
-  unit: { folder: "units", schema: schemas.unit, writer: "manager", replans: "unit" },
-  desired: { folder: "desired", schema: schemas.desired, writer: "manager", replans: "unit" },
-  schedule: { folder: "schedule", schema: schemas.schedule, writer: "manager" },
-  machine: { folder: "machines", schema: schemas.machine, writer: "machine" },
-  override: { folder: "overrides", schema: schemas.override, writer: "manager" },
-  rollout: { folder: "rollouts", schema: schemas.rollout, writer: "manager" },
-  finished: { folder: "finished", schema: schemas.finished, writer: "host", replans: "unit" },
-  failure: { folder: "failures", schema: schemas.failure, writer: "manager", replans: "unit" },
-  timer: { folder: "timers", schema: schemas.timer, writer: "manager" },
-  token: { folder: "tokens", schema: schemas.token, writer: "manager" },
-  state: { folder: "states", schema: schemas.state, writer: "machine" },
+  unit: {
+    folder: "units",
+    schema: schemas.unit,
+    writer: "manager",
+    followers: unitFollowers,
+    replans: "unit",
+  },
+  desired: {
+    folder: "desired",
+    schema: schemas.desired,
+    writer: "manager",
+    followers: "unit",
+    replans: "unit",
+  },
+  schedule: {
+    folder: "schedule",
+    schema: schemas.schedule,
+    writer: "manager",
+    followers: scheduleFollowers,
+  },
+  machine: { folder: "machines", schema: schemas.machine, writer: "machine", followers: "all" },
+  override: { folder: "overrides", schema: schemas.override, writer: "manager", followers: "all" },
+  rollout: {
+    folder: "rollouts",
+    schema: schemas.rollout,
+    writer: "manager",
+    followers: rolloutFollowers,
+  },
+  finished: {
+    folder: "finished",
+    schema: schemas.finished,
+    writer: "host",
+    followers: "unit",
+    replans: "unit",
+  },
+  failure: {
+    folder: "failures",
+    schema: schemas.failure,
+    writer: "manager",
+    followers: "unit",
+    replans: "unit",
+  },
+  timer: { folder: "timers", schema: schemas.timer, writer: "manager", followers: "unit" },
+  token: { folder: "tokens", schema: schemas.token, writer: "manager", followers: "all" },
+  state: { folder: "states", schema: schemas.state, writer: "machine", followers: stateFollowers },
 } as const;

@@ -34,7 +34,12 @@ const schemas = {
 
 /** Record kinds for what has happened to machines and units. Placement does not depend on them. */
 export const HISTORY_KINDS = {
-  roster: { folder: "roster", schema: schemas.roster, writer: "manager" },
-  departure: { folder: "departures", schema: schemas.departure, writer: "manager" },
-  retained: { folder: "retained", schema: schemas.retained, writer: "manager" },
+  roster: { folder: "roster", schema: schemas.roster, writer: "manager", followers: "machine" },
+  departure: {
+    folder: "departures",
+    schema: schemas.departure,
+    writer: "manager",
+    followers: "unit",
+  },
+  retained: { folder: "retained", schema: schemas.retained, writer: "manager", followers: "all" },
 } as const;

@@ -1,7 +1,8 @@
 import type { UnitModel } from "@flotilla/units";
 import * as v from "valibot";
+import type { UnitModels } from "../unit-models.js";
 
-/** A kind of record in the cluster state. Every machine may read it, and its view follows it. */
+/** A kind of record in the cluster state. Every machine may read it, and every manager's view follows it. */
 export interface RecordKind {
   /** The first part of its keys below the cluster's prefix. */
   readonly folder: string;
@@ -11,6 +12,8 @@ export interface RecordKind {
    * part of the key (`machine`), or the machine that runs the unit that the key names (`host`).
    */
   readonly writer: "manager" | "machine" | "host";
+  /** The workers whose view has a record. Code that runs on a worker sees only these. */
+  readonly followers: Followers;
   /** A further condition on a worker's write of a record whose key is `UNIT/MACHINE`. */
   mayWrite?(write: WorkerWrite<never>): boolean;
   /**
@@ -20,6 +23,34 @@ export interface RecordKind {
   readonly replans?: "unit" | "tied" | "all";
   /** The key is a template's name, and destroying the template deletes the record. */
   readonly belongsToTemplate?: boolean;
+}
+
+/**
+ * Every worker (`all`), none (`managers`), the machine whose ID is the last part of the key
+ * (`machine`), the workers that run or name the unit that is its first part (`unit`), or a rule.
+ */
+export type Followers =
+  | "all"
+  | "managers"
+  | "machine"
+  | "unit"
+  | ((record: FollowedRecord<never>) => Audience);
+
+/** The input of a rule for followers. The rule must depend on nothing else. */
+export interface FollowedRecord<T> {
+  /** The key below the kind's folder. */
+  readonly name: string;
+  readonly value: T;
+  readonly models: UnitModels;
+}
+
+/** Makes the followers of one topic follow others. */
+export type Link = readonly [from: string, to: readonly string[]];
+
+/** The topics that a record is in, and the links that exist while it does. See state/topics.ts. */
+export interface Audience {
+  readonly topics: readonly string[];
+  readonly links?: readonly Link[];
 }
 
 /** A worker's request to store a record about one of its units. */

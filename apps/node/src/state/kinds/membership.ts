@@ -42,6 +42,6 @@ const schemas = {
 
 /** Record kinds for machine roles and certificates. Join tokens are under the private prefix. */
 export const MEMBERSHIP_KINDS = {
-  member: { folder: "members", schema: schemas.member, writer: "manager" },
-  client: { folder: "clients", schema: schemas.client, writer: "manager" },
+  member: { folder: "members", schema: schemas.member, writer: "manager", followers: "all" },
+  client: { folder: "clients", schema: schemas.client, writer: "manager", followers: "all" },
 } as const;

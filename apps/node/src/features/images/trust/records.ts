@@ -25,16 +25,23 @@ const signature = v.variant("format", [
 /** Record kinds for image trust. */
 export const TRUST_KINDS = {
   /** By `PREFIX/FINGERPRINT`. */
-  trustKey: { folder: "trust-keys", schema: trustKey, writer: "manager", replans: "all" },
+  trustKey: {
+    folder: "trust-keys",
+    schema: trustKey,
+    writer: "manager",
+    followers: "all",
+    replans: "all",
+  },
   /** There is one, named `cluster`. */
   trustSettings: {
     folder: "trust-settings",
     schema: trustSettings,
     writer: "manager",
+    followers: "all",
     replans: "all",
   },
   /** By `DIGEST/FINGERPRINT/FORMAT`. */
-  signature: { folder: "trust-signatures", schema: signature, writer: "manager" },
+  signature: { folder: "trust-signatures", schema: signature, writer: "manager", followers: "all" },
 } as const;
 
 declare module "../../../state/records.js" {

@@ -2,6 +2,7 @@ import * as v from "valibot";
 import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import { fields } from "../../../state/kinds/kind.js";
 import type { Records } from "../../../state/records.js";
+import { proxyFollowers } from "../followers.js";
 
 const FitnessSchema = fields({
   /** A `leaving` or `unhealthy` machine holds an address only while no machine is `ready`. */
@@ -27,11 +28,26 @@ const schemas = {
 /** Record kinds for floating addresses. */
 export const ADDRESS_KINDS = {
   /** By IPv4 address or DNS name. */
-  ingressAddress: { folder: "ingress-addresses", schema: schemas.address, writer: "manager" },
+  ingressAddress: {
+    folder: "ingress-addresses",
+    schema: schemas.address,
+    writer: "manager",
+    followers: proxyFollowers,
+  },
   /** `ADDRESS/MACHINE`, under the address's own lease. An address has at most one. */
-  ingressHolder: { folder: "ingress-holders", schema: schemas.holder, writer: "machine" },
+  ingressHolder: {
+    folder: "ingress-holders",
+    schema: schemas.holder,
+    writer: "machine",
+    followers: proxyFollowers,
+  },
   /** By machine ID, under its lease, while the cluster has a floating address. */
-  ingressCandidate: { folder: "ingress-candidates", schema: schemas.candidate, writer: "machine" },
+  ingressCandidate: {
+    folder: "ingress-candidates",
+    schema: schemas.candidate,
+    writer: "machine",
+    followers: proxyFollowers,
+  },
 } as const;
 
 declare module "../../../state/records.js" {

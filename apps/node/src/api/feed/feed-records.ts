@@ -1,0 +1,147 @@
+import type { ClusterView, Versioned } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import type { Audience, FollowedRecord, Followers } from "../../state/kinds/kind.js";
+import type { FeedRecord } from "../../state/record-feed.js";
+import { encodeRecord, type Records } from "../../state/records.js";
+import { EVERYONE, machineTopic, unitTopic, withTemplate } from "../../state/topics.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import { TopicIndex } from "./topic-index.js";
+
+/** A feature's additions to who follows the records of other kinds, such as unit files. */
+export type FollowerRules = {
+  readonly [K in keyof Records]?: (record: FollowedRecord<Records[K]>) => Audience;
+};
+
+/** The cluster state that a manager serves. */
+export interface FeedSource {
+  readonly view: ClusterView;
+  readonly keys: RegistryKeys;
+  readonly models: UnitModels;
+  readonly rules: readonly FollowerRules[];
+}
+
+/** Every plan rewrites this key. Workers need only its value, the ID of the leading machine. */
+const ENGINE = "engine";
+const ALL: Audience = { topics: [EVERYONE] };
+
+/** Keeps a {@link TopicIndex} of a view's records, and encodes them. Keys are below the cluster's prefix. */
+export class FeedRecords {
+  readonly index = new TopicIndex();
+  readonly #source: FeedSource;
+  /** The keys whose change is not in the index yet. */
+  readonly #changed = new Set<string>();
+  /** Taking the first key of a large set again and again would be quadratic. */
+  #cursor: Iterator<string, undefined> | undefined;
+  /** The revision of each indexed record. */
+  readonly #revisions = new Map<string, number>();
+  /** The encoded records that every worker follows. */
+  readonly #lines = new Map<string, string>();
+  #leader: string | undefined;
+  #watches: number;
+  /** The store may have been restored, so the same revision may be another record. */
+  #distrusts = false;
+
+  constructor(source: FeedSource) {
+    const { view } = source;
+    this.#source = source;
+    this.#watches = view.watches;
+    this.#changed.add(ENGINE);
+    for (const key of view.keys()) this.#changed.add(key);
+    view.onRecord((key) => {
+      if (key !== undefined) return void this.#changed.add(key);
+      for (const known of this.#revisions.keys()) this.#changed.add(known);
+      this.#changed.add(ENGINE);
+      this.#distrusts ||= view.watches !== this.#watches;
+      this.#watches = view.watches;
+    });
+  }
+
+  /** Indexes one changed record. Returns false if the index already matches the view. */
+  indexNext(): boolean {
+    this.#cursor ??= this.#changed.values();
+    const { value: key } = this.#cursor.next();
+    if (key === undefined) {
+      this.#cursor = undefined;
+      this.#distrusts = false;
+      return false;
+    }
+    this.#changed.delete(key);
+    if (key === ENGINE) this.#indexLeader();
+    else this.#index(key);
+    return true;
+  }
+
+  /** Returns a record's line. Call it only while the index matches the view. */
+  lineOf(key: string, isFollowed: boolean): string {
+    if (!isFollowed) return `${JSON.stringify([key] satisfies FeedRecord)}\n`;
+    return this.#lines.get(key) ?? this.#encode(key);
+  }
+
+  #indexLeader(): void {
+    const leader = this.#source.view.engine?.value;
+    if (leader !== this.#leader) this.index.set(ENGINE, leader === undefined ? undefined : ALL);
+    this.#leader = leader;
+  }
+
+  #index(key: string): void {
+    const { view, keys } = this.#source;
+    const { kind, name, record } = this.#find(key);
+    if (kind === undefined || keys.kinds[kind].followers === "managers") return;
+    const { modRevision } = record ?? view.unreadableValues.get(key) ?? {};
+    if (modRevision === this.#revisions.get(key) && !this.#distrusts) return;
+    this.#lines.delete(key);
+    if (modRevision === undefined) {
+      this.#revisions.delete(key);
+      this.index.set(key, undefined);
+      return;
+    }
+    this.#revisions.set(key, modRevision);
+    // An unreadable record may concern any machine.
+    const audience = record === undefined ? ALL : this.#audienceOf(kind, name, record.value);
+    if (audience.topics.includes(EVERYONE)) this.#lines.set(key, this.#encode(key));
+    this.index.set(key, audience);
+  }
+
+  #audienceOf(kind: keyof Records, name: string, value: unknown): Audience {
+    const { keys, models, rules } = this.#source;
+    const record = { name, value: value as never, models };
+    const own = declaredAudience(keys.kinds[kind].followers, record);
+    const added = rules.flatMap((rule) => rule[kind]?.(record) ?? []);
+    if (added.every(({ topics, links = [] }) => topics.length + links.length === 0)) return own;
+    const all = [own, ...added];
+    return {
+      topics: all.flatMap(({ topics }) => topics),
+      links: all.flatMap(({ links = [] }) => links),
+    };
+  }
+
+  #encode(key: string): string {
+    const { view } = this.#source;
+    const { kind, record } = this.#find(key);
+    const { value, createRevision, modRevision } =
+      kind !== undefined && record !== undefined
+        ? { ...record, value: encodeRecord(kind, record.value as never) }
+        : (view.unreadableValues.get(key) ?? view.engine!);
+    return `${JSON.stringify([key, createRevision, modRevision, value] satisfies FeedRecord)}\n`;
+  }
+
+  #find(key: string): {
+    readonly kind: keyof Records | undefined;
+    readonly name: string;
+    readonly record: Versioned<unknown> | undefined;
+  } {
+    const { view, keys } = this.#source;
+    const [folder = "", unit = "", machine = ""] = key.split("/", 3);
+    const kind = keys.kindIn(folder);
+    const name = key.slice(folder.length + 1);
+    if (kind === "state") return { kind, name, record: view.states.get(unit)?.get(machine) };
+    return { kind, name, record: kind && view.records[kind].get(name) };
+  }
+}
+
+function declaredAudience(followers: Followers, record: FollowedRecord<never>): Audience {
+  if (typeof followers === "function") return followers(record);
+  const parts = record.name.split("/");
+  if (followers === "machine") return { topics: [machineTopic(parts.at(-1)!)] };
+  return followers === "unit" ? { topics: withTemplate(parts[0]!).map(unitTopic) } : ALL;
+}

@@ -1,0 +1,230 @@
+import type { ServerResponse } from "node:http";
+import { setTimeout as delay } from "node:timers/promises";
+import type { Logger } from "pino";
+import { messageOf, NodeError } from "../../errors.js";
+import { limited } from "../../limited.js";
+import { EVERYONE, machineTopic } from "../../state/topics.js";
+import { checked } from "../checked.js";
+import { type Call, inTime, type Router } from "../router.js";
+import { FeedRecords, type FeedSource } from "./feed-records.js";
+import {
+  type BatchEnd,
+  FEED_ROUTE,
+  FEED_VERSION,
+  type FeedOpening,
+  FeedOpeningSchema,
+  type FeedRequest,
+  FeedRequestSchema,
+  lineGroups,
+} from "./protocol.js";
+import { Subscription } from "./topic-index.js";
+
+/** Options of {@link FeedServer}. */
+export interface FeedServerOptions extends FeedSource {
+  /** Whether the store answers this machine. If not, its view may be old although its watch is open. */
+  readonly hasStore: () => boolean;
+  readonly log: Logger;
+}
+
+/** The thread also holds Raft and the leases, so the feed pauses after this long, in milliseconds. */
+const TURN_MS = 15;
+/** The pause after a round of batches, as a multiple of its duration. It makes batches larger under load. */
+const PAUSE_FACTOR = 2;
+const PAUSE_MS_MAX = 500;
+/** The time that the watch gets to reach a worker's revision before the store is asked, in milliseconds. */
+const SILENT_MS = 20;
+/** The time limit for that, in milliseconds. */
+const REACH_MS = 2_000;
+
+class Session extends Subscription {
+  readonly response: ServerResponse;
+  /** The version of the worker's further topics. */
+  included = 0;
+  /** The worker waits for a batch, even an empty one. */
+  isOwed = true;
+  /** The highest revision that the worker waits for. */
+  awaited = 0;
+  isSyncing = false;
+
+  constructor(response: ServerResponse) {
+    super();
+    this.response = response;
+  }
+}
+
+/**
+ * Sends each worker the records that it follows, from this manager's view. A slow worker's changes
+ * are merged, so its backlog is bounded by the number of keys.
+ */
+export class FeedServer {
+  readonly #options: FeedServerOptions;
+  /** Built when the first worker connects. */
+  #records: FeedRecords | undefined;
+  readonly #sessions = new Set<Session>();
+  #isSending = false;
+
+  constructor(options: FeedServerOptions) {
+    this.#options = options;
+  }
+
+  addRoute(router: Router): void {
+    router.on(FEED_ROUTE, (call) => this.#serve(call), { workers: true });
+  }
+
+  async #serve({ request, response, signal }: Call): Promise<void> {
+    const lines = (async function* () {
+      for await (const group of lineGroups(request)) yield* group;
+    })();
+    const first = await inTime(request, lines.next());
+    const opening = checked(FeedOpeningSchema, parsed(first.value ?? ""));
+    this.#check(opening);
+    response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
+    const ping = setInterval(() => {
+      if (!this.#isCurrent()) response.destroy();
+      else if (!response.writableNeedDrain) response.write("\n");
+    }, opening.pingMs);
+    const session = new Session(response);
+    try {
+      // The view of a restored store never reaches the worker's revision.
+      await this.#reach(opening.revision ?? 0, signal).catch(() =>
+        this.#options.view.refresh({ signal }),
+      );
+      const { index } = this.#start();
+      const own = [EVERYONE, machineTopic(opening.machine)];
+      const include = ({ included }: FeedRequest): void => {
+        session.included = included?.version ?? 0;
+        session.isOwed = true;
+        index.subscribe(session, [...own, ...(included?.topics ?? [])]);
+        this.#wake();
+      };
+      response.on("drain", () => this.#touch(session));
+      this.#sessions.add(session);
+      include(opening);
+      for await (const line of lines) {
+        const asked = checked(FeedRequestSchema, parsed(line));
+        if (asked.included !== undefined) include(asked);
+        if (asked.revision !== undefined) void this.#sync(session, asked.revision, signal);
+      }
+    } finally {
+      clearInterval(ping);
+      response.destroy();
+      this.#sessions.delete(session);
+      this.#records?.index.unsubscribe(session);
+    }
+  }
+
+  #check({ version, folders }: FeedOpening): void {
+    const { keys } = this.#options;
+    if (version > FEED_VERSION || folders.some((folder) => keys.kindIn(folder) === undefined)) {
+      throw new NodeError("not-found", "this manager is too old to select that worker's records");
+    }
+    if (!this.#isCurrent()) throw new NodeError("store-unavailable", "this manager has no store");
+  }
+
+  #isCurrent(): boolean {
+    return this.#options.view.connected && this.#options.hasStore();
+  }
+
+  #start(): FeedRecords {
+    if (this.#records !== undefined) return this.#records;
+    this.#records = new FeedRecords(this.#options);
+    const { view } = this.#options;
+    let { watches } = view;
+    view.onChange(() => {
+      // The store may have been restored, which a worker learns only from a new listing.
+      if (view.watches !== watches) for (const { response } of this.#sessions) response.destroy();
+      watches = view.watches;
+      this.#wake();
+    });
+    return this.#records;
+  }
+
+  #reach(revision: number, signal: AbortSignal): Promise<void> {
+    return this.#options.view.reaches(revision, limited(signal, REACH_MS), SILENT_MS);
+  }
+
+  /** A session has one wait at a time. If it fails, the worker asks again. */
+  async #sync(session: Session, revision: number, signal: AbortSignal): Promise<void> {
+    session.awaited = Math.max(session.awaited, revision);
+    if (session.isSyncing) return;
+    session.isSyncing = true;
+    while (session.awaited > 0 && !signal.aborted) {
+      const { awaited } = session;
+      session.awaited = 0;
+      await this.#reach(awaited, signal).catch(() => undefined);
+      session.isOwed = true;
+      this.#touch(session);
+    }
+    session.isSyncing = false;
+  }
+
+  #touch(session: Session): void {
+    if (session.response.destroyed) return;
+    this.#records?.index.touched.add(session);
+    this.#wake();
+  }
+
+  #wake(): void {
+    if (this.#isSending || this.#records === undefined) return;
+    this.#isSending = true;
+    void this.#sendAll(this.#records);
+  }
+
+  async #sendAll(records: FeedRecords): Promise<void> {
+    const { touched } = records.index;
+    // The view's other listeners come first.
+    await Promise.resolve();
+    try {
+      do {
+        const busyMs = await this.#round(records);
+        const pauseMs = Math.min(busyMs * PAUSE_FACTOR, PAUSE_MS_MAX);
+        if (pauseMs >= 1) await delay(pauseMs, undefined, { ref: false });
+      } while (records.indexNext() || touched.size > 0);
+    } catch (error) {
+      this.#options.log.error({ reason: messageOf(error) }, "cannot send records to workers");
+    } finally {
+      this.#isSending = false;
+    }
+  }
+
+  /** Sends a batch to each worker that has news. Returns the time that it took, without pauses. */
+  async #round(records: FeedRecords): Promise<number> {
+    let [began, busyMs] = [performance.now(), 0];
+    let due: Session[] | undefined;
+    while (due === undefined || due.length > 0) {
+      // A batch must show one revision, so the index has to match the view whenever one is sent.
+      if (!records.indexNext()) {
+        due ??= [...records.index.touched] as Session[];
+        const session = due.pop();
+        if (session !== undefined) this.#send(session, records);
+      }
+      if (performance.now() - began < TURN_MS) continue;
+      busyMs += performance.now() - began;
+      await delay(1);
+      began = performance.now();
+    }
+    return busyMs + performance.now() - began;
+  }
+
+  #send(session: Session, records: FeedRecords): void {
+    const { response, included } = session;
+    if (response.destroyed || response.writableNeedDrain) {
+      records.index.touched.delete(session);
+      return;
+    }
+    const keys = records.index.take(session);
+    if (keys.length === 0 && !session.isOwed) return;
+    session.isOwed = false;
+    const end: BatchEnd = { revision: this.#options.view.revision, included };
+    const lines = keys.map(([key, isFollowed]) => records.lineOf(key, isFollowed));
+    response.write(`${lines.join("")}${JSON.stringify(end)}\n`);
+  }
+}
+
+function parsed(line: string): unknown {
+  try {
+    return JSON.parse(line);
+  } catch (error) {
+    throw new NodeError("bad-request", "a line of the request is not JSON", { cause: error });
+  }
+}

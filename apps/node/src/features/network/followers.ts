@@ -1,0 +1,38 @@
+import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { FollowerRules } from "../../api/feed/feed-records.js";
+import type { Audience, FollowedRecord } from "../../state/kinds/kind.js";
+import { givenModels, hostTopic, machineTopic, statesTopic } from "../../state/topics.js";
+
+/** The attachments and service addresses of a network. */
+const networkTopic = (name: string): string => `network:${name}`;
+
+/** A machine follows the networks of its units. */
+export const NETWORK_FOLLOWERS: FollowerRules = {
+  unit({ name, value, models }) {
+    const model = /\[Container\]|\[Pod\]/.test(value.content) && models.get(name, value).model;
+    return joining(name, model ? [model] : []);
+  },
+  rollout: (record) => joining(record.name, givenModels(record)),
+};
+
+function joining(unit: string, models: readonly UnitModel[]): Audience {
+  const networks = models.flatMap((model) => attachmentOf(model)?.networks ?? []);
+  const topics = networks.map(({ name }) => networkTopic(name));
+  return { topics: [], links: topics.length === 0 ? [] : [[hostTopic(unit), topics]] };
+}
+
+/** A container keeps its networks until it has stopped. Ingress finds its address beside its state. */
+export function attachmentFollowers({
+  name,
+  value,
+}: FollowedRecord<{ readonly networks: readonly { readonly name: string }[] }>): Audience {
+  const [unit = "", machine = ""] = name.split("/");
+  const own = machineTopic(machine);
+  const networks = value.networks.map((network) => networkTopic(network.name));
+  return { topics: [own, statesTopic(unit), ...networks], links: [[own, networks]] };
+}
+
+/** The key is `NETWORK/ALIAS`. */
+export function serviceAddressFollowers({ name }: FollowedRecord<unknown>): Audience {
+  return { topics: [networkTopic(name.split("/")[0]!)] };
+}
