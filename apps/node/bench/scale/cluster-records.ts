@@ -9,7 +9,7 @@ const keys = registryKeys("/flotilla/");
 
 /** Two puts per unit fit etcd's default --max-txn-ops. */
 const UNITS_PER_TXN = 50;
-const POLL_MS = 500;
+const POLL_MS = 1_000;
 /** The instances of one service. */
 const INSTANCES = 100;
 
@@ -68,13 +68,13 @@ export async function watchDeaths(
 
 /**
  * Checks in the store that each of `count` units is active on exactly one machine, the live one that
- * it is scheduled to. Returns the revision of the newest state.
+ * it is scheduled to.
  */
 export async function verifyUnits(
   store: KeyValue,
   count: number,
   live: ReadonlySet<string>,
-): Promise<number> {
+): Promise<void> {
   const schedule = await store.range(keys.schedule(""), { prefix: true });
   const places = new Map(
     schedule.kvs.map(({ key, value }) => [partsOf(key)[1], decodeRecord("schedule", value)]),
@@ -87,7 +87,6 @@ export async function verifyUnits(
     throw new Error(`${name} is misplaced or inactive on machine ${machine}`);
   }
   if (kvs.length !== count) throw new Error(`the store has ${kvs.length} of ${count} unit states`);
-  return kvs.reduce((newest, { modRevision }) => Math.max(newest, modRevision), 0);
 }
 
 function partsOf(key: Uint8Array): readonly string[] {

@@ -2,25 +2,30 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { pino } from "pino";
 import { loadConfig } from "../../src/config/load-config.js";
-import { connectStore, type SimulatedMachine, startMachine, startReplica } from "./machine.js";
-import type { GroupOptions, GroupRequest, GroupStatus } from "./protocol.js";
+import { type SimulatedMachine, startMachine } from "./machine.js";
+import { BYSTANDER, type GroupOptions, type GroupRequest, type GroupStatus } from "./protocol.js";
 
 /** Machines that boot at the same time. */
-const CONCURRENCY = 4;
+const CONCURRENCY = 8;
 
 const machines = new Map<number, SimulatedMachine>();
 const delay = monitorEventLoopDelay({ resolution: 100 });
+let silenceMs = 0;
 
 async function start(options: GroupOptions): Promise<void> {
   const flags = { store: `etcd://${options.address}`, "machine-ttl": String(options.ttlSeconds) };
   const config = loadConfig({ flags, environment: {} });
   const context = { ...options, config, log: pino({ level: "warn" }) };
-  const shared =
-    options.views === "shared" ? startReplica(connectStore(context).keyValue, context) : undefined;
   const waiting = [...options.indexes];
   const boot = async (): Promise<void> => {
     for (let index = waiting.pop(); index !== undefined; index = waiting.pop()) {
-      machines.set(index, await startMachine(index, context, shared));
+      const machine = await startMachine(index, context);
+      machines.set(index, machine);
+      let answeredAt = performance.now();
+      machine.presence.onBeat(() => {
+        silenceMs = Math.max(silenceMs, performance.now() - answeredAt);
+        answeredAt = performance.now() - machine.presence.silentMs;
+      });
     }
   };
   delay.enable();
@@ -34,15 +39,15 @@ async function kill(index: number): Promise<void> {
 }
 
 function status(): GroupStatus {
-  let active = 0;
-  let revision = Number.MAX_SAFE_INTEGER;
-  for (const { id, view, units } of machines.values()) {
-    revision = Math.min(revision, view.revision);
-    for (const { name } of units.supervisor.list()) {
-      if (view.states.get(name)?.get(id)?.value.active === "active") active++;
-    }
+  let [active, foreignUnits] = [0, 0];
+  for (const { id, view, presence } of machines.values()) {
+    const own = view.scheduledOn(id);
+    for (const name of own) if (view.states.get(name)?.get(id)?.value.active === "active") active++;
+    foreignUnits = Math.max(foreignUnits, view.units.size - own.size);
+    silenceMs = Math.max(silenceMs, presence.silentMs);
   }
-  return { active, revision, stallMs: delay.max / 1e6 };
+  const bystanderBytes = machines.get(BYSTANDER)?.feed.received ?? 0;
+  return { active, foreignUnits, bystanderBytes, silenceMs, stallMs: delay.max / 1e6 };
 }
 
 process.on("message", async (request: GroupRequest) => {

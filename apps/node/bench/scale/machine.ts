@@ -1,9 +1,12 @@
 import { createHash } from "node:crypto";
+import { Connection } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { publishMachineName } from "../../src/agent/machine-name.js";
 import { MachinePresence } from "../../src/agent/machine-presence.js";
 import { type MachineUnits, startMachineUnits } from "../../src/agent/machine-units.js";
+import { PeerKey } from "../../src/api/auth/peer-key.js";
+import { FeedClient, type FeedManager } from "../../src/api/feed/feed-client.js";
 import { closeAll } from "../../src/closers.js";
 import type { DataDirectory } from "../../src/config/data-directory.js";
 import type { Config } from "../../src/config/options.js";
@@ -12,23 +15,21 @@ import { messageOf } from "../../src/errors.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
+import { textOf } from "../../src/state/records.js";
 import { UnitModels } from "../../src/state/unit-models.js";
 import { openExternalStore } from "../../src/store/external-store.js";
 import { startIdleHost } from "./idle-host.js";
+import { BYSTANDER } from "./protocol.js";
+
+const keys = registryKeys("/flotilla/", FEATURE_KINDS);
 
 /** The settings that all machines of a process have. */
 export interface MachineContext {
   readonly config: Config;
   readonly path: string;
   readonly isWorker: boolean;
+  readonly managerApi: string;
   readonly log: Logger;
-}
-
-/** A copy of the cluster state, and what a daemon derives from it. */
-export interface Replica {
-  readonly view: ClusterView;
-  readonly models: UnitModels;
-  readonly planner: ClusterPlanner;
 }
 
 /** The agent side of a daemon. */
@@ -36,6 +37,8 @@ export interface SimulatedMachine {
   readonly id: string;
   readonly view: ClusterView;
   readonly units: MachineUnits;
+  readonly feed: FeedClient;
+  readonly presence: MachinePresence;
   /** Drops the connection without revoking a lease, as a power loss does. */
   kill(): Promise<void>;
 }
@@ -45,39 +48,45 @@ export function machineIdOf(index: number): string {
   return createHash("sha256").update(String(index)).digest("hex").slice(0, 32);
 }
 
-/** Connects to the store as a worker, or a machine with an external etcd, does. */
-export function connectStore(context: MachineContext): ReturnType<typeof openExternalStore> {
-  return openExternalStore({ ...context, directory: { path: context.path } });
-}
-
-export function startReplica(store: KeyValue, { config, isWorker, log }: MachineContext): Replica {
-  const view = new ClusterView({
-    constraints: CONSTRAINTS,
-    store,
-    keys: registryKeys(config["key-prefix"], FEATURE_KINDS),
-    resume: isWorker,
-    onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
+/** Gets a machine's records from the manager. Without TLS, the peer key stands in for its certificate. */
+function feedOf(store: KeyValue, machineId: string, context: MachineContext): FeedClient {
+  const { config, managerApi, log } = context;
+  return new FeedClient({
+    ...{ keys, machineId, log, ttlMs: config["machine-ttl"] * 1_000 },
+    probeStore: (signal) => store.get(keys.cluster, { signal }),
+    async managers(signal) {
+      const key = new PeerKey(textOf((await store.get(keys.peerKey, { signal }))!.value));
+      const open: FeedManager["open"] = (request) => {
+        const headers = {
+          ...request.headers,
+          authorization: key.sign(request.method, request.path),
+        };
+        return new Connection({ endpoints: [managerApi] }).open({ ...request, headers });
+      };
+      return [{ id: "manager", open }];
+    },
   });
-  const models = new UnitModels();
-  const planner = new ClusterPlanner(view, models);
-  view.start();
-  return { view, models, planner };
 }
 
-/** Registers a machine and starts its agent. Without `shared`, it keeps a view of its own. */
+/** Registers a machine, and starts its view and its agent. */
 export async function startMachine(
   index: number,
   context: MachineContext,
-  shared: Replica | undefined,
 ): Promise<SimulatedMachine> {
   const { config, path, log } = context;
   const { signal } = new AbortController();
   const machineId = machineIdOf(index);
   const name = `simulated-${index}`;
-  const connection = connectStore(context);
+  const connection = openExternalStore({ ...context, directory: { path } });
   const store = connection.keyValue;
-  const keys = registryKeys(config["key-prefix"], FEATURE_KINDS);
-  const replica = shared ?? startReplica(store, context);
+  const feed = feedOf(store, machineId, context);
+  const view = new ClusterView({
+    ...{ store, keys, feed, constraints: CONSTRAINTS, resume: context.isWorker },
+    onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
+  });
+  const models = new UnitModels();
+  const replica = { view, models, planner: new ClusterPlanner(view, models) };
+  view.start();
   const ttlSeconds = config["machine-ttl"];
   const presence = new MachinePresence({
     store,
@@ -88,7 +97,7 @@ export async function startMachine(
       id: machineId,
       name,
       ip: "127.0.0.1",
-      metadata: { simulated: "yes" },
+      metadata: index === BYSTANDER ? {} : { simulated: "yes" },
       // A simulated machine serves no API.
       api: "",
       version: "0.0.0",
@@ -99,7 +108,7 @@ export async function startMachine(
     },
   });
   await presence.start(signal);
-  await replica.view.reaches(1, signal);
+  await view.reaches(1, signal);
   const directory = { machineId, commands: path } as DataDirectory;
   const parts = { ...replica, config, directory, store, keys, presence, log };
   const units = await startMachineUnits({ ...parts, startHost: startIdleHost });
@@ -111,10 +120,12 @@ export async function startMachine(
   });
   return {
     id: machineId,
-    view: replica.view,
+    view,
+    feed,
+    presence,
     units,
     async kill() {
-      const unwatched = shared === undefined ? replica.view[Symbol.asyncDispose]() : undefined;
+      const unwatched = view[Symbol.asyncDispose]();
       await connection.close();
       const closed = closeAll([...units.closers], log);
       await Promise.allSettled([unwatched, closed, presence.leave(), named.deregister()]);

@@ -32,10 +32,10 @@ export class Processes {
     this.failed.catch(() => undefined);
   }
 
-  /** Starts Debian's etcd with its defaults. */
-  async etcd(port: number): Promise<ChildProcess> {
+  /** Starts an etcd with its defaults. */
+  async etcd(program: string, port: number): Promise<ChildProcess> {
     const [client, peer] = [port, ...(await freePorts(1))].map((one) => `http://127.0.0.1:${one}`);
-    return this.#spawn("etcd", "etcd", [
+    return this.#spawn("etcd", program, [
       `--data-dir=${join(this.#directory, "etcd")}`,
       `--listen-client-urls=${client}`,
       `--advertise-client-urls=${client}`,
@@ -46,8 +46,12 @@ export class Processes {
   }
 
   /** Starts a real flotillad that leads the controllers. Its store, or the etcd, is at `port`. */
-  async manager(port: number, isEmbedded: boolean, ttlSeconds: number): Promise<ChildProcess> {
-    const [api, peer] = await freePorts(2);
+  async manager(
+    [port, api]: readonly number[],
+    isEmbedded: boolean,
+    ttlSeconds: number,
+  ): Promise<ChildProcess> {
+    const [peer] = await freePorts(1);
     const store = isEmbedded
       ? [`--listen-client=127.0.0.1:${port}`, `--listen-peer=127.0.0.1:${peer}`]
       : [`--store=etcd://127.0.0.1:${port}`];

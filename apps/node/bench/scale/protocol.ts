@@ -1,8 +1,11 @@
+/** The index of the machine that gets no units. */
+export const BYSTANDER = 1;
+
 /** The settings of one process of simulated machines. */
 export interface GroupOptions {
   readonly indexes: readonly number[];
-  /** `own` gives each machine a view; with `shared`, the process has one. */
-  readonly views: "own" | "shared";
+  /** The URL of the manager's API. */
+  readonly managerApi: string;
   /** The store's HOST:PORT. */
   readonly address: string;
   readonly isWorker: boolean;
@@ -20,8 +23,12 @@ export type GroupRequest =
 export interface GroupStatus {
   /** Units that the store is known to show as active on these machines. */
   readonly active: number;
-  /** The revision of the view that is furthest behind. */
-  readonly revision: number;
+  /** The most units that a view has beyond its machine's own. */
+  readonly foreignUnits: number;
+  /** The bytes of records that the manager has sent to the machine without units. */
+  readonly bystanderBytes: number;
+  /** The longest time that a machine has gone without an answered heartbeat, in milliseconds. */
+  readonly silenceMs: number;
   /** The longest delay of the process's event loop, in milliseconds. */
   readonly stallMs: number;
 }

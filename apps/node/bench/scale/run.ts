@@ -9,8 +9,9 @@ import { ask, Processes, usageOf } from "./processes.js";
 import type { GroupOptions, GroupStatus } from "./protocol.js";
 
 /** The size and shape of one run. */
-export interface RunOptions extends Pick<GroupOptions, "views" | "ttlSeconds" | "path"> {
-  readonly isEmbedded: boolean;
+export interface RunOptions extends Pick<GroupOptions, "ttlSeconds" | "path"> {
+  /** The path of etcd. Without it, the store is embedded. */
+  readonly etcd: string | undefined;
   readonly machines: number;
   readonly units: number;
   readonly processes: number;
@@ -20,22 +21,23 @@ export interface RunOptions extends Pick<GroupOptions, "views" | "ttlSeconds" | 
   readonly report: (measurement: string, result: string) => void;
 }
 
-const POLL_MS = 250;
+const POLL_MS = 500;
 /** Every tenth machine is lost. */
 const LOST_EVERY = 10;
 
 /** Runs all phases against one store. Rejects if a live machine is declared dead. */
 export async function run(options: RunOptions): Promise<void> {
-  const [port = 0] = await freePorts(1);
+  const ports = await freePorts(2);
+  const [port = 0] = ports;
   const processes = new Processes(options.path);
   const store = connect({ endpoints: [`http://127.0.0.1:${port}`], timeoutMs: 60_000 });
   const ending = new AbortController();
   try {
-    const etcd = options.isEmbedded ? [] : [await processes.etcd(port)];
-    const manager = [await processes.manager(port, options.isEmbedded, options.ttlSeconds)];
+    const etcd = options.etcd === undefined ? [] : [await processes.etcd(options.etcd, port)];
+    const manager = [await processes.manager(ports, etcd.length === 0, options.ttlSeconds)];
     const groups = Array.from({ length: options.processes }, (_, i) => processes.group(i));
     const trial = new Trial(options, store, { manager, etcd, machines: groups }, ending.signal);
-    await Promise.race([trial.run(port), processes.failed, rejection(options.signal)]);
+    await Promise.race([trial.run(ports), processes.failed, rejection(options.signal)]);
   } finally {
     ending.abort();
     await store.close();
@@ -62,23 +64,25 @@ class Trial {
     this.#indexes = Array.from({ length: options.machines }, (_, index) => index);
   }
 
-  async run(port: number): Promise<void> {
+  async run(ports: readonly number[]): Promise<void> {
     await waitFor("the manager to lead", () => this.#signal.aborted || hasLeader(this.#store));
     const deaths = watchDeaths(this.#store, this.#signal, (id) => {
       if (!this.#lost.has(id)) throw new Error(`the live machine ${id} was declared dead`);
       this.#dead.add(id);
     });
-    await Promise.race([this.#phases(port), deaths.then(() => rejection(this.#signal))]);
+    await Promise.race([this.#phases(ports), deaths.then(() => rejection(this.#signal))]);
   }
 
-  async #phases(port: number): Promise<void> {
+  async #phases(ports: readonly number[]): Promise<void> {
     const { units, idleSeconds, ttlSeconds, report } = this.#options;
-    await this.#timed("Register the machines", () => this.#boot(port));
+    await this.#timed("Register the machines", () => this.#boot(ports));
+    const registered = await this.#bystanderBytes();
     await this.#timed("Submit, place and start the units", async () => {
       await submitUnits(this.#store, units);
       await this.#converge();
     });
     await this.#verify();
+    const started = await this.#bystanderBytes();
     const idle = await this.#measure(() => this.#sleep(idleSeconds * 1_000));
     const load = idle.cpu.map(
       ([role, cpu]) => `${role} ${Math.round((100 * cpu) / idle.seconds)}%`,
@@ -89,16 +93,31 @@ class Trial {
     await this.#timed("Lose 10% of the machines: leases expire", () => this.#lose());
     await this.#timed("  then their units run elsewhere", () => this.#converge());
     await this.#verify();
-    // A heartbeat that the recovery delayed shows only when its lease expires.
-    await this.#sleep(ttlSeconds * 1_000);
-    const stallMs = Math.max(...(await this.#statuses()).map((status) => status.stallMs));
-    report("Longest stall of a simulator process", `${(stallMs / 1_000).toFixed(1)} s`);
+    const perUnit = (started - registered) / units;
+    const perMachine = ((await this.#bystanderBytes()) - started) / this.#lost.size;
+    report(
+      "Bytes sent to a worker without units",
+      `${perUnit.toFixed(2)} for each started unit, ${perMachine.toFixed(0)} for each lost machine`,
+    );
+    const statuses = await this.#statuses();
+    const [stall, silence] = (["stallMs", "silenceMs"] as const).map(
+      (key) => Math.max(...statuses.map((status) => status[key])) / 1_000,
+    ) as [number, number];
+    report("Longest stall of a simulator process", `${stall.toFixed(1)} s`);
+    report("Longest time without a heartbeat", `${silence.toFixed(1)} s`);
+    // Its lease may have expired since the machines were last listed.
+    if (silence >= ttlSeconds) throw new Error("a live machine was silent for a whole TTL");
     report("Live machines declared dead", "0");
   }
 
-  async #boot(port: number): Promise<void> {
-    const { views, ttlSeconds, path, isEmbedded: isWorker } = this.#options;
-    const common = { views, ttlSeconds, path, isWorker, address: `127.0.0.1:${port}` };
+  async #bystanderBytes(): Promise<number> {
+    return Math.max(...(await this.#statuses()).map((status) => status.bystanderBytes));
+  }
+
+  async #boot([port, api]: readonly number[]): Promise<void> {
+    const { ttlSeconds, path, etcd } = this.#options;
+    const addresses = { address: `127.0.0.1:${port}`, managerApi: `http://127.0.0.1:${api}` };
+    const common = { ttlSeconds, path, isWorker: etcd === undefined, ...addresses };
     const { machines: groups } = this.#roles;
     const size = Math.ceil(this.#indexes.length / groups.length);
     const started = groups.map((group, i) => {
@@ -106,6 +125,8 @@ class Trial {
       return ask(group, { type: "start", options: { ...common, indexes } });
     });
     await Promise.all(started);
+    // The last registrations are still on their way to the other machines.
+    await this.#sleep(2 * POLL_MS);
   }
 
   async #lose(): Promise<void> {
@@ -120,11 +141,11 @@ class Trial {
     await this.#until((all) => all.reduce((sum, { active }) => sum + active, 0) >= units);
   }
 
-  /** Checks the result in the store, and waits until every view has it. */
+  /** Checks the result in the store, and that no view has another machine's units. */
   async #verify(): Promise<void> {
     const live = new Set(this.#indexes.map(machineIdOf).filter((id) => !this.#lost.has(id)));
-    const newest = await verifyUnits(this.#store, this.#options.units, live);
-    await this.#until((all) => all.every(({ revision }) => revision >= newest));
+    await verifyUnits(this.#store, this.#options.units, live);
+    await this.#until((all) => all.every(({ foreignUnits }) => foreignUnits === 0));
   }
 
   async #until(isMet: (statuses: readonly GroupStatus[]) => boolean): Promise<void> {
