@@ -41,5 +41,10 @@ export const HISTORY_KINDS = {
     writer: "manager",
     followers: "unit",
   },
-  retained: { folder: "retained", schema: schemas.retained, writer: "manager", followers: "all" },
+  retained: {
+    folder: "retained",
+    schema: schemas.retained,
+    writer: "manager",
+    followers: "managers",
+  },
 } as const;
