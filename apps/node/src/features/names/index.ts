@@ -1,3 +1,4 @@
+import { existsSync, writeFile } from "node:fs";
 import { join } from "node:path";
 import { domainPrefix, RecordCache } from "@flotilla/discovery/dns";
 import { DNS_PORT } from "@flotilla/network";
@@ -42,13 +43,24 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
   let records: RecordCache | undefined;
   let service: NameService | undefined;
   const changed = (): void => service?.changed();
+  // A worker follows the whole cluster's endpoints only once a container of its own has asked for one.
+  const usedFile = join(directory.path, "network", "uses-discovery");
+  const followRecords = (): void => {
+    records ??= new RecordCache(store, domainPrefix(domain), changed);
+  };
+  const onWantsRecords = (): void => {
+    followRecords();
+    // Without the file, the next daemon waits for another query.
+    writeFile(usedFile, "", () => undefined);
+  };
 
   network.onGateway(async (address) => {
     await service?.close();
-    records ??= new RecordCache(store, domainPrefix(domain), changed);
+    if (!context.member.isWorker || existsSync(usedFile)) followRecords();
     const [forward, pidFile] = [config["dns-forward"], join(directory.path, "names.pid")];
-    const state = (): Update => stateOf(context, network, records!, [...pids.values()]);
-    service = new NameService({ address, port: DNS_PORT, domain, forward, pidFile }, state, log);
+    const state = (): Update => stateOf(context, network, records, [...pids.values()]);
+    const settings = { address, port: DNS_PORT, domain, forward, pidFile };
+    service = new NameService(settings, state, onWantsRecords, log);
     changed();
   });
   network.onChange(changed);
@@ -106,7 +118,7 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
 function stateOf(
   { view, models, machineId }: FeatureContext,
   network: MachineNetwork,
-  cache: RecordCache,
+  cache: RecordCache | undefined,
   pids: readonly number[],
 ): Update {
   const resolversOf = (unit: string): readonly string[] => {
@@ -115,7 +127,7 @@ function stateOf(
   };
   return {
     table: nameTable({ view, machineId, local: network.local(), resolversOf }),
-    ...(cache.listed && { cluster: { records: [...cache.records], revision: cache.revision } }),
+    ...(cache?.listed && { cluster: { records: [...cache.records], revision: cache.revision } }),
     pids,
   };
 }

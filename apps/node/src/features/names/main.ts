@@ -3,7 +3,12 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { messageOf } from "../../errors.js";
 import { type Listeners, listen } from "./listeners.js";
-import type { Acknowledgement, ServerSettings, Update } from "./protocol.js";
+import {
+  type Acknowledgement,
+  type ServerSettings,
+  type Update,
+  WANTS_RECORDS,
+} from "./protocol.js";
 import { Responder } from "./responder.js";
 
 /** How often a server without a daemon checks that it is still needed, in milliseconds. */
@@ -18,7 +23,9 @@ let pids: readonly number[] = [];
 
 /** The server listens only once it has names, because it takes over from one that has them. */
 async function apply({ table, cluster, pids: running = pids }: Update): Promise<void> {
-  responder ??= new Responder(settings);
+  responder ??= new Responder(settings, () =>
+    process.send?.(WANTS_RECORDS, undefined, {}, () => {}),
+  );
   if (table) responder.setTable(table);
   if (cluster) responder.setClusterRecords(cluster);
   pids = running;

@@ -14,6 +14,7 @@ export class NameService {
   problem: string | undefined;
   readonly #settings: ServerSettings;
   readonly #state: () => Update;
+  readonly #onWantsRecords: () => void;
   readonly #log: Logger;
   #server: ServerProcess | undefined;
   #last: Promise<void> = Promise.resolve();
@@ -22,7 +23,13 @@ export class NameService {
   #retryMs = RETRY_MS_MIN;
   #isClosed = false;
 
-  constructor(settings: ServerSettings, state: () => Update, log: Logger) {
+  constructor(
+    settings: ServerSettings,
+    state: () => Update,
+    onWantsRecords: () => void,
+    log: Logger,
+  ) {
+    this.#onWantsRecords = onWantsRecords;
     this.#settings = settings;
     this.#state = state;
     this.#log = log;
@@ -68,7 +75,7 @@ export class NameService {
   }
 
   #start(): ServerProcess {
-    const server = new ServerProcess(this.#settings);
+    const server = new ServerProcess(this.#settings, this.#onWantsRecords);
     void server.exited.then((reason) => {
       if (this.#server === server) this.#fail(reason);
     });

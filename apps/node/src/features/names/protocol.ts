@@ -20,3 +20,6 @@ export interface Update {
 export interface Acknowledgement {
   readonly error?: string;
 }
+
+/** The server's request for the records of service discovery, which it has not been sent yet. */
+export const WANTS_RECORDS = "wants-records";

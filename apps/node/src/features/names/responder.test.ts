@@ -44,9 +44,12 @@ async function upstream(host) {
   return `127.0.0.1:${server.port}`;
 }
 
-async function start(table = TABLE) {
+async function start(table = TABLE, askForRecords = undefined) {
   const forward = [await upstream("192.0.2.1")];
-  const responder = new Responder({ address: "127.0.0.1", domain: "flotilla.local", forward });
+  const responder = new Responder(
+    { address: "127.0.0.1", domain: "flotilla.local", forward },
+    askForRecords && (() => askForRecords(responder)),
+  );
   responder.setTable(table);
   const [port] = await freePorts(1);
   const listeners = await listen(responder, "127.0.0.1", port);
@@ -109,4 +112,19 @@ it("reads the name servers of a resolv.conf", () => {
   const text =
     "\uFEFFnameserver 10.0.0.1\r\n# nameserver 10.0.0.2\nnameserver\tfd00::1;x\nnameserver x\n";
   expect(nameServersIn(text)).toEqual(["10.0.0.1", "fd00::1"]);
+});
+
+it("asks for the cluster's records at the first query for them, and answers it with them", async () => {
+  let requests = 0;
+  const records = [["/skydns/local/flotilla/api/a", { host: "192.0.2.9", leased: true }]];
+  const { from } = await start(TABLE, (responder) => {
+    requests++;
+    setImmediate(() => responder.setClusterRecords({ records, revision: 1 }));
+  });
+  const ask = from(TABLE.clients[0].address);
+  await ask("web");
+  await ask("www.test");
+  expect(requests).toBe(0);
+  const answers = await Promise.all([ask("api.flotilla.local"), ask("api.flotilla.local")]);
+  expect([answers, requests]).toEqual([[["192.0.2.9"], ["192.0.2.9"]], 1]);
 });

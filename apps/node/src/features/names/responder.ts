@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { DEFAULT_DOMAIN, DEFAULT_DOMAIN_ALIAS } from "@flotilla/discovery";
 import {
   addressOf,
@@ -24,6 +25,9 @@ import type { Client, ClusterRecords, NameTable } from "./table.js";
 const TTL_SECONDS = 5;
 /** One container's queries that wait for other resolvers. More fail, so that others still get theirs. */
 const WAITING_MAX = 128;
+
+/** How long the first queries for the cluster's domain wait for its records, in milliseconds. */
+const RECORDS_WAIT_MS = 2_000;
 
 /** The settings of a {@link Responder}. */
 export interface ResponderSettings {
@@ -56,8 +60,14 @@ export class Responder {
   #names = new Names({ clients: [], instances: [], services: [], range: undefined });
   #cluster: ResponderState;
   #rotation = 0;
+  readonly #askForRecords: (() => void) | undefined;
+  /** Resolves when the requested records have arrived, or are overdue. */
+  #asked: Promise<unknown> | undefined;
+  readonly #arrived = new AbortController();
 
-  constructor({ address, domain, forward }: ResponderSettings) {
+  /** `askForRecords` is called at the first query for the cluster's domain, if its records are missing. */
+  constructor({ address, domain, forward }: ResponderSettings, askForRecords?: () => void) {
+    this.#askForRecords = askForRecords;
     this.#resolvers = new Resolvers(forward);
     const domains = domain === DEFAULT_DOMAIN ? [domain, DEFAULT_DOMAIN_ALIAS] : [domain];
     const empty = { zone: undefined, revision: 0, stale: false };
@@ -71,6 +81,7 @@ export class Responder {
   setClusterRecords({ records, revision }: ClusterRecords): void {
     const zone = new Zone(domainPrefix(this.#cluster.domain), records);
     this.#cluster = { ...this.#cluster, zone, revision };
+    this.#arrived.abort();
   }
 
   /** Returns the response to a message from the address `source`, or undefined if it gets none. */
@@ -89,7 +100,11 @@ export class Responder {
   }
 
   async #reply(message: Buffer, request: Request, client: Client): Promise<Reply | Buffer> {
-    const fromCluster = answer(request.query, this.#cluster);
+    let fromCluster = answer(request.query, this.#cluster);
+    if (fromCluster.rcode === failure().rcode && this.#cluster.zone === undefined) {
+      await this.#untilRecords();
+      fromCluster = answer(request.query, this.#cluster);
+    }
     // Other codes than these two concern the form of the query, or a name in the cluster's domain.
     const isOpen = fromCluster.rcode === REFUSED || fromCluster.rcode === NOERROR;
     const own = isOpen ? this.#fromNetworks(request, client) : undefined;
@@ -112,6 +127,16 @@ export class Responder {
       if (left > 0) this.#waiting.set(address, left);
       else this.#waiting.delete(address);
     }
+  }
+
+  async #untilRecords(): Promise<void> {
+    if (this.#askForRecords === undefined) return;
+    if (this.#asked === undefined) {
+      const { signal } = this.#arrived;
+      this.#asked = sleep(RECORDS_WAIT_MS, undefined, { signal }).catch(() => undefined);
+      this.#askForRecords();
+    }
+    await this.#asked;
   }
 
   #fromNetworks({ query }: Request, client: Client): Reply | undefined {

@@ -1,8 +1,13 @@
 import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import type { Acknowledgement, ServerSettings, Update } from "./protocol.js";
+import {
+  type Acknowledgement,
+  type ServerSettings,
+  type Update,
+  WANTS_RECORDS,
+} from "./protocol.js";
 
 /** A server that takes longer to start or to apply an update is replaced, in milliseconds. */
 const ANSWER_MS = 30_000;
@@ -12,11 +17,12 @@ export class ServerProcess {
   /** Resolves with the reason when the process has exited. */
   readonly exited: Promise<string>;
   readonly #child: ChildProcess;
+  readonly #answers = new EventEmitter();
   readonly #gone = new AbortController();
   /** The parts of the last update as JSON, so that only changed parts are sent. */
   readonly #sent = new Map<string, string>();
 
-  constructor(settings: ServerSettings) {
+  constructor(settings: ServerSettings, onWantsRecords: () => void) {
     const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
     const args = ["--max-semi-space-size=1", join(root, "dist/name-server.js")];
     this.#child = spawn(process.execPath, [...args, JSON.stringify(settings)], {
@@ -24,6 +30,10 @@ export class ServerProcess {
       cwd: "/",
       env: {},
       stdio: ["ignore", "ignore", "ignore", "ipc"],
+    });
+    this.#child.on("message", (message) => {
+      if (message === WANTS_RECORDS) onWantsRecords();
+      else this.#answers.emit("answer", message);
     });
     this.exited = new Promise((resolve) => {
       const end = (reason: string): void => {
@@ -48,7 +58,7 @@ export class ServerProcess {
     const late = setTimeout(() => this.#child.kill("SIGKILL"), ANSWER_MS).unref();
     try {
       this.#child.send(Object.fromEntries(changed), () => {});
-      const [{ error }] = (await once(this.#child, "message", { signal })) as [Acknowledgement];
+      const [{ error }] = (await once(this.#answers, "answer", { signal })) as [Acknowledgement];
       if (error !== undefined) throw new Error(error);
     } catch (error) {
       throw signal.aborted ? signal.reason : error;
