@@ -8,7 +8,7 @@ const run = promisify(execFile);
 /** The PEM files of a CA and of the certificates that it signed. */
 export interface Certificates {
   readonly ca: string;
-  /** For members, on loopback. */
+  /** For members, on loopback unless `serverIp` is given. */
   readonly server: CertificateFiles;
   /** Returns a client's files by common name, which is also its organizational unit. */
   client(commonName: string): CertificateFiles;
@@ -25,6 +25,7 @@ export interface CertificateFiles {
 export async function makeCertificates(
   directory: string,
   clients: readonly string[],
+  serverIp = "127.0.0.1",
 ): Promise<Certificates> {
   const filesOf = (name: string): CertificateFiles => ({
     cert: join(directory, `${name}.crt`),
@@ -42,7 +43,7 @@ export async function makeCertificates(
   };
   // Members are each other's clients too.
   const both = "extendedKeyUsage=serverAuth,clientAuth\n";
-  await signed("server", `subjectAltName=IP:127.0.0.1,DNS:localhost\n${both}`);
+  await signed("server", `subjectAltName=IP:${serverIp},DNS:localhost\n${both}`);
   for (const client of clients) await signed(client, "extendedKeyUsage=clientAuth\n");
   return { ca: ca.cert, server: filesOf("server"), client: filesOf };
 }

@@ -45,7 +45,7 @@ const OF_MEMBERS: readonly OptionName[] = ["initial-cluster", "discovery", "join
  * An election in etcd takes up to 2 s by default, and twice that after a split vote. Units with
  * WhenCutOff=stop are stopped after two thirds of the TTL without a heartbeat.
  */
-const EXTERNAL_STORE_DEFAULTS = { "machine-ttl": "10" };
+export const EXTERNAL_STORE_DEFAULTS = { "machine-ttl": "10" } as const;
 
 /** Merges flags, environment, file and defaults, in that priority. Throws NodeError `bad-option`. */
 export function loadConfig(sources: ConfigSources): Config {

@@ -196,6 +196,11 @@ export const OPTIONS = {
     default: "",
     help: "private key (PEM) for --store-cert-file",
   },
+  "store-share-credentials": {
+    schema: flag,
+    default: "true",
+    help: "on a manager: pass its certificate, key and password for an external etcd to machines that join",
+  },
   "store-request-timeout": {
     schema: number(0.1, 3_600),
     default: "5",

@@ -1,3 +1,4 @@
+import { X509Certificate } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { Logger } from "pino";
 import { SnapshotWatch } from "../api/auth/snapshot-watch.js";
@@ -10,13 +11,15 @@ import {
   misspeltVariables,
 } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
-import { isMachineCertificate } from "../state/identity.js";
+import { claimOf } from "../state/identity.js";
 
 /** The access settings derived from the configuration, for requests to and from this machine. */
 export interface MachineAccess {
   readonly authorizer: SnapshotWatch;
-  /** The machine uses the managers' store with a certificate from the built-in CA. */
+  /** The machine is a worker of the built-in CA. */
   readonly isWorker: boolean;
+  /** The store is an etcd that others run. */
+  readonly isForeign: boolean;
   readonly misspelt: readonly MisspeltVariable[];
 }
 
@@ -36,20 +39,24 @@ export function machineAccess(
   }
   for (const { what, mend } of openDoors(config)) log.warn({ hint: mend, mend }, what);
   const trustsNetwork = !missesClientTls(config, misspelt);
+  const isRemote = config.store !== "embedded";
+  const isForeign = isRemote && machineRoleOf(config["store-cert-file"]) === undefined;
   return {
     authorizer: new SnapshotWatch(
       new StoreAuthorizer({ ...context, domain: config.domain, trustsNetwork }),
     ),
-    isWorker: config.store !== "embedded" && hasMachineCertificate(config["store-cert-file"]),
+    isWorker: isForeign ? machineRoleOf(config["api-cert-file"]) === "worker" : isRemote,
+    isForeign,
     misspelt,
   };
 }
 
-function hasMachineCertificate(file: string): boolean {
+function machineRoleOf(certificateFile: string): string | undefined {
   try {
-    return file !== "" && isMachineCertificate(readFileSync(file, "utf8"));
+    const claim = claimOf(new X509Certificate(readFileSync(certificateFile)));
+    return claim.kind === "machine" ? claim.role : undefined;
   } catch {
-    // Opening the store reports an unusable file.
-    return false;
+    // The code that uses the file reports why it is unusable.
+    return undefined;
   }
 }

@@ -51,6 +51,8 @@ const SETUP_HELP: Readonly<Record<string, string>> = {
   name: "this machine's name (default: the host name)",
   "data-dir": `this machine's data directory (default: ${OPTIONS["data-dir"].default})`,
   "public-ip": "the address at which other machines reach this one (default: detected)",
+  store:
+    "an external etcd, etcd://HOST:PORT,… or etcds://… (default: embedded; for join, the managers')",
 };
 
 /** Parses flotillad's arguments. Throws CommanderError after printing an error or help. */

@@ -90,12 +90,18 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   // The store takes connections before there is a view.
   const policy: { view?: ClusterView } = {};
   const listedView = (): ClusterView | undefined => (policy.view?.listed ? policy.view : undefined);
-  const { authorizer, isWorker, misspelt } = machineAccess(
+  const { authorizer, isWorker, isForeign, misspelt } = machineAccess(
     config,
     { keys, models, view: listedView },
     log,
   );
-  const { store, signal } = await openStore({ ...options, directory, authorizer, isWorker });
+  const { store, signal } = await openStore({
+    ...options,
+    directory,
+    authorizer,
+    isWorker,
+    isForeign,
+  });
   closers.push({ what: "store", close: () => store.close() });
   const adapted = daemonStore(store, { config, prefix: keys.prefix, log });
   const { keyValue } = adapted;

@@ -14,6 +14,7 @@ import {
   type MachineAddresses,
   type ManagerAddresses,
 } from "./protocol.js";
+import { ReceivedAccess } from "./store-access.js";
 
 /** A machine's last known role, addresses and managers. */
 export interface EnrollmentState {
@@ -25,6 +26,8 @@ export interface EnrollmentState {
   readonly bootstrap?: boolean;
   /** The machine was added to the store, and its member has not come up yet. */
   readonly joiningStore?: boolean;
+  /** The cluster runs on an external etcd, so no machine has a store member. */
+  readonly externalStore?: boolean;
 }
 
 const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
@@ -33,6 +36,7 @@ const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
   managers: v.array(v.object({ api: v.string(), clientUrl: v.string() })),
   bootstrap: v.exactOptional(v.boolean()),
   joiningStore: v.exactOptional(v.boolean()),
+  externalStore: v.exactOptional(v.boolean()),
 });
 
 /**
@@ -44,6 +48,7 @@ export class Enrollment {
   readonly caFile: string;
   readonly certFile: string;
   readonly keyFile: string;
+  readonly storeAccess: ReceivedAccess;
   readonly #caKeyFile: string;
   readonly #stateFile: string;
   #state: EnrollmentState | undefined;
@@ -54,6 +59,7 @@ export class Enrollment {
     this.caFile = join(this.directory, "ca.crt");
     this.certFile = join(this.directory, "machine.crt");
     this.keyFile = join(this.directory, "machine.key");
+    this.storeAccess = new ReceivedAccess(this.directory);
     this.#caKeyFile = join(this.directory, "ca.key");
     this.#stateFile = join(this.directory, "state.json");
   }

@@ -32,14 +32,19 @@ export interface Credentials {
 export function fetchAuthority(
   token: JoinToken,
   signal: AbortSignal,
-): Promise<{ readonly ca: string; readonly api: string }> {
+): Promise<{ readonly ca: string; readonly api: string; readonly externalStore: boolean }> {
   return firstAnswer(token.apis, signal, async (api, attempt) => {
     // The connection cannot be verified yet, so the request carries nothing.
     const options = { rejectUnauthorized: false, signal: attempt };
-    const answer = await send<{ readonly certificate: string }>(api, CA_ROUTE, options);
+    const answer = await send<{ readonly certificate: string; readonly externalStore?: boolean }>(
+      api,
+      CA_ROUTE,
+      options,
+    );
     // Only the first certificate is checked, so only that one may be trusted.
     const ca = new X509Certificate(answer.certificate).toString();
-    if (authorityFingerprint(ca) === token.fingerprint) return { ca, api };
+    const externalStore = answer.externalStore === true;
+    if (authorityFingerprint(ca) === token.fingerprint) return { ca, api, externalStore };
     throw new NodeError("wrong-cluster", `${api} is not the cluster that issued this token`, {
       hint: "its CA does not match the token's fingerprint; create a token with `flotilla machine token`",
     });

@@ -1,6 +1,7 @@
 import type { MachineRole } from "@flotilla/client";
 import * as v from "valibot";
 import { OPTIONS } from "../config/options.js";
+import type { StoreAccess } from "./store-access.js";
 
 /** Returns the CA certificate. A joining machine compares it with the fingerprint in its token. */
 export const CA_ROUTE = "GET /flotilla/v1/local/ca";
@@ -34,6 +35,8 @@ export interface JoinRequest {
   /** SPKI, PEM. */
   readonly publicKey: string;
   readonly addresses: MachineAddresses;
+  /** The machine can run on an external etcd. Older versions cannot. */
+  readonly canUseEtcd?: boolean;
 }
 
 /** The response of {@link JOIN_ROUTE}. It never has the CA key: the caller has not proved its key yet. */
@@ -44,6 +47,8 @@ export interface JoinResponse {
   readonly managers: readonly ManagerAddresses[];
   /** Options that all machines of the cluster share, including `cluster-id`. */
   readonly options: Readonly<Record<string, string>>;
+  /** Present if the cluster runs on an external etcd. */
+  readonly storeAccess?: StoreAccess;
 }
 
 /** The body of a request to {@link CHECK_IN_ROUTE}. */
@@ -64,6 +69,8 @@ export interface CheckInResponse {
   readonly answeredAt: string;
   /** The machine's part in the store, if it has one. */
   readonly store?: "voter" | "learner";
+  /** Present if the cluster runs on an external etcd. */
+  readonly storeAccess?: StoreAccess;
 }
 
 const url = v.pipe(
@@ -91,6 +98,7 @@ export const JoinRequestSchema: v.GenericSchema<unknown, JoinRequest> = v.object
   name: OPTIONS.name.schema,
   mayRename: v.boolean(),
   publicKey: v.pipe(v.string(), v.maxLength(1_024)),
+  canUseEtcd: v.exactOptional(v.boolean()),
   addresses: AddressesSchema,
 });
 

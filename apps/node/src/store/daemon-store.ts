@@ -34,7 +34,7 @@ export function daemonStore(
 ): DaemonStore {
   const refused = new RefusedWrites();
   const keyValue = observed(store.keyValue, refused);
-  if (store.member !== undefined || store.isWorker) {
+  if (!store.isForeign) {
     return { keyValue, refused, isForeign: false, prepare: async () => undefined };
   }
   const space = new DiscoverySpace(keyValue, { prefix, domain: config.domain });

@@ -54,6 +54,7 @@ export async function openEmbeddedStore(
     members: member.cluster,
     member,
     isWorker: false,
+    isForeign: false,
     requestBytes: REQUEST_BYTES,
     describe() {
       const { members: known, leader } = member.status();

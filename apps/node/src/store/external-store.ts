@@ -1,5 +1,6 @@
 import { join } from "node:path";
-import { connect } from "@flotilla/kv/client";
+import { connect, type KeyValueClient } from "@flotilla/kv/client";
+import type { Config } from "../config/options.js";
 import { NodeError } from "../errors.js";
 import { MemberFollower } from "./member-follower.js";
 import {
@@ -9,18 +10,18 @@ import {
   REQUEST_BYTES,
 } from "./node-store.js";
 
-/** An existing etcd v3 cluster: `etcd://host:2379,host:2379`, with TLS `etcds://`. */
-export function openExternalStore(
-  options: Pick<OpenStoreOptions, "config" | "log" | "isWorker"> & {
-    readonly directory: { readonly path: string };
-  },
-): NodeStore {
-  const { config, directory, isWorker, log } = options;
-  const [scheme, addresses = ""] = config.store.split("://");
-  const secure = scheme === "etcds";
-  const endpoints = addresses
+function endpointsOf({ store }: Config): string[] {
+  const [scheme, addresses = ""] = store.split("://");
+  return addresses
     .split(",")
-    .map((address) => `${secure ? "https" : "http"}://${address}`);
+    .map((address) => `${scheme === "etcds" ? "https" : "http"}://${address}`);
+}
+
+/** Returns a client with the TLS files and the user of the configuration. */
+export function connectExternal(
+  config: Config,
+  endpoints: readonly string[] = endpointsOf(config),
+): KeyValueClient {
   const files = {
     caFile: config["store-ca-file"],
     certFile: config["store-cert-file"],
@@ -28,22 +29,35 @@ export function openExternalStore(
   };
   const tls = Object.fromEntries(Object.entries(files).filter(([, file]) => file !== ""));
   const username = config["store-username"];
-  const settings = {
+  return connect({
+    endpoints,
     timeoutMs: config["store-request-timeout"] * 1_000,
-    ...(secure ? { tls } : {}),
+    ...(config.store.startsWith("etcds:") ? { tls } : {}),
     ...(username === "" ? {} : { auth: { username, password: config["store-password"] } }),
-  };
+  });
+}
+
+/** An existing etcd v3 cluster: `etcd://host:2379,host:2379`, with TLS `etcds://`. */
+export function openExternalStore(
+  options: Pick<OpenStoreOptions, "config" | "log" | "isWorker"> & {
+    /** True by default, unless the machine is a worker. */
+    readonly isForeign?: boolean;
+    readonly directory: { readonly path: string };
+  },
+): NodeStore {
+  const { config, directory, isWorker, log } = options;
+  const isForeign = options.isForeign ?? !isWorker;
   let fail: (error: NodeError) => void = () => {};
   const failed = new Promise<never>((_, reject) => {
     fail = reject;
   });
   failed.catch(() => {});
   const follower = new MemberFollower({
-    configured: endpoints,
+    configured: endpointsOf(config),
     file: join(directory.path, "store-endpoints.json"),
-    isWorker,
+    isWorker: !isForeign,
     ttlSeconds: config["machine-ttl"],
-    connect: (urls) => connect({ ...settings, endpoints: urls }),
+    connect: (urls) => connectExternal(config, urls),
     onLockedOut: (cause) => {
       const hint =
         "to bring it back, move its data directory aside (it may hold volumes) and run flotillad join with a new token";
@@ -62,11 +76,12 @@ export function openExternalStore(
     client,
     members: client.cluster,
     isWorker,
+    isForeign,
     requestBytes: REQUEST_BYTES,
     describe: () => ({
       kind: "external",
       endpoints: client.endpoints,
-      members: isWorker ? follower.members.map(describeMember) : [],
+      members: isForeign ? [] : follower.members.map(describeMember),
     }),
     follows: async () => undefined,
     whySilent: () => undefined,

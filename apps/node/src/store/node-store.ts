@@ -17,8 +17,10 @@ export interface NodeStore {
   readonly member?: StoreMember;
   /** The connection to an external store. */
   readonly client?: KeyValueClient;
-  /** This machine uses the managers' store and may write only its own records. */
+  /** This machine is a worker of the built-in CA, and writes only its own records. */
   readonly isWorker: boolean;
+  /** The store is an etcd that others run, not the managers' store. It enforces no roles. */
+  readonly isForeign: boolean;
   /** The maximum request size, in bytes. */
   readonly requestBytes: number;
   /** Describes the store for `/flotilla/v1/cluster`. */
@@ -50,6 +52,7 @@ export interface OpenStoreOptions {
   /** Limits the connections to an embedded store. */
   readonly authorizer: Authorizer;
   readonly isWorker: boolean;
+  readonly isForeign: boolean;
   readonly log: Logger;
   /** Aborts when the node is told to stop. */
   readonly signal: AbortSignal;

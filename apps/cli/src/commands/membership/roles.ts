@@ -99,7 +99,10 @@ export function pendingStep(
   const running = members.filter(
     (each) => each.store === "voter" || (each.store && each.state === "up"),
   );
-  return store === "voter" || running.length === 2 ? undefined : "its store is catching up";
+  // On an external etcd, no machine has a store.
+  return store === "voter" || running.length === 2 || running.length === 0
+    ? undefined
+    : "its store is catching up";
 }
 
 async function change(

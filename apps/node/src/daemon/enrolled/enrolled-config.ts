@@ -1,5 +1,5 @@
 import { advertised, formatAddress, parseAddress } from "../../address.js";
-import { loadConfig } from "../../config/load-config.js";
+import { EXTERNAL_STORE_DEFAULTS, loadConfig } from "../../config/load-config.js";
 import { type Config, OPTIONS, type OptionName } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
@@ -7,17 +7,21 @@ import type { MachineAddresses } from "../../pki/protocol.js";
 import type { Environment } from "../arguments.js";
 import type { SavedSetup } from "../setup/saved-setup.js";
 
+const CREDENTIALS = {
+  "store-username": "",
+  "store-password": "",
+  "store-cert-file": "",
+  "store-key-file": "",
+} as const satisfies Partial<Record<OptionName, string>>;
+
+/** The options that reach an external etcd. Without one, they follow from the machine's role. */
+const NO_EXTERNAL_STORE = { store: "embedded", "store-ca-file": "", ...CREDENTIALS } as const;
+
 /** The options that follow from a machine's role, with their values where the role needs none. */
 const UNSET = {
-  store: "embedded",
   "initial-cluster": "",
   discovery: "",
   join: "",
-  "store-username": "",
-  "store-password": "",
-  "store-ca-file": "",
-  "store-cert-file": "",
-  "store-key-file": "",
   "cert-file": "",
   "key-file": "",
   "trusted-ca-file": "",
@@ -36,6 +40,22 @@ const PERMANENT = ["name", "cluster-id", "key-prefix"] as const;
 /** Whether an option follows from the machine's role, so that the user cannot set it. */
 export function isDerivedOption(name: string): boolean {
   return name in UNSET;
+}
+
+/** Whether an option says how to reach an external etcd. */
+export function isStoreOption(name: string): boolean {
+  return name in NO_EXTERNAL_STORE;
+}
+
+/** Throws `bad-option` for an option that reaches an external etcd, in a cluster that has none. */
+export function refuseStoreOptions(options: Readonly<Record<string, string>>): void {
+  const name = Object.keys(options).find(
+    (each) => isStoreOption(each) && options[each] !== "embedded",
+  );
+  if (name === undefined) return;
+  throw new NodeError("bad-option", `--${name} does not apply to a cluster on the embedded store`, {
+    hint: "leave it out; only the first `flotillad init --store etcd://…` of a new cluster chooses an external etcd",
+  });
 }
 
 /** Throws `bad-option` for a flag that `flotillad init` and `join` set themselves. */
@@ -59,13 +79,31 @@ export function enrolledConfig(
 ): Config {
   const { flags, environment, file = saved.configFile } = sources;
   refuseDerivedFlags(flags);
-  const config = loadConfig({
-    flags: { ...flags, ...UNSET, ...roleOptions(enrollment, saved.options["name"] ?? "") },
-    environment,
-    // A worker reaches the store over the network, but has the same TTL as a manager.
-    defaults: { "machine-ttl": OPTIONS["machine-ttl"].default, ...saved.options },
-    ...(file === undefined ? {} : { file }),
-  });
+  const { externalStore } = enrollment.state;
+  if (!externalStore) refuseStoreOptions(flags);
+  const store = externalStore ? {} : embeddedStoreOptions(enrollment, saved.options["name"] ?? "");
+  // A worker reaches the managers' store over the network, but has the same TTL as a manager.
+  const ttl = externalStore
+    ? EXTERNAL_STORE_DEFAULTS
+    : { "machine-ttl": OPTIONS["machine-ttl"].default };
+  const load = (received: Readonly<Record<string, string>>): Config =>
+    loadConfig({
+      flags: { ...flags, ...UNSET, ...roleOptions(enrollment), ...store },
+      environment,
+      defaults: { ...ttl, ...received, ...saved.options },
+      ...(file === undefined ? {} : { file }),
+    });
+  const own = load({});
+  // A machine's own credentials replace all that it has received, not one of a pair.
+  const hasCredentials = own["store-username"] !== "" || own["store-cert-file"] !== "";
+  const config = externalStore
+    ? load({ ...enrollment.storeAccess.options(), ...(hasCredentials && CREDENTIALS) })
+    : own;
+  if (externalStore && config.store === "embedded") {
+    throw new NodeError("bad-option", "--store: this machine's cluster runs on an external etcd", {
+      hint: "give that etcd's endpoints, or leave out --store",
+    });
+  }
   const belongsTo = `${config["data-dir"]} belongs to machine ${saved.options["name"]}`;
   const ifCopy =
     "if it is a copy, move it aside (it may hold volumes) and run `flotillad join TOKEN`";
@@ -92,22 +130,27 @@ export function addressesOf(config: Config): MachineAddresses {
   };
 }
 
-function roleOptions(enrollment: Enrollment, name: string): Partial<Record<OptionName, string>> {
-  const { caFile, certFile, keyFile, state } = enrollment;
+type Options = Partial<Record<OptionName, string>>;
+
+function roleOptions({ caFile, certFile, keyFile, state }: Enrollment): Options {
   const api = { "api-ca-file": caFile, "api-cert-file": certFile, "api-key-file": keyFile };
+  return state.role === "worker" ? { ...api, engine: "false" } : api;
+}
+
+function embeddedStoreOptions(enrollment: Enrollment, name: string): Options {
+  const { caFile, certFile, keyFile, state } = enrollment;
   if (state.role === "worker") {
     const endpoints = state.managers.map(({ clientUrl }) => clientUrl.replace("https://", ""));
     return {
-      ...api,
+      ...NO_EXTERNAL_STORE,
       store: `etcds://${endpoints.join()}`,
       "store-ca-file": caFile,
       "store-cert-file": certFile,
       "store-key-file": keyFile,
-      engine: "false",
     };
   }
   return {
-    ...api,
+    ...NO_EXTERNAL_STORE,
     "initial-cluster": `${name}=${state.addresses.peerUrl}`,
     "trusted-ca-file": caFile,
     "cert-file": certFile,

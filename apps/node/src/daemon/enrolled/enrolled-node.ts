@@ -97,6 +97,7 @@ export class EnrolledNode implements FlotillaNode {
       if (NodeError.is(error) && error.code === "machine-removed") {
         enrollment.deleteAuthorityKey();
         await new KeyFiles(clusterKeyPath(read()["data-dir"])).deleteAll();
+        enrollment.storeAccess.deleteCredentials();
       }
       throw error;
     }

@@ -8,6 +8,7 @@ import { sleep } from "../../sleep.js";
 import { knownMembers, managerAddresses } from "../../state/member-view.js";
 import type { RunningNode } from "../running-node.js";
 import { checkBindable } from "../setup/network.js";
+import { adoptAccess } from "./adopt-access.js";
 import { checkIn } from "./check-in.js";
 import type { EnrolledOptions } from "./prepare-start.js";
 
@@ -21,6 +22,7 @@ export type RestartReason =
   | "role changed"
   | "removed from the store"
   | "managers changed"
+  | "access to etcd changed"
   | "joining the store failed";
 
 /** Whether an error means that the cluster no longer has this machine. */
@@ -72,9 +74,9 @@ export class MembershipMonitor {
   /** Asks the managers once, saves their answer, and returns why the node has to restart, if it does. */
   async checkIn(signal: AbortSignal): Promise<RestartReason | undefined> {
     const { enrollment, log } = this.#options;
-    const { addresses, managers } = enrollment.state;
+    const { addresses, managers, externalStore } = enrollment.state;
     const answer = await checkIn(enrollment, addresses, signal);
-    if (answer.role === "manager" && this.#role === "worker") {
+    if (answer.role === "manager" && this.#role === "worker" && !externalStore) {
       // A daemon that could not start as a manager would take its units down with it.
       for (const option of ["listen-peer", "listen-client"] as const) {
         await checkBindable(parseAddress(this.#config[option]), option);
@@ -85,6 +87,12 @@ export class MembershipMonitor {
     if (answer.role !== this.#role) {
       log.info({ role: answer.role }, "this machine has a new role");
       return "role changed";
+    }
+    if (answer.storeAccess !== undefined) {
+      // The manager has just read from etcd. If this machine cannot, its credentials may be outdated.
+      if (this.node?.isHealthy) return undefined;
+      const hasChanged = await adoptAccess(answer.storeAccess, this.#options, signal);
+      return hasChanged ? "access to etcd changed" : undefined;
     }
     if (this.#role === "manager") return answer.store ? undefined : "removed from the store";
     if (this.node === undefined) {

@@ -48,7 +48,8 @@ export async function moveManager(
     return enrollment.accept(await checkIn(enrollment, addresses, signal), addresses);
   } catch (error) {
     if (!isUnreachable(error)) throw error;
-    const mayBeOnlyVoter = otherManagers.length < 2 || config["force-new-cluster"];
+    const mayBeOnlyVoter =
+      state.externalStore || otherManagers.length < 2 || config["force-new-cluster"];
     if (authority === undefined || !mayBeOnlyVoter) {
       throw new NodeError("machine-unreachable", (error as Error).message, {
         hint: "a majority of the managers must record the new address; if they are lost or have moved too, start flotillad once with --force-new-cluster",

@@ -68,7 +68,8 @@ async function prepare(options: EnrolledOptions, directory: DataDirectory): Prom
   await moveManager(enrollment, config, directory.machineId, signal);
   const addresses = addressesOf(config);
   const { authority, state } = enrollment;
-  const hasSeat = (): boolean => state.bootstrap === true || hasStoreData(directory.store);
+  const hasSeat = (): boolean =>
+    Boolean(state.externalStore || state.bootstrap) || hasStoreData(directory.store);
   const isManager = state.role === "manager";
   if (isManager && !hasSeat() && enrollment.otherManagers.length === 0) {
     throw new NodeError(
@@ -94,6 +95,7 @@ async function prepare(options: EnrolledOptions, directory: DataDirectory): Prom
       log.info({ expires: enrollment.certificate.validTo }, "renewed the expired certificate");
     if (answer.store === undefined) discardStore(directory.store);
   }
+  if (state.externalStore) return read();
   if (enrollment.state.role === "worker") {
     deleteStore(directory.store);
     // The saved managers include those that had not started yet, so they take precedence.

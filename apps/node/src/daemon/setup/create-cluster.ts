@@ -10,8 +10,9 @@ import { registryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { restoreStore } from "../../store/restore-store.js";
 import type { Environment, SetupCommand } from "../arguments.js";
-import { addressesOf, enrolledConfig } from "../enrolled/enrolled-config.js";
+import { addressesOf, enrolledConfig, refuseStoreOptions } from "../enrolled/enrolled-config.js";
 import { discardStore } from "../enrolled/store-directory.js";
+import { checkStoreOptions, checkUnusedStore } from "./external-store.js";
 import { defaultAddress } from "./network.js";
 import { chooseOptions, type GivenOptions } from "./options.js";
 import { warn } from "./report.js";
@@ -27,9 +28,15 @@ export async function createCluster(
   command: Extract<SetupCommand, { type: "init" }>,
   environment: Environment,
 ): Promise<SavedSetup> {
+  const asked = given.load();
+  const isExternal = asked.store !== "embedded";
+  checkStoreOptions(command, given.options, asked);
+  if (isExternal) await checkUnusedStore(asked);
+  else refuseStoreOptions(given.options);
   const { options, config: chosen } = await chooseOptions(
     given,
     async () => defaultAddress() ?? loopback(),
+    isExternal,
   );
   const keys = registryKeys(chosen["key-prefix"]);
   await using recovery =
@@ -44,7 +51,12 @@ export async function createCluster(
     backup?.clusterId ?? given.load({ "cluster-id": randomBytes(8).toString("hex") })["cluster-id"];
   const setup: SavedSetup = {
     command: "init",
-    options: { ...options, "cluster-id": clusterId, "key-prefix": chosen["key-prefix"] },
+    options: {
+      ...options,
+      ...(isExternal && { store: asked.store }),
+      "cluster-id": clusterId,
+      "key-prefix": chosen["key-prefix"],
+    },
   };
 
   const addresses = addressesOf(chosen);
@@ -53,7 +65,7 @@ export async function createCluster(
     role: "manager",
     addresses,
     managers: [{ api, clientUrl }],
-    bootstrap: true,
+    ...(isExternal ? { externalStore: true } : { bootstrap: true }),
   });
   // An interrupted attempt may have left these.
   clearPendingRecords(enrollment);

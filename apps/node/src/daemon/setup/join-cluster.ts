@@ -13,7 +13,7 @@ import {
   requestJoin,
 } from "../../pki/manager-client.js";
 import { hostOf, type JoinResponse } from "../../pki/protocol.js";
-import { addressesOf } from "../enrolled/enrolled-config.js";
+import { addressesOf, refuseStoreOptions } from "../enrolled/enrolled-config.js";
 import { discardStore } from "../enrolled/store-directory.js";
 import { sourceAddress } from "./network.js";
 import { chooseOptions, type GivenOptions, isNameGiven } from "./options.js";
@@ -36,7 +36,9 @@ export async function joinCluster(
 ): Promise<SavedSetup> {
   const manager = await retrying(() => fetchAuthority(token, NEVER));
   const host = hostOf(manager.api);
-  const { options, config } = await chooseOptions(given, () => sourceAddress(host));
+  const isExternal = manager.externalStore;
+  if (!isExternal) refuseStoreOptions(given.options);
+  const { options, config } = await chooseOptions(given, () => sourceAddress(host), isExternal);
   if (isLoopback(config["public-ip"]) && !isLoopback(host)) {
     throw new NodeError("bad-option", `--public-ip: ${host} cannot reach ${config["public-ip"]}`, {
       hint: "give the address at which other machines reach this one",
@@ -101,11 +103,13 @@ async function enroll(
   // The key is on disk before the cluster hears of it, so a repeated request finds the same record.
   const publicKey = enrollment.publicKey().export({ type: "spki", format: "pem" }).toString();
   const machine = { machineId, name: config.name, mayRename, publicKey, addresses };
-  const body = { tokenId: token.id, secret: token.secret, ...machine };
+  const body = { tokenId: token.id, secret: token.secret, ...machine, canUseEtcd: true };
   const answer = await retrying(() => requestJoin(manager, body, NEVER));
   enrollment.saveAuthority(manager.ca);
   enrollment.saveCertificate(answer.certificate);
-  enrollment.saveState({ role: answer.role, addresses, managers: answer.managers });
+  const { role, managers, storeAccess } = answer;
+  if (storeAccess !== undefined) enrollment.storeAccess.save(storeAccess);
+  enrollment.saveState({ role, addresses, managers, ...(storeAccess && { externalStore: true }) });
   return answer;
 }
 

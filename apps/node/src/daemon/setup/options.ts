@@ -1,5 +1,6 @@
 import { isIP } from "node:net";
 import { hostname } from "node:os";
+import { resolve } from "node:path";
 import { formatAddress, isLoopback, parseAddress } from "../../address.js";
 import { checkReach } from "../../config/check-reach.js";
 import { environmentName, loadConfig } from "../../config/load-config.js";
@@ -29,6 +30,10 @@ export function givenOptions({ flags, file }: Invocation, environment: Environme
     const value = flags[name] ?? environment[environmentName(name)];
     if (value !== undefined && name !== "data-dir" && !isDerivedOption(name)) options[name] = value;
   }
+  for (const name of ["store-ca-file", "store-cert-file", "store-key-file"]) {
+    // The service has another working directory.
+    if (options[name]) options[name] = resolve(options[name]);
+  }
   if (options["force-new-cluster"] !== undefined) {
     throw new NodeError("bad-option", "--force-new-cluster cannot be saved", {
       hint: "give it to flotillad itself, for one start",
@@ -57,11 +62,12 @@ export function isNameGiven(given: GivenOptions): boolean {
 
 /**
  * Chooses the name, address and listeners of a new machine, and checks that it can bind them. Returns
- * the options to save and the configuration that they make.
+ * the options to save and the configuration that they make. An external etcd may have the store's ports.
  */
 export async function chooseOptions(
   given: GivenOptions,
   detectAddress: () => Promise<string>,
+  isExternal: boolean,
 ): Promise<{ readonly options: Record<string, string>; readonly config: Config }> {
   const unset = Object.fromEntries(LISTENERS.map((option) => [option, "unset:0"]));
   const defaults = { name: nameOfHost(hostname()), "public-ip": "0.0.0.0", network: "true" };
@@ -76,6 +82,10 @@ export async function chooseOptions(
   options["network"] = String(first.network);
   for (const option of LISTENERS) {
     const usual = { host, port: parseAddress(OPTIONS[option].default).port };
+    if (isExternal && option !== "listen-api") {
+      options[option] = formatAddress(usual);
+      continue;
+    }
     const bound =
       first[option] === unset[option]
         ? await checkBindable(usual, option).catch(async () => {

@@ -41,6 +41,11 @@ export async function restoreManager(
   enrollment: Enrollment,
   from: string,
 ): Promise<string> {
+  if (enrollment.state.externalStore) {
+    throw new NodeError("bad-option", "--restore: this cluster runs on an external etcd", {
+      hint: "restore etcd with etcdutl snapshot restore",
+    });
+  }
   if (enrollment.state.role !== "manager" || enrollment.authority === undefined) {
     throw new NodeError("bad-option", `--restore: ${config.name} is not a manager`, {
       hint: "restore on one manager, or on a new machine with `flotillad init --restore`",

@@ -18,9 +18,10 @@ import { checkContainers } from "../check/containers.js";
 import { portProblems, tunnelProblems } from "../check/ports.js";
 import { enforce } from "../check/problem.js";
 import { programProblems } from "../check/programs.js";
-import { addressesOf, enrolledConfig } from "../enrolled/enrolled-config.js";
+import { addressesOf, enrolledConfig, isStoreOption } from "../enrolled/enrolled-config.js";
 import { moveManager } from "../enrolled/move.js";
 import { createCluster } from "./create-cluster.js";
+import { checkClusterStore } from "./external-store.js";
 import { type Issuer, offlineIssuer, onlineIssuer } from "./issuer.js";
 import { checkSameCluster, joinCluster, rejoinCluster } from "./join-cluster.js";
 import { LocalContext } from "./local-context.js";
@@ -212,8 +213,10 @@ async function prepareStopped(run: Run, directory: DataDirectory): Promise<Confi
       ? await createCluster(given, directory, enrollment, command, run.environment)
       : await joinCluster(token!, given, directory, enrollment);
   const setup = { ...created, ...configFileOf(given) };
+  const config = configOf(run, setup);
+  if (command.type === "join" && enrollment.state.externalStore) await checkClusterStore(config);
   writeSavedSetup(dataDirectory, setup);
-  return configOf(run, setup);
+  return config;
 }
 
 async function updateRunning(run: Run): Promise<Config> {
@@ -251,6 +254,11 @@ async function merge(
     file: given.configFile,
   });
   if (token !== undefined) checkSameCluster(token, config, enrollment);
+  if (enrollment.state.externalStore && Object.keys(options).some(isStoreOption)) {
+    // The first manager claims the prefix when its daemon starts.
+    const mayBeEmpty = !readIfPresent(join(dataDirectory, "cluster-id"));
+    await checkClusterStore(config, { mayBeEmpty });
+  }
   return {
     setup: { ...saved, options: { ...saved.options, ...options }, ...configFileOf(given) },
     config,

@@ -38,6 +38,7 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
   const enrollment = new Enrollment(directory.path);
   const isEnrolled = config["api-cert-file"] === enrollment.certFile;
   const member = isEnrolled ? context.member.member : undefined;
+  const isManager = isEnrolled && !context.member.isWorker;
   const table = new MemberTable(store, keys);
   const closing = new AbortController();
   let voters: VoterController | undefined;
@@ -51,7 +52,7 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
     }
     if (view.isSaved) throw new NodeError("store-unavailable", "the store has no quorum");
     await written;
-    const found = member && enrollment.authority;
+    const found = isManager ? enrollment.authority : undefined;
     if (found !== undefined) return found;
     const apis = managerAddresses(knownMembers(view)).map(({ api }) => api);
     throw new NodeError("store-unavailable", `${config.name} is not a manager`, {
@@ -68,7 +69,7 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
         }
         clearPendingRecords(enrollment);
         const own = { id: context.machineId, addresses: enrollment.state.addresses };
-        return await recordOwnAddresses(member!, table, own, signal);
+        return await recordOwnAddresses(member, table, own, signal);
       } catch (error) {
         if (signal.aborted) return;
         log.warn({ reason: messageOf(error) }, "cannot write the records of the set-up; retrying");
@@ -78,16 +79,16 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
   }
 
   return {
-    capabilities: member === undefined ? [] : [MANAGER_CAPABILITY],
+    capabilities: isManager ? [MANAGER_CAPABILITY] : [],
     start({ router }) {
-      const storeMembers = context.member.members;
+      const storeMembers = context.member.isForeign ? undefined : context.member.members;
       const parts: MembershipContext = { ...context, storeMembers, table, log, authority };
       for (const add of [enrollmentRoutes, memberRoutes, joinTokenRoutes, certificateRoutes]) {
         add(router, parts);
       }
-      if (member === undefined) return;
+      if (!isManager) return;
       written = writePendingRecords();
-      voters = new VoterController({ member, table, view, log });
+      voters = member && new VoterController({ member, table, view, log });
       const sealer = secrets.sealer;
       void backUpAuthority({ store, keys, sealer, enrollment, log, signal: closing.signal });
     },

@@ -62,7 +62,7 @@ export function refusalFindings(refused: readonly RefusedWrite[], where: string)
 
 /** Finds the store's alarms and, for an external etcd, members that do not answer. */
 export async function alarmFindings(store: NodeStore, signal: AbortSignal): Promise<Finding[]> {
-  const { member, client, isWorker } = store;
+  const { member, client, isForeign } = store;
   const alarms: string[] = member?.status().alarms.map(({ type }) => type) ?? [];
   const findings: Finding[] = [];
   const ask = async (endpoint: string): Promise<void> => {
@@ -71,7 +71,7 @@ export async function alarmFindings(store: NodeStore, signal: AbortSignal): Prom
       alarms.push(...(status?.errors ?? []));
     } catch (error) {
       // Newer etcd versions show the status only to root. A manager that is down has its own finding.
-      if (isWorker || (KvError.is(error) && error.code === "permission-denied")) return;
+      if (!isForeign || (KvError.is(error) && error.code === "permission-denied")) return;
       findings.push({
         severity: "warning",
         code: "store-member-down",

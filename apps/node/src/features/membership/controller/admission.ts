@@ -22,7 +22,10 @@ export function roleForToken(
   const managers = managersOf(members);
   const counted = managers.filter(
     ([id, { joinedAt }]) =>
-      now - joinedAt < STARTING_MS || seats.some((seat) => seat.started && seat.machine?.id === id),
+      // An external etcd has no seats, and every manager counts.
+      seats.length === 0 ||
+      now - joinedAt < STARTING_MS ||
+      seats.some((seat) => seat.started && seat.machine?.id === id),
   );
   return counted.length < DEFAULT_MANAGERS && managers.length < MANAGERS_MAX ? "manager" : "worker";
 }
@@ -120,6 +123,20 @@ export function checkDemotion(
   throw conflict(
     `the store cannot do without ${name}: too few other managers are running`,
     "promote another machine first, or remove the managers that are down",
+  );
+}
+
+/** Throws `membership-conflict` if no other manager is running. For clusters on an external etcd. */
+export function checkOtherManager(
+  id: string,
+  { name }: MemberRecord,
+  members: Members,
+  runningManagers: ReadonlySet<string>,
+): void {
+  if (managersOf(members).some(([other]) => other !== id && runningManagers.has(other))) return;
+  throw conflict(
+    `the cluster cannot do without ${name}: no other manager is running`,
+    "promote another machine first",
   );
 }
 

@@ -13,7 +13,8 @@ export interface MembershipContext {
   readonly config: Config;
   readonly machineId: string;
   readonly store: KeyValue;
-  readonly storeMembers: MemberAdmin;
+  /** Undefined with an external etcd, whose members are not the cluster's to change. */
+  readonly storeMembers: MemberAdmin | undefined;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly models: UnitModels;
@@ -29,5 +30,6 @@ export async function listSeats(
   members: Members,
   options: { readonly signal: AbortSignal; readonly serializable?: boolean },
 ): Promise<Seat[]> {
+  if (storeMembers === undefined) return [];
   return seatsOf((await storeMembers.list(options)).members, members);
 }

@@ -22,6 +22,7 @@ import {
   type JoinResponse,
   type MachineAddresses,
 } from "../../../pki/protocol.js";
+import { type StoreAccess, sharedAccess } from "../../../pki/store-access.js";
 import { claimOf } from "../../../state/identity.js";
 import {
   decodeJoinToken,
@@ -56,7 +57,7 @@ export function enrollmentRoutes(router: Router, context: MembershipContext): vo
         const { certificate } = await context.authority();
         // Without a quorum this manager could not admit the machine, so another one should answer.
         await context.store.get(context.keys.cluster, { signal });
-        sendJson(response, 200, { certificate });
+        sendJson(response, 200, { certificate, externalStore: context.storeMembers === undefined });
       },
       open,
     )
@@ -72,6 +73,10 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
   const body = checked(JoinRequestSchema, await readSmallJson(request));
   const authority = await context.authority();
   const { role: granted, poolMachine } = await validToken(context, body, signal);
+  if (context.storeMembers === undefined && !body.canUseEtcd) {
+    const message = "the cluster runs on an external etcd, which this version cannot join";
+    throw new NodeError("membership-conflict", message, { hint: "install the managers' version" });
+  }
   const { machineId: id, addresses } = body;
   const publicKey = parsePublicKey(body.publicKey);
   const fingerprint = keyFingerprint(publicKey);
@@ -122,8 +127,17 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
       "certificate-lifetime": `${config["certificate-lifetime"] / 1_000}s`,
       // A v2 client picks any member of the store, so all managers must serve the API.
       ...(config["enable-v2"] && { "enable-v2": "true" }),
+      ...(config["store-keep-revisions"] > 0 && {
+        "store-keep-revisions": String(config["store-keep-revisions"]),
+      }),
+      ...(!config["store-share-credentials"] && { "store-share-credentials": "false" }),
     },
+    ...accessOf(context),
   };
+}
+
+function accessOf({ config, storeMembers }: MembershipContext): { storeAccess?: StoreAccess } {
+  return storeMembers === undefined ? { storeAccess: sharedAccess(config) } : {};
 }
 
 async function validToken(
@@ -187,6 +201,7 @@ async function checkIn(
     managers: managerAddresses(members),
     answeredAt: members.get(context.machineId)?.clientUrl ?? "",
     ...part,
+    ...accessOf(context),
   };
 }
 

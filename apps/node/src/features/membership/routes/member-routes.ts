@@ -5,7 +5,6 @@ import { sendJson } from "../../../api/http-errors.js";
 import { flagOption } from "../../../api/query.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import type { ClusterView } from "../../../state/cluster-view.js";
 import { MachineData } from "../../../state/machine-data.js";
 import {
   MANAGER_CAPABILITY,
@@ -13,7 +12,7 @@ import {
   type Members,
 } from "../../../state/member-table.js";
 import { knownMembers, runningManagers } from "../../../state/member-view.js";
-import { checkDemotion, checkPromotion } from "../controller/admission.js";
+import { checkDemotion, checkOtherManager, checkPromotion } from "../controller/admission.js";
 import { type Seat, storeRoleOf } from "../controller/seats.js";
 import { listSeats, type MembershipContext } from "./context.js";
 
@@ -26,7 +25,7 @@ export function memberRoutes(router: Router, context: MembershipContext): void {
     .on("GET /flotilla/v1/members", async ({ response, signal }) => {
       const members = knownMembers(view);
       const seats = await listSeats(context, members, { signal, serializable: true });
-      const infos = [...members].map(([id, record]) => infoOf(id, record, seats, view));
+      const infos = [...members].map(([id, record]) => infoOf(id, record, seats, context));
       sendJson(
         response,
         200,
@@ -54,6 +53,7 @@ export function memberRoutes(router: Router, context: MembershipContext): void {
         const { store } = storeRoleOf(seats, idOf(call));
         if (record.role === "worker" && store === undefined) return { ...record, removed: true };
         if (record.role === "manager") await checkLeaving(context, call, record, members);
+        if (context.storeMembers === undefined) return { ...record, role: "worker", removed: true };
         // Locking a voter out at once could cost the quorum that its removal needs.
         return { ...record, role: "worker", removing: true };
       }),
@@ -107,8 +107,9 @@ async function checkLeaving(
   record: MemberRecord,
   members: Members,
 ): Promise<void> {
-  const seats = await listSeats(context, members, call);
-  checkDemotion(idOf(call), record, seats, runningManagers(context.view));
+  const [id, running] = [idOf(call), runningManagers(context.view)];
+  if (context.storeMembers === undefined) checkOtherManager(id, record, members, running);
+  else checkDemotion(id, record, await listSeats(context, members, call), running);
 }
 
 function idOf({ parameters }: Call): string {
@@ -119,7 +120,7 @@ function infoOf(
   id: string,
   record: MemberRecord,
   seats: readonly Seat[],
-  view: ClusterView,
+  { view, storeMembers }: MembershipContext,
 ): MemberInfo {
   const { name, role, ip, api, joinedAt } = record;
   const part = storeRoleOf(seats, id);
@@ -128,7 +129,7 @@ function infoOf(
   const isSettled =
     !record.removing &&
     live?.capabilities?.includes(MANAGER_CAPABILITY) === isManager &&
-    (part.store !== undefined) === isManager;
+    (storeMembers === undefined || (part.store !== undefined) === isManager);
   const running = isSettled && !live?.handedOver ? "up" : "changing";
   const isDown = live === undefined || (isSettled && live.handedOver);
   const state = record.removed ? "removed" : isDown ? "down" : running;

@@ -36,9 +36,9 @@ export async function checkPorts(
 ): Promise<PortCheck[]> {
   const apis = enrollment.otherManagers.map(({ api }) => api);
   if (apis.length === 0) return [];
-  const isManager = enrollment.state.role === "manager";
-  const served = [addresses.api, ...(isManager ? [addresses.clientUrl, addresses.peerUrl] : [])];
-  const storeListeners = isManager ? [config["listen-client"], config["listen-peer"]] : [];
+  const hasStore = enrollment.state.role === "manager" && !enrollment.state.externalStore;
+  const served = [addresses.api, ...(hasStore ? [addresses.clientUrl, addresses.peerUrl] : [])];
+  const storeListeners = hasStore ? [config["listen-client"], config["listen-peer"]] : [];
   const servers = await Promise.all([config["listen-api"], ...storeListeners].map(standIn));
   const udpPort = await tunnelPort(config);
   const udp = udpPort === undefined ? undefined : await listenUdp(udpPort);
