@@ -10,7 +10,9 @@ const PUT = { method: "PUT", path: "/flotilla/v1/units/web.service", body: {} };
 /** A node that answers with its state, and records the API requests that it gets. */
 async function node(state: "healthy" | "isolated" | "starting") {
   const requests: string[] = [];
+  const checks: string[] = [];
   const server = createServer(({ url, method = "" }, response) => {
+    if (url === "/health") checks.push(method);
     if (url === "/health") return void response.writeHead(state === "healthy" ? 200 : 503).end();
     requests.push(method);
     if (state === "isolated") response.setHeader(STALE_HEADER, "old");
@@ -20,7 +22,7 @@ async function node(state: "healthy" | "isolated" | "starting") {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void server.close());
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests, checks };
 }
 
 it.each([GET, PUT])("sends $method to the node that has the store", async (request) => {
@@ -54,4 +56,13 @@ it("passes on the refusal if all nodes are starting", async () => {
     code: "store-unavailable",
     status: 503,
   });
+});
+
+it("checks a node's health once for concurrent changes, and again for a later one", async () => {
+  const first = await node("healthy");
+  const connection = new Connection({ endpoints: [first.url, (await node("healthy")).url] });
+  const put = async () => readText(await connection.open(PUT));
+  await Promise.all([put(), put(), put()]);
+  await put();
+  expect([first.checks.length, first.requests.length]).toEqual([2, 4]);
 });

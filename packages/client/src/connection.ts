@@ -80,6 +80,8 @@ export class Connection {
   readonly #options: ConnectionOptions;
   #endpoints: readonly Endpoint[];
   #searchAt = 0;
+  /** The health checks in progress, by endpoint. Concurrent changes share one. */
+  readonly #checks = new Map<Endpoint, Promise<number | undefined>>();
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
@@ -202,12 +204,19 @@ export class Connection {
     signal: AbortSignal | undefined,
     wantsStore: boolean,
   ): Promise<void> {
-    const request = { method: "GET", path: "/health", timeoutMs: HEALTH_MS, signal };
-    const response = await this.#ask(endpoint, request).catch((error: Error) => {
+    let check = signal === undefined ? this.#checks.get(endpoint) : undefined;
+    if (check === undefined) {
+      const request = { method: "GET", path: "/health", timeoutMs: HEALTH_MS, signal };
+      check = this.#ask(endpoint, request).then((response) => response.resume().statusCode);
+      if (signal === undefined) {
+        check = check.finally(() => this.#checks.delete(endpoint));
+        this.#checks.set(endpoint, check);
+      }
+    }
+    const status = await check.catch((error: Error) => {
       throw new NotSent(reasonOf(error), { cause: error });
     });
-    response.resume();
-    if (wantsStore && response.statusCode === 503) throw new NoStore();
+    if (wantsStore && status === 503) throw new NoStore();
   }
 
   async #ask(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {

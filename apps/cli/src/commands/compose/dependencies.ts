@@ -1,5 +1,6 @@
 import type { Client } from "@flotilla/client";
 import { parseUnitFile } from "@flotilla/units";
+import { concurrently } from "../../units/concurrently.js";
 import type { DeployedService } from "./deployed.js";
 
 /** The services that each service waits for. */
@@ -15,8 +16,8 @@ export async function readDependencies(
       service.units.map(({ name }) => [name.replace(/@\d+\./, "@."), service] as const),
     ),
   );
-  const dependencies = new Map<DeployedService, readonly DeployedService[]>();
-  for (const service of services) {
+  const dependencies = new Map(services.map((service) => [service, [] as DeployedService[]]));
+  await concurrently(services, async (service) => {
     const [first] = [...service.instances, ...service.units];
     const { content = "" } = (await api.findUnit(first?.name ?? "")) ?? {};
     const values = parseUnitFile(content).values("X-Flotilla", "WaitFor");
@@ -24,7 +25,7 @@ export async function readDependencies(
       service,
       values.flatMap((value) => byUnit.get(value.split(" ", 1)[0] ?? "") ?? []),
     );
-  }
+  });
   return dependencies;
 }
 

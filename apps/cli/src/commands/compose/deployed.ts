@@ -1,5 +1,6 @@
 import { type Client, ClientError, type UnitInfo } from "@flotilla/client";
 import { CliError } from "../../errors.js";
+import { concurrently } from "../../units/concurrently.js";
 
 /** The units of one service in the cluster. */
 export interface DeployedService {
@@ -81,9 +82,13 @@ export function containerName(service: string, unit: string): string {
 
 /** Destroys units. Those that are gone already are skipped. */
 export async function destroyUnits(api: Client, names: readonly string[]): Promise<void> {
-  for (const name of names) {
-    await api.destroy(name).catch((error: unknown) => {
-      if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
-    });
+  // Templates and timers go first, or they could bring an instance back.
+  const isSource = (name: string): boolean => name.includes("@.") || isTimer(name);
+  for (const group of [names.filter(isSource), names.filter((name) => !isSource(name))]) {
+    await concurrently(group, (name) =>
+      api.destroy(name).catch((error: unknown) => {
+        if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
+      }),
+    );
   }
 }

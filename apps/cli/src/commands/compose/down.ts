@@ -58,7 +58,7 @@ export async function down(
     ];
     return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
   }
-  const poller = new ClusterPoller(api);
+  using poller = new ClusterPoller(api);
   await setStopTimeouts(context, [...oneOffs, ...containersOf(services, snapshot)], timeoutMs);
   const oneOffUnits = oneOffs.map(({ unit }) => unit.name);
   await destroyAndWait(api, oneOffUnits, poller);

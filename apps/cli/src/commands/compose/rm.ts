@@ -46,7 +46,8 @@ export async function rm(
       one.units.filter(({ name, pod }) => (name.includes("@.") || isTimer(name)) && !pod),
     );
   const all = [...units, ...templates.map(({ name }) => name)];
-  await destroyAndWait(api, all, new ClusterPoller(api));
+  using poller = new ClusterPoller(api);
+  await destroyAndWait(api, all, poller);
   if (options.volumes) {
     await removeAnonymousVolumes(
       api,

@@ -68,7 +68,7 @@ export async function startContainers(
     if (finished) await api.put(name, { desired: "loaded" });
     await api.put(name, { desired: "launched" });
   }
-  const poller = new ClusterPoller(api);
+  using poller = new ClusterPoller(api);
   const began = performance.now();
   const isSame = (a: Container, b: Container): boolean =>
     a.unit.name === b.unit.name &&

@@ -94,7 +94,7 @@ async function stopContainers(
   await setStopTimeouts(context, containers, timeoutMs);
   const names = new Set(containers.map(({ unit }) => unit.name));
   for (const name of names) await api.put(name, { desired: "loaded" }).catch(ignoreExited);
-  const poller = new ClusterPoller(api);
+  using poller = new ClusterPoller(api);
   const deadline = performance.now() + STOP_MS + (timeoutMs ?? 0);
   for (;;) {
     const waiting = (await poller.next()).states.find(

@@ -16,7 +16,7 @@ export async function wait(
   if (containersOf(services, snapshot).length === 0) {
     throw new CliError(`no containers for project "${project}"`, { code: "not-found" });
   }
-  const poller = new ClusterPoller(api);
+  using poller = new ClusterPoller(api);
   const codes = new Map<string, number>();
   for (let now = snapshot; ; now = await poller.next()) {
     let isWaiting = false;

@@ -1,21 +1,30 @@
 import type { Client } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { errorText } from "../../../errors.js";
+import { concurrently } from "../../../units/concurrently.js";
 import type { ServicePlan } from "./plan.js";
 import type { Deployment } from "./pods.js";
 import { type RunnerOptions, ServiceRunner } from "./service-runner.js";
 
-/** Submits new services without starting them, so that volumes are placed knowing all their users. */
+/**
+ * Submits new services without starting them, so that volumes are placed knowing all their users,
+ * and a service shows as created while it waits. Other services are submitted when they start.
+ */
 export async function submitNew(
   api: Client,
   services: readonly ConvertedService[],
   plans: readonly ServicePlan[],
 ): Promise<void> {
-  for (const { service, unit, content, instances } of services) {
-    if (plans.find((plan) => plan.service === service)?.action !== "create") continue;
-    await api.put(unit, { content, desired: "inactive" });
-    for (const name of instances) await api.put(name, { desired: "inactive" });
-  }
+  const early = services.filter(
+    ({ service, content, dependencies }) =>
+      plans.find((plan) => plan.service === service)?.action === "create" &&
+      (dependencies.length > 0 || /^(?:Volume|Mount)=/m.test(content)),
+  );
+  await concurrently(early, ({ unit, content }) => api.put(unit, { content, desired: "inactive" }));
+  await concurrently(
+    early.flatMap(({ instances }) => instances),
+    (name) => api.put(name, { desired: "inactive" }),
+  );
 }
 
 /** The two phases of a service's change. Each resolves to whether it succeeded. */

@@ -4,6 +4,7 @@ import { contextImages, packContext } from "@flotilla/image/build/context";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { concurrently } from "../../../units/concurrently.js";
 import { implicitBuildArgs, sentContexts } from "../../images/build-inputs.js";
 import { TransferProgress } from "../../images/progress.js";
 import { credentialsFor } from "../../images/shared.js";
@@ -101,12 +102,21 @@ export async function fetchImages(
       action,
     }))
     .sort((a, b) => depthOf(a.build) - depthOf(b.build));
-  for (const { action, build, platform } of ordered) {
-    const mustBuild =
-      action.action === "build" ||
-      (await pullImage(invocation, action, platform, options)) === "build";
-    if (mustBuild && build !== undefined) await buildAfterContexts(build, platform);
+  // Plain pulls depend on nothing, so they run while the images are built.
+  const isPlainPull = ({ action }: (typeof ordered)[number]): boolean =>
+    action.action === "pull" && action.fallback === undefined;
+  async function buildAll(): Promise<void> {
+    for (const { action, build, platform } of ordered.filter((one) => !isPlainPull(one))) {
+      const mustBuild =
+        action.action === "build" ||
+        (await pullImage(invocation, action, platform, options)) === "build";
+      if (mustBuild && build !== undefined) await buildAfterContexts(build, platform);
+    }
   }
+  const pulls = ordered
+    .filter(isPlainPull)
+    .map((one) => () => pullImage(invocation, one.action, one.platform, options));
+  await concurrently([...pulls, buildAll], (task) => task());
 }
 
 /** Returns the length of the longest chain of builds that this one waits for. */

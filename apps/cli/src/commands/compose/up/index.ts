@@ -149,7 +149,7 @@ export async function up(
     plan = { ...plan, ...(await planAll(initial, await api.images.list())) };
   }
   await using _revision = await recordedDeployment(context, project, services, plan);
-  const poller = new ClusterPoller(api);
+  using poller = new ClusterPoller(api);
   await stored.store(missing);
   if (options.removeOrphans) await removeServices(context, orphans, poller);
   await removeServices(context, [...deployedServices(regrouped, project.name).values()], poller);

@@ -2,6 +2,7 @@ import { ClientError, type RolloutInfo } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { concurrently } from "../../../units/concurrently.js";
 import { beginRestart } from "../../../units/rolling-restart.js";
 import { containerName, destroyUnits, isTimer } from "../deployed.js";
 import { finishRestart } from "../finish-restart.js";
@@ -89,7 +90,7 @@ export class ServiceRunner {
       await this.#api.put(unit, { content, desired, replace: true });
       // The stored file has the pins, so all replicas get the same image.
       const stored = { content: (await this.#api.unit(unit)).content, replace: true };
-      for (const name of instances) await this.#api.put(name, { ...stored, desired: wanted });
+      await concurrently(instances, (name) => this.#api.put(name, { ...stored, desired: wanted }));
     } else {
       // The plan may have counted the extra replica of an earlier update, which is gone by now.
       const { units } =
@@ -97,8 +98,9 @@ export class ServiceRunner {
       const gone = (this.#service.autoscale ? [] : running).filter(
         (name) => !units.some((one) => one.name === name),
       );
-      for (const name of [...add, ...start, ...gone])
-        await this.#api.put(name, { desired: wanted });
+      await concurrently([...add, ...start, ...gone], (name) =>
+        this.#api.put(name, { desired: wanted }),
+      );
     }
     if (timer && action !== "none") {
       await this.#api.put(timer.unit, {
