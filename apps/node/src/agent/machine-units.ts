@@ -144,11 +144,19 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
   const healthOf = (name: string): HealthState | undefined =>
     pods.health(name) ?? health.state(name);
   const isHealthy = (name: string): boolean => (healthOf(name) ?? "healthy") === "healthy";
+  // The file in the cluster may be the next version already.
+  const loadedModel = (name: string): UnitModel | undefined => {
+    const content = supervisor.content(name) ?? "";
+    const isCurrent = fileOn(view, name, machineId)?.content === content;
+    return (isCurrent ? parsed(name) : parseUnit(name, content))?.model;
+  };
   const serving = new ServingUnits({
     supervisor,
     isReady: isHealthy,
-    // The file in the cluster may be the next version already.
-    isRouted: (name) => isRouted(parseUnit(name, supervisor.content(name) ?? "").model),
+    isRouted: (name) => isRouted(loadedModel(name)),
+    hasIngress: (name) =>
+      (supervisor.content(name) ?? "").includes("Ingress") &&
+      loadedModel(name)?.flotilla.ingress !== undefined,
   });
   const leaving: LeavingUnits = new LeavingUnits({
     isBackend(name) {

@@ -1,5 +1,5 @@
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
-import { acceptedConnections, drainConnections } from "./drain-connections.js";
+import { acceptedConnections, drainConnections, hasClients } from "./drain-connections.js";
 
 /** Records whether a container may get new connections. Resolves when the cluster knows. */
 export type ServingSink = (unit: string, isServing: boolean) => Promise<void>;
@@ -11,8 +11,10 @@ export interface ServingUnitsOptions {
   readonly isReady: (unit: string) => boolean;
   /** Tells whether a service address or an ingress route leads to a unit. */
   readonly isRouted: (unit: string) => boolean;
+  /** Tells whether an ingress route leads to a unit. Any unit of the cluster may share its host name. */
+  readonly hasIngress?: (unit: string) => boolean;
   /** Waits until all machines have stopped sending connections to a withdrawn unit. */
-  readonly drain?: (mainPid: number) => Promise<void>;
+  readonly drain?: (mainPid: number, isReplaced: () => boolean) => Promise<void>;
 }
 
 /** Decides which containers of this machine may get new connections. */
@@ -23,6 +25,7 @@ export class ServingUnits implements Disposable {
   readonly #running = new Map<string, number>();
   readonly #withdrawals = new Map<string, Promise<void>>();
   #sink: ServingSink | undefined;
+  #hasOtherReplica: (unit: string) => boolean = () => true;
 
   constructor(options: ServingUnitsOptions) {
     this.#options = options;
@@ -30,9 +33,13 @@ export class ServingUnits implements Disposable {
     for (const status of options.supervisor.list()) this.#follow(status);
   }
 
-  /** Reports the present state and all later changes to `sink`, which must not reject. */
-  reportTo(sink: ServingSink): void {
+  /**
+   * Reports the present state and all later changes to `sink`, which must not reject.
+   * `hasOtherReplica` tells whether another container serves one of a unit's service addresses.
+   */
+  reportTo(sink: ServingSink, hasOtherReplica?: (unit: string) => boolean): void {
     this.#sink = sink;
+    if (hasOtherReplica !== undefined) this.#hasOtherReplica = hasOtherReplica;
     for (const unit of this.#running.keys()) this.refresh(unit);
   }
 
@@ -56,15 +63,16 @@ export class ServingUnits implements Disposable {
 
   /** Takes a unit that is about to stop out of its services, and waits until that has taken effect. */
   withdraw(unit: string): Promise<void> {
-    const { isRouted, drain = drainProcess } = this.#options;
+    const { isRouted, hasIngress, drain = drainProcess } = this.#options;
     const pending = this.#withdrawals.get(unit);
     if (pending !== undefined) return pending;
     if (this.#sink === undefined || !this.isServing(unit) || !isRouted(unit)) {
       return Promise.resolve();
     }
     const mainPid = this.#running.get(unit)!;
+    const isBackend = hasIngress?.(unit) ?? false;
     const withdrawal = this.#sink(unit, false)
-      .then(() => drain(mainPid))
+      .then(() => drain(mainPid, () => isBackend || this.#hasOtherReplica(unit)))
       .finally(() => this.#withdrawals.delete(unit));
     this.#withdrawals.set(unit, withdrawal);
     return withdrawal;
@@ -87,6 +95,10 @@ export class ServingUnits implements Disposable {
   }
 }
 
-function drainProcess(pid: number): Promise<void> {
-  return drainConnections(() => acceptedConnections(pid));
+function drainProcess(pid: number, isReplaced: () => boolean): Promise<void> {
+  return drainConnections({
+    accepted: () => acceptedConnections(pid),
+    hasClients: () => hasClients(pid),
+    isReplaced,
+  });
 }

@@ -7,7 +7,7 @@ import type { UnitStatus } from "@flotilla/supervisor";
 import type { HealthCheck, HealthSettings } from "@flotilla/units";
 import { pino } from "pino";
 import { expect, onTestFinished, test } from "vitest";
-import { HealthMonitor } from "./health-monitor.js";
+import { HealthMonitor, startingIntervalMs } from "./health-monitor.js";
 
 /** Forces garbage collection, as in a busy daemon. An unreferenced timeout would be collected. */
 function collectGarbage(): void {
@@ -161,4 +161,10 @@ test("a service that was healthy under the previous flotillad skips the startup 
   // The usual failure threshold applies.
   expect(asked()).toBeGreaterThanOrEqual(3);
   expect(restarts).toEqual([]);
+});
+
+test("probes a young unit more often, but only while its failures do not count", () => {
+  const ages = [0, 2_000, 8_000];
+  expect(ages.map((ageMs) => startingIntervalMs(ageMs, 60_000))).toEqual([100, 250, 500]);
+  expect(ages.map((ageMs) => startingIntervalMs(ageMs, 0))).toEqual([500, 500, 500]);
 });

@@ -56,6 +56,17 @@ const WELL_MS = 60_000;
 
 /** Maximum probe interval until a check first succeeds, in milliseconds. */
 const SOON_MS = 500;
+/** While failures do not count, the interval grows from this with the unit's age. */
+const FIRST_MS = 100;
+const AGE_FRACTION = 1 / 8;
+
+/**
+ * Returns the pause before the next probe of a starting unit. Failures count from `graceMs`, and
+ * probing faster after that would give the unit less time.
+ */
+export function startingIntervalMs(ageMs: number, graceMs: number): number {
+  return ageMs < graceMs ? Math.min(SOON_MS, Math.max(FIRST_MS, ageMs * AGE_FRACTION)) : SOON_MS;
+}
 
 /**
  * Probes active units that have health checks. After too many consecutive failures, a unit is
@@ -167,6 +178,7 @@ export class HealthMonitor implements Disposable {
     let countsFrom = from;
     let failures = 0;
     let wellFrom: number | undefined;
+    const began = performance.now();
     while (!watched.signal.aborted) {
       const isLast = performance.now() >= countsFrom && failures + 1 >= settings.failures;
       const reason = await this.#ask(liveness, watched, isLast);
@@ -191,7 +203,8 @@ export class HealthMonitor implements Disposable {
       // Probe a starting unit often, so that it is ready early. A unit that stays unhealthy is
       // probed at the normal interval.
       const isCalm = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
-      await sleep(isCalm ? intervalMs : Math.min(intervalMs, SOON_MS), watched.signal);
+      const soonMs = startingIntervalMs(performance.now() - began, countsFrom - began);
+      await sleep(isCalm ? intervalMs : Math.min(intervalMs, soonMs), watched.signal);
     }
   }
 

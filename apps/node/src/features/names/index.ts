@@ -134,7 +134,10 @@ function stateOf(
 
 /** The network loads its attachments in the background, so a report may have come too early. */
 function reportServing(serving: ServingUnits, network: MachineNetwork): void {
-  serving.reportTo((unit, isServing) => network.setServing(unit, isServing));
+  serving.reportTo(
+    (unit, isServing) => network.setServing(unit, isServing),
+    (unit) => network.hasOtherReplica(unit),
+  );
   const reconcile = (): void => {
     for (const { unit, healthy } of network.local()) {
       if (healthy !== serving.isServing(unit)) serving.report(unit);

@@ -26,6 +26,19 @@ export function liveAttachments(view: NetworkView): Attachment[] {
   return found;
 }
 
+/** Tells whether another healthy container has one of the aliases of a container on this machine. */
+export function hasOtherReplica(view: NetworkView, own: Attachment | undefined): boolean {
+  if (own === undefined) return false;
+  const aliasesOf = ({ networks }: Records["attachment"]): string[] =>
+    networks.flatMap(({ name, aliases }) => aliases.map((alias) => `${name}/${alias}`));
+  const shared = new Set(aliasesOf(own));
+  for (const [key, { value }] of view.records.attachment) {
+    if (!value.healthy || key === `${own.unit}/${own.machine}`) continue;
+    if (aliasesOf(value).some((alias) => shared.has(alias))) return true;
+  }
+  return false;
+}
+
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
 export function networkRevision(view: Pick<ClusterView, "versionOf">): string {
   const leases = view.versionOf("networkSettings", "subnet", "serviceAddress");

@@ -18,7 +18,12 @@ import type { Config } from "../../config/options.js";
 import { messageOf, NodeError } from "../../errors.js";
 import { sleep } from "../../sleep.js";
 import type { Records } from "../../state/records.js";
-import { type Attachment, liveAttachments, networkRevision } from "./attachments.js";
+import {
+  type Attachment,
+  hasOtherReplica,
+  liveAttachments,
+  networkRevision,
+} from "./attachments.js";
 import { choosePorts, type PortUsers } from "./host-ports.js";
 import { hostStateOf, isInternal } from "./host-state.js";
 import { HostSync } from "./host-sync.js";
@@ -231,6 +236,12 @@ export class MachineNetwork {
     if (record === undefined) return;
     if (record.healthy !== healthy) this.#set(unit, { ...record, healthy });
     await this.#briefly(Promise.all([this.#publishing.run(), this.#kernel?.sync()]));
+  }
+
+  /** Tells whether another container serves one of a unit's service addresses. */
+  hasOtherReplica(unit: string): boolean {
+    const own = this.local().find((each) => each.unit === unit);
+    return hasOtherReplica(this.#options.view, own);
   }
 
   /** Leaves the kernel's state in place for running containers and for the next daemon. */
