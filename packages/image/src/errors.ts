@@ -18,6 +18,8 @@ export type ImageErrorCode =
   | "invalid-dockerfile"
   /** A build context cannot be read or lacks a file. */
   | "invalid-context"
+  /** An upload has only the changes to a build context that the store lacks. */
+  | "context-not-cached"
   /** A credential file or registry setting is malformed. */
   | "invalid-config"
   /** A build step failed. */

@@ -119,6 +119,12 @@ export interface PostBuild {
    * that `packContext` of `@flotilla/image` has put into the tar.
    */
   readonly contexts?: Readonly<Record<string, string>>;
+  /**
+   * For a tar from `packChanges` of `@flotilla/image`, which has only the changes since the context
+   * `base`. The builder keeps the result as `keep`. If it lacks `base`, the build fails with
+   * `context-not-cached`.
+   */
+  readonly contextCache?: { readonly base?: string; readonly keep?: string };
   /** Base64 values by ID, for `RUN --mount=type=secret`. */
   readonly secrets?: Readonly<Record<string, string>>;
   readonly credentials?: CredentialsByRegistry;

@@ -81,14 +81,14 @@ async function findBuilt(session: Session, key: string): Promise<Image | undefin
 }
 
 async function build(resources: Resources): Promise<BuildResult> {
-  const { options, spool, pacer } = resources;
+  const { options } = resources;
   const { tree, dockerfile, named } =
     typeof options.context === "string"
       ? {
           ...contextOf(await openDirectory(options.context), options.dockerfile),
           named: await openNamedContexts(options.contexts),
         }
-      : await receiveContext(options.context, options, spool, pacer);
+      : await receiveContext(options.context, resources);
   const plan = planBuild(dockerfile.content, {
     name: dockerfile.name,
     target: options.target,

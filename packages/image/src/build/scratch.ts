@@ -12,9 +12,15 @@ const UNUSED_MS_MAX = 7 * 24 * 3600 * 1000;
 const active = new Set<string>();
 
 /** The directories of the builder inside a store. */
-export function buildDirectories(store: ImageStore): { scratch: string; cacheMounts: string } {
+export function buildDirectories(
+  store: ImageStore,
+): Record<"scratch" | "cacheMounts" | "contexts", string> {
   const root = join(store.directory, "build");
-  return { scratch: join(root, "scratch"), cacheMounts: join(root, "cache-mounts") };
+  return {
+    scratch: join(root, "scratch"),
+    cacheMounts: join(root, "cache-mounts"),
+    contexts: join(root, "contexts"),
+  };
 }
 
 async function listPaths(directory: string): Promise<string[]> {
@@ -68,15 +74,16 @@ export async function withScratch<T>(
 }
 
 /**
- * Removes the directories of `RUN --mount=type=cache` that were unused for seven days, or with `all`
- * every one that no step uses now. Returns the freed bytes. The store's `prune` removes cached layers.
+ * Removes the directories of `RUN --mount=type=cache` and the kept contexts that were unused for seven
+ * days, or with `all` every one that no step uses now. Returns the freed bytes.
+ * The store's `prune` removes cached layers.
  */
 export async function pruneBuildCache(
   store: ImageStore,
   options: { readonly all?: boolean | undefined } = {},
 ): Promise<number> {
-  const { scratch, cacheMounts } = buildDirectories(store);
-  for (const path of await listPaths(cacheMounts)) {
+  const { scratch, cacheMounts, contexts } = buildDirectories(store);
+  for (const path of [...(await listPaths(cacheMounts)), ...(await listPaths(contexts))]) {
     const stats = await lstat(path).catch(ignoreMissing);
     if (!stats || (!options.all && Date.now() - stats.mtimeMs < UNUSED_MS_MAX)) continue;
     // A half-deleted cache must never be mounted, so it moves away first, in one synchronous step.

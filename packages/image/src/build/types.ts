@@ -56,6 +56,11 @@ export interface BuildOptions {
    * `noCache` skips the call. The context must not change during the build.
    */
   readonly findBuilt?: ((key: string) => Promise<string | undefined>) | undefined;
+  /**
+   * For an upload from `packChanges`: `base` names the kept context that it changes, and `keep` names
+   * the result, which replaces that one. Names are private to a `cacheScope`.
+   */
+  readonly contextCache?: { readonly base?: string; readonly keep?: string } | undefined;
   /** Runs RUN steps. Without one, a RUN step that is not cached fails. */
   readonly executor?: RunExecutor | undefined;
   /** Supplies base images. Default: only the store's own tags. */

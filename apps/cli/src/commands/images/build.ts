@@ -1,6 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { text } from "node:stream/consumers";
 import type { BuildSettings } from "@flotilla/client";
+import type { LocalContextOptions } from "@flotilla/image/build/context";
 import type { Context } from "../../context.js";
 import { CliError, messageOf } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
@@ -41,7 +42,7 @@ export async function build(
   };
   const contexts = parseContexts(options.buildContext);
   const secrets = await Promise.all((options.secret ?? []).map((s) => readSecret(s, environment)));
-  const source = await openContext(directory, { file, target, buildArgs, contexts });
+  const { source, images } = await openContext(directory, { file, target, buildArgs, contexts });
   const body = {
     tags,
     buildArgs,
@@ -49,7 +50,7 @@ export async function build(
     secrets: Object.fromEntries(secrets),
     noCache: !options.cache,
     ...sentContexts(contexts),
-    credentials: await credentialsFor(source.images, environment, context),
+    credentials: await credentialsFor(images, environment, context),
     ...(directory === "-" && file !== undefined && { dockerfile: file }),
     ...(target !== undefined && { target }),
     ...(platform !== undefined && { platform }),
@@ -57,8 +58,11 @@ export async function build(
     ...(pull !== undefined && { pull }),
   };
   using progress = new TransferProgress(process.stderr, { quiet });
-  const upload = progress.count("sending the context", source.tar);
-  await showImages(context, "Built", await context.api.images.build(body, upload, progress), quiet);
+  const { api } = context;
+  const built = source
+    ? (await import("./send-build.js")).sendBuild(api, { body, source, environment, progress })
+    : api.images.build(body, progress.count("sending the context", process.stdin), progress);
+  await showImages(context, "Built", await built, quiet);
 }
 
 /** `flotilla image build-settings`. */
@@ -78,7 +82,7 @@ function parseContexts(options: readonly string[] = []): Record<string, string> 
   throw new CliError(`--build-context ${invalid}: expected NAME=VALUE`, { hint, exitCode: 2 });
 }
 
-/** Returns the context as a tar, and the images that its Dockerfile names. `-` is a tar on stdin. */
+/** Returns the context and the images that its Dockerfile names. `-`, a tar on stdin, has neither. */
 async function openContext(
   directory: string,
   options: {
@@ -87,18 +91,18 @@ async function openContext(
     readonly buildArgs: Record<string, string>;
     readonly contexts: Record<string, string>;
   },
-): Promise<{ readonly tar: AsyncIterable<Uint8Array>; readonly images: readonly string[] }> {
+): Promise<{ readonly source?: LocalContextOptions; readonly images: readonly string[] }> {
   const { file, target, buildArgs, contexts } = options;
   if (directory === "-") {
-    if (file !== "-") return { tar: process.stdin, images: [] };
+    if (file !== "-") return { images: [] };
     throw new CliError("cannot read both the context and the Dockerfile from stdin", {
       exitCode: 2,
     });
   }
-  const { contextImages, packContext } = await import("@flotilla/image/build/context");
+  const { contextImages } = await import("@flotilla/image/build/context");
   const dockerfile = file === "-" ? { content: await text(process.stdin) } : file;
   const images = await contextImages({ directory, dockerfile, target, buildArgs, contexts });
-  return { images, tar: await packContext({ directory, dockerfile, contexts }) };
+  return { images, source: { directory, dockerfile, contexts } };
 }
 
 /** Reads `id=ID[,src=FILE|,env=NAME]`, and returns the ID and the value in base64. */

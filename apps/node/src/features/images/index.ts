@@ -15,7 +15,7 @@ import { type Network, networkFeature } from "../network/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { imagesWithoutRegistry } from "./archives.js";
-import { BUILD_OPTIONS } from "./builds/choose-builder.js";
+import { BUILD_OPTIONS, CONTEXT_CACHE } from "./builds/choose-builder.js";
 import { buildSettingsRoutes, readBuildSettings } from "./builds/settings.js";
 import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
@@ -185,6 +185,7 @@ async function openImages(
           "containers",
           "trust",
           BUILD_OPTIONS,
+          CONTEXT_CACHE,
           ...(inEngine ? [DOCKER_ENGINE] : ["aci", "pods"]),
           ...(!inEngine && hasUserNamespaces() ? [CONFINEMENT] : []),
           ...(inEngine || findInit() ? [] : [NO_CONTAINER_INIT]),

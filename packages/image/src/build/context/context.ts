@@ -8,14 +8,16 @@ import { errorCode, messageOf } from "../../system/failures.js";
 import { isDirectoryContext } from "../dockerfile/plan.js";
 import { DOCKERFILE_BYTES_MAX, decodeText } from "../dockerfile/statements.js";
 import { readSmall } from "../files/content.js";
+import { hostTree } from "../files/host-tree.js";
 import { parseIgnoreFile, withoutIgnored } from "../files/ignore.js";
-import { layeredTree } from "../files/layered-tree.js";
-import { ROOT, resolvePath, type Tree } from "../files/tree.js";
+import { type Entry, ROOT, resolvePath, type Tree } from "../files/tree.js";
 
 /** The directory in which a packed context carries its Dockerfile. Builds do not see it. */
 export const PACKED_DOCKERFILE = "/.flotilla-dockerfile";
 /** Holds a directory for each named context of a packed context. Builds do not see it. */
 const PACKED_CONTEXTS = "/.flotilla-contexts";
+/** In an upload of changes, lists the paths that are gone. Each ends with NUL. */
+export const PACKED_REMOVALS: string = `${PACKED_CONTEXTS}/removed`;
 const DEFAULT_NAMES = ["Dockerfile", "dockerfile", "Containerfile"];
 
 /** The text of a Dockerfile, with its name for error messages. */
@@ -69,14 +71,20 @@ export function readText(tree: Tree, path: string): string | undefined {
   return decodeText(readSmall(entry, path, DOCKERFILE_BYTES_MAX));
 }
 
+function isPlain({ uid, gid, inLayer, xattrs, inode }: Entry): boolean {
+  return uid === 0 && gid === 0 && !inLayer && xattrs === undefined && inode === undefined;
+}
+
 /** Removes from a tree what belongs to the machine that it came from. */
 export function withoutOwners(tree: Tree): Tree {
   const isHidden = (path: string) =>
+    path.startsWith("/.") &&
     [PACKED_DOCKERFILE, PACKED_CONTEXTS].some((top) => `${path}/`.startsWith(`${top}/`));
   return {
     get(path) {
       const entry = isHidden(path) ? undefined : tree.get(path);
-      return entry && { ...entry, ...ROOT, inLayer: false, xattrs: undefined, inode: undefined };
+      if (entry === undefined || isPlain(entry)) return entry;
+      return { ...entry, ...ROOT, inLayer: false, xattrs: undefined, inode: undefined };
     },
     list: (path) => (isHidden(path) ? [] : tree.list(path)),
   };
@@ -112,7 +120,7 @@ export function contextOf(files: Tree, dockerfile: string | Dockerfile | undefin
 export async function openDirectory(directory: string): Promise<Tree> {
   try {
     const path = await realpath(directory);
-    if ((await stat(path)).isDirectory()) return layeredTree([path]);
+    if ((await stat(path)).isDirectory()) return hostTree(path);
   } catch (cause) {
     if (errorCode(cause) !== "ENOENT") throw unreadable(cause);
   }

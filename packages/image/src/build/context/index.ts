@@ -2,5 +2,6 @@
 
 export { type PackPathOptions, packPath } from "../../tar/pack-path.js";
 export { type UnpackPathOptions, unpackPath } from "../../tar/unpack-path.js";
+export { type ContextChanges, packChanges, type UploadedContext } from "./changes.js";
 export type { LocalContextOptions } from "./context.js";
 export { contextImages, packContext } from "./pack.js";

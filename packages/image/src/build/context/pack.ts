@@ -1,23 +1,28 @@
 import { hostPlatform } from "../../oci/platform.js";
-import { toBytes } from "../../system/bytes.js";
+import { type ByteString, toBytes } from "../../system/bytes.js";
 import { encodeHeader, encodePadding } from "../../tar/writer.js";
 import { type PlanOptions, planBuild } from "../dockerfile/plan.js";
 import { encodeTar, type Listing } from "../files/content.js";
 import { Pacer } from "../files/pacer.js";
 import { newDirectory, ROOT, type Tree, walk } from "../files/tree.js";
 import {
-  type BuildContext,
+  type Dockerfile,
   type LocalContextOptions,
   openLocalContext,
   openNamedContexts,
   PACKED_DOCKERFILE,
+  PACKED_REMOVALS,
   packedPathOf,
   unreadable,
 } from "./context.js";
 
 const BATCH_BYTES = 256 * 1024;
 
-function* entriesOf(tree: Tree, named: ReadonlyMap<string, Tree>): Generator<Listing[number]> {
+/** Yields the files of a context and of its named contexts, at their paths in an upload. */
+export function* entriesOf(
+  tree: Tree,
+  named: ReadonlyMap<string, Tree>,
+): Generator<Listing[number]> {
   yield* walk(tree, "/");
   for (const [name, files] of named) {
     const top = packedPathOf(name);
@@ -26,19 +31,34 @@ function* entriesOf(tree: Tree, named: ReadonlyMap<string, Tree>): Generator<Lis
   }
 }
 
-async function* pack(
-  { tree, dockerfile }: BuildContext,
-  named: ReadonlyMap<string, Tree>,
+function encodeFile(path: ByteString, content: Buffer): Buffer[] {
+  const size = content.length;
+  const header = {
+    type: "file",
+    path: path.slice(1),
+    mode: 0o644,
+    ...ROOT,
+    size,
+    mtime: 0,
+  } as const;
+  return [encodeHeader(header), content, encodePadding(size)];
+}
+
+/** Encodes an upload. `removed` are paths of the upload that it builds on. */
+export async function* pack(
+  dockerfile: Dockerfile,
+  entries: Iterable<Listing[number]>,
+  removed: readonly ByteString[] = [],
 ): AsyncGenerator<Uint8Array> {
-  const text = Buffer.from(dockerfile.content);
-  const path = toBytes(`${PACKED_DOCKERFILE.slice(1)}/${dockerfile.name}`);
-  const size = text.length;
-  const header = encodeHeader({ type: "file", path, mode: 0o644, ...ROOT, size, mtime: 0 });
+  const path = toBytes(`${PACKED_DOCKERFILE}/${dockerfile.name}`);
   // Headers and small files are joined, because each chunk costs the caller a network write.
-  let batch = [header, text, encodePadding(size)];
+  let batch = encodeFile(path, Buffer.from(dockerfile.content));
+  if (removed.length > 0) {
+    batch.push(...encodeFile(PACKED_REMOVALS, Buffer.from(`${removed.join("\0")}\0`, "latin1")));
+  }
   let batchBytes = 0;
   try {
-    for await (const chunk of encodeTar(entriesOf(tree, named), new Pacer(undefined))) {
+    for await (const chunk of encodeTar(entries, new Pacer(undefined))) {
       batch.push(chunk);
       batchBytes += chunk.length;
       if (batchBytes < BATCH_BYTES) continue;
@@ -61,7 +81,8 @@ async function* pack(
 export async function packContext(
   options: LocalContextOptions,
 ): Promise<AsyncIterable<Uint8Array>> {
-  return pack(await openLocalContext(options), await openNamedContexts(options.contexts));
+  const { tree, dockerfile } = await openLocalContext(options);
+  return pack(dockerfile, entriesOf(tree, await openNamedContexts(options.contexts)));
 }
 
 /**

@@ -1,22 +1,26 @@
+import { join } from "node:path";
 import { abortable } from "../../concurrency/signals.js";
 import { ImageError } from "../../errors.js";
 import { detectCompression } from "../../layer/compression.js";
-import { toText } from "../../system/bytes.js";
+import { type ByteString, toText } from "../../system/bytes.js";
 import { quote } from "../dockerfile/errors.js";
 import { isDirectoryContext } from "../dockerfile/plan.js";
 import { readArchive, readDecompressed } from "../files/archive.js";
-import type { Pacer } from "../files/pacer.js";
-import type { Spool } from "../files/spool.js";
-import { ROOT, type Tree } from "../files/tree.js";
+import { type Listing, readSmall } from "../files/content.js";
+import { Spool } from "../files/spool.js";
+import { Changes, newDirectory, ROOT, type Tree } from "../files/tree.js";
+import type { Session } from "../session.js";
 import type { BuildOptions } from "../types.js";
 import {
   type BuildContext,
   contextOf,
   PACKED_DOCKERFILE,
+  PACKED_REMOVALS,
   packedPathOf,
   readText,
   withoutOwners,
 } from "./context.js";
+import { keep, openKept } from "./kept.js";
 
 /** Enough to detect the compression format. */
 const START_BYTES = 16;
@@ -81,17 +85,42 @@ function namedContextsIn(files: Tree, contexts: BuildOptions["contexts"] = {}): 
   return trees;
 }
 
+const REMOVALS_BYTES_MAX = 256 * 1024 * 1024;
+
+/** Applies an upload of changes to the context that it builds on. */
+function withChanges(base: Listing, changes: Changes): Changes {
+  const removals = changes.get(PACKED_REMOVALS);
+  const text = removals && readSmall(removals, "the list of removed files", REMOVALS_BYTES_MAX);
+  const removed = new Set(text?.toString("latin1").split("\0"));
+  const files = new Changes();
+  const parent = newDirectory(ROOT, 0);
+  for (const [path, entry] of base) if (!removed.has(path)) files.put(path, entry, parent);
+  for (const [path, entry] of changes.entries()) files.put(path, entry, parent);
+  return files;
+}
+
+/** Each upload brings these files itself. */
+function isPerUpload(path: ByteString): boolean {
+  return (
+    path.startsWith("/.") &&
+    (path === PACKED_REMOVALS || `${path}/`.startsWith(`${PACKED_DOCKERFILE}/`))
+  );
+}
+
 /** Reads an uploaded context. Its paths and links stay in memory, so they cannot reach the host. */
 export async function receiveContext(
   upload: AsyncIterable<Uint8Array>,
-  { dockerfile, contexts, signal }: Pick<BuildOptions, "dockerfile" | "contexts" | "signal">,
-  spool: Spool,
-  pacer: Pacer,
+  { options, scratch, pacer }: Pick<Session, "options" | "scratch" | "pacer">,
 ): Promise<BuildContext & { readonly named: ReadonlyMap<string, Tree> }> {
+  const { dockerfile, contexts, signal, contextCache: { base, keep: id } = {} } = options;
+  const kept = base === undefined ? undefined : openKept(options, base, scratch);
   const stream = signal ? untilAborted(upload, signal) : upload;
-  let files: Tree;
+  // This spool may outlast the build, so it is not the one that gets downloads.
+  const spool = new Spool(join(scratch, "upload"), pacer);
+  let files: Changes;
   try {
     files = await readArchive(plainTar(stream, spool), spool, pacer);
+    if (kept !== undefined) files = withChanges(kept, files);
   } catch (cause) {
     if (!ImageError.is(cause)) throw cause;
     const isLimit = cause.code === "too-large" || cause.code === "no-space";
@@ -100,6 +129,12 @@ export async function receiveContext(
       cause,
       hint: cause.hint,
     });
+  } finally {
+    spool.close();
+  }
+  if (id !== undefined) {
+    const lasting = files.entries().filter(([path]) => !isPerUpload(path));
+    keep(options, { id, base }, lasting, scratch);
   }
   const [name] = files.list(PACKED_DOCKERFILE).map(toText);
   const named = namedContextsIn(files, contexts);

@@ -12,6 +12,9 @@ export interface Entry extends Omit<TarHeader, "path"> {
   /** The host file that holds the content, starting at `offset`. */
   readonly hostPath?: ByteString | undefined;
   readonly offset?: number | undefined;
+  /** The device, inode and times of the host file, and the later of those times. */
+  readonly hostIdentity?: string | undefined;
+  readonly hostChangedMs?: number | undefined;
   /** True if `hostPath` is in an unpacked layer, where it may have extended attributes. */
   readonly inLayer?: boolean | undefined;
   /** SHA-256 of the content in hexadecimal, if it is known already. */

@@ -1,12 +1,13 @@
 import { ClientError, type ImageInfo } from "@flotilla/client";
 import type { BuildPlan, ConvertedService, ImagePlan } from "@flotilla/compose/convert";
-import { contextImages, packContext } from "@flotilla/image/build/context";
+import { contextImages } from "@flotilla/image/build/context";
 import { formatReference, referenceProblem, tryParseReference } from "@flotilla/image/reference";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { concurrently } from "../../../units/concurrently.js";
 import { implicitBuildArgs, sentContexts } from "../../images/build-inputs.js";
 import { TransferProgress } from "../../images/progress.js";
+import { sendBuild } from "../../images/send-build.js";
 import { credentialsFor } from "../../images/shared.js";
 import type { Invocation } from "../invocation.js";
 
@@ -183,9 +184,6 @@ async function buildImage(
     ...(platform !== undefined && { platform }),
     ...(network !== undefined && { network }),
   };
-  const tar = progress.count(
-    "sending the context",
-    await packContext({ directory, dockerfile, contexts }),
-  );
-  await context.api.images.build(body, tar, progress);
+  const source = { directory, dockerfile, contexts };
+  await sendBuild(context.api, { body, source, environment, progress });
 }

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Records } from "../../../state/records.js";
-import { BUILD_OPTIONS, chooseBuilder } from "./choose-builder.js";
+import { BUILD_OPTIONS, CONTEXT_CACHE, chooseBuilder } from "./choose-builder.js";
 
 const machine = (id: string, ...capabilities: string[]) =>
   ({ id, capabilities: ["images", "containers", ...capabilities] }) as Records["machine"];
@@ -17,4 +17,11 @@ it("never gives a private build or named contexts to a machine that would ignore
   expect(() => chooseBuilder([old, offline], "b", { network: "private" })).toThrow(
     "no machine offers one",
   );
+});
+
+it("never sends the changes of a context to a builder of an earlier release", () => {
+  const request = { contextCache: { base: "1", keep: "2" } };
+  expect(() => chooseBuilder([machine("a")], "x", request)).toThrow("keeps no build contexts");
+  expect(chooseBuilder([machine("a")], "x", { contextCache: { keep: "2" } })).toBe("a");
+  expect(chooseBuilder([machine("a", CONTEXT_CACHE)], "x", request)).toBe("a");
 });

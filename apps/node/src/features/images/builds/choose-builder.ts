@@ -1,5 +1,6 @@
 import type { PostBuild } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import { JobError } from "../../../job-error.js";
 import { CONFINEMENT } from "../../../state/confined.js";
 import type { Records } from "../../../state/records.js";
 import { canRun } from "../replicas.js";
@@ -7,11 +8,20 @@ import { canRun } from "../replicas.js";
 /** The machine knows named contexts and private networks. Older ones would ignore both. */
 export const BUILD_OPTIONS = "build-options";
 
+/** The machine keeps build contexts. An older one would take the changes for a whole context. */
+export const CONTEXT_CACHE = "context-cache";
+
 /** Returns the ID of the machine to build on. `self` builds if it can and has space, so that its cache stays useful. */
 export function chooseBuilder(
   machines: readonly Records["machine"][],
   self: string,
-  { platform, network, contexts = {}, confined }: PostBuild & { readonly confined?: object },
+  {
+    platform,
+    network,
+    contexts = {},
+    contextCache,
+    confined,
+  }: PostBuild & { readonly confined?: object },
 ): string {
   const isPrivate = network === "private";
   const needed = isPrivate || Object.keys(contexts).length > 0 ? [BUILD_OPTIONS] : [];
@@ -26,6 +36,14 @@ export function chooseBuilder(
   const withSpace = capable.filter(({ disk }) => disk !== "full");
   const able = (withSpace.length > 0 ? withSpace : capable).map(({ id }) => id);
   const chosen = able.includes(self) ? self : able.sort()[0];
+  const builder = machines.find(({ id }) => id === chosen && id !== self);
+  if (
+    contextCache?.base !== undefined &&
+    builder &&
+    !builder.capabilities?.includes(CONTEXT_CACHE)
+  ) {
+    throw new JobError("context-not-cached", "the builder keeps no build contexts");
+  }
   if (chosen === undefined && confined) {
     throw new NodeError("failed", "no machine can confine a build", {
       hint: "it needs a current flotillad, container networking and user namespaces (Linux 5.19)",

@@ -56,6 +56,7 @@ export const BODIES = {
     buildArgs: strings,
     labels: strings,
     contexts: strings,
+    contextCache: v.exactOptional(v.strictObject({ base: text, keep: text })),
     target: text,
     noCache: flag,
     platform: text,

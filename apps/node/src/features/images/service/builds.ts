@@ -54,6 +54,7 @@ export class Builds {
       contexts,
       findBuilt: (wanted) => this.#fetchBuilt(wanted, body, context),
       context: upload,
+      contextCache: body.contextCache,
       secrets: Object.fromEntries(secrets.map(([id, data]) => [id, Buffer.from(data, "base64")])),
       transport: this.#transfers.transport,
       ...(confined && { cacheScope: confined.project, downloads: false }),

@@ -1,0 +1,41 @@
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { ClientError } from "@flotilla/client";
+import { expect, it, onTestFinished } from "vitest";
+import { sendBuild } from "./send-build.js";
+
+/** Builds twice, and returns the kind of each upload. */
+async function uploads(refuse, body = {}) {
+  const HOME = mkdtempSync(join(tmpdir(), "send-build-"));
+  onTestFinished(() => rmSync(HOME, { recursive: true }));
+  const source = { directory: mkdtempSync(join(HOME, "context-")), dockerfile: { content: "" } };
+  const kinds = [];
+  const build = async ({ contextCache }) => {
+    kinds.push(contextCache ? (contextCache.base ? "changes" : "kept") : "plain");
+    refuse(contextCache);
+  };
+  const options = { body, source, environment: { HOME }, progress: { count: (_, tar) => tar } };
+  await sendBuild({ images: { build } }, options);
+  await sendBuild({ images: { build } }, options);
+  return kinds;
+}
+
+it("sends changes from the second build on, except with --no-cache", async () => {
+  expect(await uploads(() => {})).toEqual(["kept", "changes"]);
+  expect(await uploads(() => {}, { noCache: true })).toEqual(["kept", "kept"]);
+});
+
+it("sends everything if the builder has lost the context", async () => {
+  const refuse = ({ base }) => {
+    if (base) throw new ClientError("context-not-cached", "");
+  };
+  expect(await uploads(refuse)).toEqual(["kept", "changes", "kept"]);
+});
+
+it("sends a plain context to an earlier release", async () => {
+  const refuse = (contextCache) => {
+    if (contextCache) throw new ClientError("bad-request", "contextCache: Invalid key");
+  };
+  expect(await uploads(refuse)).toEqual(["kept", "plain", "changes", "plain"]);
+});

@@ -1,0 +1,82 @@
+import { createHash, randomUUID } from "node:crypto";
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises";
+import { homedir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { type Client, ClientError, type ImageInfo, type PostBuild } from "@flotilla/client";
+import {
+  type LocalContextOptions,
+  packChanges,
+  packContext,
+  type UploadedContext,
+} from "@flotilla/image/build/context";
+import type { Environment } from "../../global-options.js";
+import type { TransferProgress } from "./progress.js";
+
+/** The builder keeps an unused context for as long. */
+const UNUSED_MS_MAX = 7 * 24 * 3600 * 1000;
+
+/** The parts of a build from a local directory. */
+export interface LocalBuild {
+  readonly body: PostBuild;
+  readonly source: LocalContextOptions;
+  readonly environment: Environment;
+  readonly progress: Pick<TransferProgress, "count" | "onProgress">;
+}
+
+/** Builds an image, and sends only the files that have changed since the last build of its context. */
+export async function sendBuild(api: Client, build: LocalBuild): Promise<ImageInfo[]> {
+  const { body, source, environment, progress } = build;
+  const send = (request: PostBuild, tar: AsyncIterable<Uint8Array>): Promise<ImageInfo[]> =>
+    api.images.build(request, progress.count("sending the context", tar), progress);
+  const file = recordPath(source, environment);
+  async function sendChanges(previous: UploadedContext | undefined): Promise<ImageInfo[]> {
+    const { contextCache, tar, uploaded } = await packChanges(source, previous);
+    // A failed build leaves its context behind too. If it does not, the next one finds that out.
+    const saved = uploaded && writeRecord(file, uploaded).catch(() => undefined);
+    try {
+      return await send({ ...body, contextCache }, tar);
+    } catch (error) {
+      if (!ClientError.is(error)) throw error;
+      await saved;
+      if (error.code === "context-not-cached" && previous) return sendChanges(undefined);
+      // An earlier release refuses the field.
+      if (error.code !== "bad-request" || !error.message.includes("contextCache")) throw error;
+      return send(body, await packContext(source));
+    } finally {
+      await saved;
+    }
+  }
+  return sendChanges(body.noCache ? undefined : await readRecord(file));
+}
+
+function recordPath(source: LocalContextOptions, environment: Environment): string {
+  const { directory, dockerfile, contexts = {} } = source;
+  // A Dockerfile may have an ignore file of its own.
+  const key = [resolve(directory), typeof dockerfile === "string" && resolve(dockerfile), contexts];
+  const home = environment["XDG_CACHE_HOME"] || join(environment["HOME"] || homedir(), ".cache");
+  const name = createHash("sha256").update(JSON.stringify(key)).digest("hex");
+  return join(home, "flotilla", "build-contexts", `${name}.json`);
+}
+
+async function readRecord(file: string): Promise<UploadedContext | undefined> {
+  try {
+    const record = JSON.parse(await readFile(file, "utf8")) as UploadedContext;
+    const isWhole = typeof record.id === "string" && record.paths.length === record.stamps.length;
+    return isWhole ? record : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/** Also removes old records, such as those of a CI job's temporary directories. */
+async function writeRecord(file: string, record: UploadedContext): Promise<void> {
+  const directory = dirname(file);
+  const temporary = join(directory, randomUUID());
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  await writeFile(temporary, JSON.stringify(record));
+  await rename(temporary, file);
+  for (const name of await readdir(directory)) {
+    const { mtimeMs } = await stat(join(directory, name));
+    if (Date.now() - mtimeMs > UNUSED_MS_MAX) await rm(join(directory, name));
+  }
+}
