@@ -65,7 +65,7 @@ export function createContext(
     ...throughTunnel(ssh),
   };
   return {
-    api: createClient(connection),
+    api: createClient({ ...connection, keepAlive: true }),
     connect: () => new Connection(connection),
     isLocal:
       ssh.tunnel === undefined && connection.endpoints.every((one) => one.startsWith("unix:")),

@@ -66,3 +66,22 @@ it("checks a node's health once for concurrent changes, and again for a later on
   await put();
   expect([first.checks.length, first.requests.length]).toEqual([2, 4]);
 });
+
+it("shares a connection among reads, never with a change, and replaces a closed one", async () => {
+  const sockets: unknown[] = [];
+  const seen: string[] = [];
+  const server = createServer(({ method, socket }, response) => {
+    if (!sockets.includes(socket)) sockets.push(socket);
+    seen.push(`${method} ${sockets.indexOf(socket)}`);
+    if (seen.length === 4) socket.destroy();
+    else response.end("ok");
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const endpoints = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`];
+  const connection = new Connection({ endpoints, keepAlive: true });
+  for (const request of [GET, GET, PUT, GET]) {
+    expect(await readText(await connection.open(request))).toBe("ok");
+  }
+  expect(seen).toEqual(["GET 0", "GET 0", "PUT 1", "GET 0", "GET 2"]);
+});

@@ -20,6 +20,11 @@ export interface ConnectionOptions {
   readonly tls?: TlsOptions;
   /** The time limit for a response to begin, in milliseconds. Default: 10,000. */
   readonly timeoutMs?: number;
+  /**
+   * Lets reads share connections, which saves their TCP and TLS handshakes. A change always gets a
+   * new connection, so that a failure to connect proves that it was not sent.
+   */
+  readonly keepAlive?: boolean;
   /** Maps an endpoint to the one to connect to instead, such as the local end of a tunnel. */
   readonly reach?: (endpoint: Endpoint) => Promise<Endpoint>;
   /**
@@ -58,6 +63,11 @@ class NotSent extends Error {}
 /** A node has lost the store. It was given no change, so another may be asked. */
 class NoStore extends Error {}
 
+/** A kept connection was closed by the node, or by a proxy, before it answered. */
+class Closed extends Error {}
+
+/** How long an idle connection is kept, in milliseconds. Nodes close it after 5 s. */
+const IDLE_MS = 2_000;
 /** The time limit of a health check. After it, the next endpoint is tried. */
 const HEALTH_MS = 2_000;
 /** How long a read may go unanswered before the node's health is checked. */
@@ -80,6 +90,8 @@ export class Connection {
   readonly #options: ConnectionOptions;
   #endpoints: readonly Endpoint[];
   #searchAt = 0;
+  /** The pools of idle connections, by whether they use TLS. */
+  readonly #agents = new Map<boolean, http.Agent>();
   /** The health checks in progress, by endpoint. Concurrent changes share one. */
   readonly #checks = new Map<Endpoint, Promise<number | undefined>>();
 
@@ -219,7 +231,15 @@ export class Connection {
     if (wantsStore && status === 503) throw new NoStore();
   }
 
-  async #ask(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {
+  #ask(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {
+    const mayShare = this.#options.keepAlive === true && request.method === "GET";
+    return this.#send(endpoint, request, mayShare).catch((error: unknown) => {
+      if (error instanceof Closed) return this.#send(endpoint, request, false);
+      throw error;
+    });
+  }
+
+  async #send(endpoint: Endpoint, request: Request, mayShare: boolean): Promise<IncomingMessage> {
     const { token, tls, timeoutMs: usual = 10_000 } = this.#options;
     const { method, path, body, following, upload, signal, timeoutMs = usual } = request;
     const payload = body === undefined ? "" : JSON.stringify(body);
@@ -236,7 +256,6 @@ export class Connection {
       ...(secure ? tls : { servername: "" }),
       method,
       path,
-      agent: false,
       ...(signal === undefined ? {} : { signal }),
       headers: {
         ...content,
@@ -245,7 +264,11 @@ export class Connection {
       },
     };
     // Imported lazily, because most clients use plain HTTP to their own machine.
-    const { request: send } = secure ? await import("node:https") : http;
+    const { request: send, Agent } = secure ? await import("node:https") : http;
+    if (mayShare && !this.#agents.has(secure)) {
+      this.#agents.set(secure, new Agent({ keepAlive: true, timeout: IDLE_MS }));
+    }
+    options.agent = mayShare && this.#agents.get(secure);
     return await new Promise((resolve, reject) => {
       const call = send(options, (response) => {
         clearTimeout(timer);
@@ -255,6 +278,7 @@ export class Connection {
       });
       let connected = false;
       call.once("socket", (socket) => {
+        if (call.reusedSocket) return;
         socket.once(secure ? "secureConnect" : "connect", () => {
           connected = true;
         });
@@ -263,6 +287,9 @@ export class Connection {
       const timer = setTimeout(() => call.destroy(late), timeoutMs);
       call.on("error", (error: NodeJS.ErrnoException) => {
         clearTimeout(timer);
+        if (call.reusedSocket && ["ECONNRESET", "EPIPE"].includes(error.code ?? "")) {
+          return reject(new Closed());
+        }
         reject(connected ? error : new NotSent(reasonOf(error), { cause: error }));
       });
       if (upload && body === undefined) call.flushHeaders();

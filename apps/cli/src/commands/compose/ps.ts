@@ -64,13 +64,13 @@ export async function ps(
     if (!needsCodes && one.status !== "failed") continue;
     codes.set(one.unit, await exitCodeOf(api, one));
   }
-  const containers = await describe(
-    invocation,
-    listed.filter(
-      (one) => states.length === 0 || states.includes(stateOf(one, codes.get(one.unit))),
-    ),
+  const wanted = listed.filter(
+    (one) => states.length === 0 || states.includes(stateOf(one, codes.get(one.unit))),
   );
-  const machineName = await machineNames(context);
+  const [containers, machineName] = await Promise.all([
+    describe(invocation, wanted),
+    machineNames(context),
+  ]);
   const machineText = ({ machine }: Described): string => (machine ? machineName(machine) : "-");
   await output.show(containers.map(asData), () => {
     if (options.quiet || options.services) {
@@ -115,7 +115,6 @@ async function describe(
   { context: { api } }: Invocation,
   containers: readonly Container[],
 ): Promise<Described[]> {
-  const portsOf = await readPorts(api);
   // Running replicas with the same file share one request.
   const details = new Map<string, Promise<UnitDetail | undefined>>();
   const detailOf = ({ name, hash, current }: UnitInfo): Promise<UnitDetail | undefined> => {
@@ -124,24 +123,26 @@ async function describe(
     details.set(key, detail);
     return detail;
   };
-  return Promise.all(
-    containers.map(async (container) => {
-      const { unit, state } = container;
-      const { content = "", awaits } = (await detailOf(unit)) ?? {};
-      const model = loadUnit(unit.name, parseUnitFile(content)).unit?.container;
-      const ports = portsOf(unit.pod ?? unit.name, state?.machine);
-      return {
-        ...container,
-        machine: state?.machine ?? unit.target,
-        reason: state?.progress ?? unit.unplaced ?? awaits,
-        image: /^Image=(.*)$/m.exec(content)?.[1] ?? "",
-        command: [...(model?.entrypoint ?? []), ...(model?.command ?? [])],
-        labels: model?.labels ?? {},
-        ports,
-        endpoints: [...ingressUrls(unit.name, content), ...ports.map(portsText)],
-      };
-    }),
-  );
+  const [portsOf, found] = await Promise.all([
+    readPorts(api),
+    Promise.all(containers.map(({ unit }) => detailOf(unit))),
+  ]);
+  return containers.map((container, index) => {
+    const { unit, state } = container;
+    const { content = "", awaits } = found[index] ?? {};
+    const model = loadUnit(unit.name, parseUnitFile(content)).unit?.container;
+    const ports = portsOf(unit.pod ?? unit.name, state?.machine);
+    return {
+      ...container,
+      machine: state?.machine ?? unit.target,
+      reason: state?.progress ?? unit.unplaced ?? awaits,
+      image: /^Image=(.*)$/m.exec(content)?.[1] ?? "",
+      command: [...(model?.entrypoint ?? []), ...(model?.command ?? [])],
+      labels: model?.labels ?? {},
+      ports,
+      endpoints: [...ingressUrls(unit.name, content), ...ports.map(portsText)],
+    };
+  });
 }
 
 function asData(one: Described): object {
