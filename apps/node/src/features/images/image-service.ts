@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -10,6 +11,9 @@ import type { AciExport, ExportEntry, JobOptions, Jobs, ServiceSettings } from "
 
 /** The process exits after this long without a job, which returns its memory. */
 const IDLE_MS = 300_000;
+/** A process that a build or a pull has grown to this size exits much sooner. A new one takes 0.2 s to start. */
+const GROWN_BYTES = 100 * 1024 * 1024;
+const GROWN_IDLE_MS = 4_000;
 const RESPONSE_MS = 120_000;
 /** Characters of the process's standard error that are kept to explain its exit. */
 const STDERR_LIMIT = 2_000;
@@ -96,8 +100,13 @@ export class ImageService {
       const message = `the image service did not finish the job: ${error.message}`;
       throw new JobError("unavailable", message, "see flotillad's log, then try again");
     } finally {
-      if (--this.#jobs === 0) this.#idle = setTimeout(() => this.#stop(), IDLE_MS).unref();
+      if (--this.#jobs === 0) this.#idle = setTimeout(() => this.#onIdle(), GROWN_IDLE_MS).unref();
     }
+  }
+
+  #onIdle(): void {
+    if (residentBytes(this.#running?.child.pid) >= GROWN_BYTES) this.#stop();
+    else this.#idle = setTimeout(() => this.#stop(), IDLE_MS).unref();
   }
 
   #start(): Running {
@@ -130,5 +139,15 @@ export class ImageService {
     this.#running = undefined;
     running.child.stdin?.end();
     this.#previous = running.exited;
+  }
+}
+
+/** Returns 0 if the process has exited. */
+function residentBytes(pid: number | undefined): number {
+  try {
+    const status = readFileSync(`/proc/${pid}/status`, "utf8");
+    return Number(/^VmRSS:\s+(\d+)/m.exec(status)?.[1] ?? 0) * 1024;
+  } catch {
+    return 0;
   }
 }

@@ -42,7 +42,8 @@ export interface RunRouteOptions {
 
 /** How long a machine may take to load the unit. */
 const PLACEMENT_MS = 60_000;
-const POLL_MS = 20;
+/** Any change of the view ends the pause. */
+const POLL_MS = 100;
 
 /** Adds the route that runs a container once, as a unit of its own. */
 export function runRoute(router: Router, options: RunRouteOptions): void {
@@ -156,7 +157,9 @@ async function untilLoaded(
   while (view.units.has(unit) && performance.now() < deadline) {
     const machine = view.schedule.get(unit)?.value.machine;
     if (machine !== undefined && view.states.get(unit)?.has(machine)) return machine;
-    await sleep(POLL_MS, signal);
+    const changed = new AbortController();
+    const stopWatching = view.onChange(() => changed.abort());
+    await sleep(POLL_MS, changed.signal).finally(stopWatching);
     signal.throwIfAborted();
   }
   throw new NodeError("failed", `no machine has loaded ${unit}`, { hint: "run flotilla doctor" });
