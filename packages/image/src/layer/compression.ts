@@ -1,6 +1,7 @@
 import { pipeline, Readable } from "node:stream";
+import { promisify } from "node:util";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
-import { createGunzip, createGzip } from "node:zlib";
+import { constants, crc32, createGunzip, createGzip, deflateRaw } from "node:zlib";
 import { ImageError } from "../errors.js";
 import { errorCode, messageOf } from "../system/failures.js";
 import { CHUNK_BYTES } from "../system/files.js";
@@ -10,6 +11,12 @@ export type Compression = "none" | "gzip" | "zstd";
 
 /** Faster than the default of 6, for slightly larger layers. Changing it changes all digests. */
 const GZIP_LEVEL = 4;
+/** Larger layers are compressed in parallel. Changing it changes the digests of those in between. */
+const SERIAL_BLOCKS_MAX = 16;
+/** Leaves one of libuv's four threads to file operations. */
+const BLOCKS_AT_ONCE = 3;
+const WINDOW_BYTES = 32 * 1024;
+const GZIP_HEADER = Buffer.from("1f8b0800000000000003", "hex");
 
 /** Detects the format from the first bytes. Media types are often wrong, so they are not used. */
 export function detectCompression(start: Buffer): Compression | "bzip2" | "xz" {
@@ -39,9 +46,46 @@ function* rechunk(chunks: Iterable<Buffer>): Generator<Buffer> {
 }
 
 /** Compresses with gzip. The output does not depend on how the input is split into chunks. */
-export function gzip(chunks: Iterable<Buffer>): AsyncIterable<Buffer> {
+export async function* gzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
+  const blocks = rechunk(chunks);
+  const first: Buffer[] = [];
+  for (let next = blocks.next(); !next.done; next = blocks.next()) {
+    if (first.push(next.value) > SERIAL_BLOCKS_MAX) return yield* gzipInParallel(first, blocks);
+  }
   const compressor = createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_BYTES });
-  return pipeline(Readable.from(rechunk(chunks), { highWaterMark: 1 }), compressor, () => {});
+  yield* pipeline(Readable.from(first), compressor, () => {});
+}
+
+/** As pigz does, joins blocks that are deflated on several threads into one ordinary gzip member. */
+async function* gzipInParallel(...sources: Iterable<Buffer>[]): AsyncGenerator<Buffer> {
+  const options = {
+    level: GZIP_LEVEL,
+    chunkSize: CHUNK_BYTES,
+    finishFlush: constants.Z_SYNC_FLUSH,
+  };
+  const pending: Promise<Buffer>[] = [];
+  let [checksum, size] = [0, 0];
+  let dictionary: Buffer | undefined;
+  yield GZIP_HEADER;
+  for (const source of sources) {
+    for (const block of source) {
+      const deflated = promisify(deflateRaw)(block, {
+        ...options,
+        ...(dictionary && { dictionary }),
+      });
+      deflated.catch(() => {});
+      dictionary = block.subarray(-WINDOW_BYTES);
+      checksum = crc32(block, checksum);
+      size += block.length;
+      if (pending.push(deflated) >= BLOCKS_AT_ONCE) yield await pending.shift()!;
+    }
+  }
+  for (const deflated of pending) yield await deflated;
+  // An empty final block, then the checksum and the size.
+  const end = Buffer.from([3, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
+  end.writeUInt32LE(checksum, 2);
+  end.writeUInt32LE(size % 2 ** 32, 6);
+  yield end;
 }
 
 function damaged(format: string, detail: string): ImageError {
