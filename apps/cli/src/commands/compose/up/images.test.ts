@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { planImages } from "./images.js";
+import { fetchImages, planImages } from "./images.js";
 
 const PUBLISHED = "registry.test/app:1";
 const COPIES = { absent: undefined, lost: [], present: ["m1"] };
@@ -34,3 +34,21 @@ it.each([
     expect(words.join()).toBe(expected);
   },
 );
+
+it("begins every pull before the first one ends", async () => {
+  const events = [];
+  const ends = [];
+  async function pull({ reference }) {
+    events.push(`begin ${reference}`);
+    await new Promise((resolve) => ends.push(resolve) === 2 && ends.map((end) => end()));
+    events.push("end");
+  }
+  const context = { api: { images: { pull } }, output: { say: async () => {} }, warn: () => {} };
+  const services = ["a", "b"].map((service) => ({
+    service,
+    image: { reference: `registry.test/${service}`, policy: "missing" },
+  }));
+  const invocation = { context, environment: { DOCKER_CONFIG: "/nonexistent" } };
+  await fetchImages(invocation, planImages(services, [], {}), services, {});
+  expect(events.slice(0, 2).sort()).toEqual(["begin registry.test/a", "begin registry.test/b"]);
+});
