@@ -165,6 +165,7 @@ test("a service that was healthy under the previous flotillad skips the startup 
 
 test("probes a young unit more often, but only while its failures do not count", () => {
   const ages = [0, 2_000, 8_000];
-  expect(ages.map((ageMs) => startingIntervalMs(ageMs, 60_000))).toEqual([100, 250, 500]);
-  expect(ages.map((ageMs) => startingIntervalMs(ageMs, 0))).toEqual([500, 500, 500]);
+  expect(ages.map((ageMs) => startingIntervalMs(ageMs, 60_000, 10))).toEqual([100, 250, 500]);
+  expect(startingIntervalMs(0, 60_000, 150)).toBe(450);
+  expect(ages.map((ageMs) => startingIntervalMs(ageMs, 0, 10))).toEqual([500, 500, 500]);
 });

@@ -59,13 +59,16 @@ const SOON_MS = 500;
 /** While failures do not count, the interval grows from this with the unit's age. */
 const FIRST_MS = 100;
 const AGE_FRACTION = 1 / 8;
+/** Slow probes must not take the CPU from the unit that they wait for. */
+const PROBE_FACTOR = 3;
 
 /**
  * Returns the pause before the next probe of a starting unit. Failures count from `graceMs`, and
  * probing faster after that would give the unit less time.
  */
-export function startingIntervalMs(ageMs: number, graceMs: number): number {
-  return ageMs < graceMs ? Math.min(SOON_MS, Math.max(FIRST_MS, ageMs * AGE_FRACTION)) : SOON_MS;
+export function startingIntervalMs(ageMs: number, graceMs: number, probeMs: number): number {
+  if (ageMs >= graceMs) return SOON_MS;
+  return Math.min(SOON_MS, Math.max(FIRST_MS, ageMs * AGE_FRACTION, probeMs * PROBE_FACTOR));
 }
 
 /**
@@ -180,7 +183,8 @@ export class HealthMonitor implements Disposable {
     let wellFrom: number | undefined;
     const began = performance.now();
     while (!watched.signal.aborted) {
-      const isLast = performance.now() >= countsFrom && failures + 1 >= settings.failures;
+      const askedAt = performance.now();
+      const isLast = askedAt >= countsFrom && failures + 1 >= settings.failures;
       const reason = await this.#ask(liveness, watched, isLast);
       if (watched.signal.aborted) return;
       if (reason === undefined) {
@@ -203,7 +207,8 @@ export class HealthMonitor implements Disposable {
       // Probe a starting unit often, so that it is ready early. A unit that stays unhealthy is
       // probed at the normal interval.
       const isCalm = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
-      const soonMs = startingIntervalMs(performance.now() - began, countsFrom - began);
+      const now = performance.now();
+      const soonMs = startingIntervalMs(now - began, countsFrom - began, now - askedAt);
       await sleep(isCalm ? intervalMs : Math.min(intervalMs, soonMs), watched.signal);
     }
   }
