@@ -13,6 +13,8 @@ import { displayName } from "./references.js";
 /** The most tags that one operation can give an image. They must fit in one transaction. */
 export const TAGS_MAX = 100;
 const ATTEMPTS = 5;
+/** Projects that pull or build one image at once all write its record, and one wins each round. */
+const TAG_ATTEMPTS = 32;
 
 /** The store and its view. */
 export interface CatalogWriterOptions {
@@ -91,7 +93,7 @@ export class CatalogWriter {
     to: string | undefined,
   ): Promise<void> {
     const { keys, view } = this.#options;
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    for (let attempt = 0; attempt < TAG_ATTEMPTS; attempt++) {
       if (attempt > 0) await view.refresh();
       if (to !== undefined && !view.records.image.has(to)) {
         throw new NodeError("not-found", `image ${displayName(to)} has just been removed`);
