@@ -118,7 +118,10 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
   });
   on("POST /flotilla/v1/units/:name/input", (call) =>
     streamJob(call.response, async () => {
-      await attachments.feed(unitName(call.parameters).name, await readInput(call.request));
+      const input = await readInput(call.request);
+      await attachments.feed(unitName(call.parameters).name, input);
+      // The response ends only after the request, whose input no run may have read.
+      void input.drop(call.signal);
       return null;
     }),
   );
