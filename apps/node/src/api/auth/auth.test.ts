@@ -17,6 +17,16 @@ describe("tokens", () => {
     expect(JSON.stringify([...records(2)])).not.toContain(token.slice(-43));
   });
 
+  it("of a project are invalid for a reader that ignores the project, or with another one", () => {
+    const limited = makeToken("shop");
+    const find = (limit: { project?: string }) => {
+      const value = { name: "ci", role: "deploy", hash: limited.hash, createdAt: 0 } as const;
+      return findToken(limited.token, new Map([[limited.id, { value: { ...value, ...limit } }]]));
+    };
+    expect(find({ project: "shop" })).toMatchObject({ project: "shop" });
+    expect([find({}), find({ project: "bank" })]).toEqual([undefined, undefined]);
+  });
+
   it("expire, and are invalid with another secret", () => {
     expect(findToken(token, records(2), 2)).toBeUndefined();
     const other = token.slice(0, -1) + (token.endsWith("x") ? "y" : "x");

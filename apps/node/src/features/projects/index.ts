@@ -30,11 +30,11 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
     hooks: [confinementHook],
     resolver: confinement.resolver,
     start({ router, engine, resolvers }) {
-      router.limit(projectGate({ ...context, ownership, confinement }));
       checkRoute(router, confinement);
       const writer = new ProjectWriter({ ...context, ownership });
       const revisions = new RevisionLog({ ...context, ownership, writer });
       const parts = { ...context, ownership, writer, revisions };
+      router.limit(projectGate({ ...parts, confinement }));
       projectRoutes(router, { ...parts, confinement, resolvers });
       engine?.addDuty(
         "projects",

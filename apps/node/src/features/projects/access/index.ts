@@ -1,18 +1,18 @@
 import { notedBody } from "../../../api/observed-request.js";
 import { filterResponse } from "../../../api/response-filter.js";
 import { limitedRefusal, type ProjectGate } from "../../../api/router.js";
-import { encodeRecord } from "../../../state/records.js";
-import { putOp, unchanged } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
-import { newProject } from "../records.js";
+import type { ProjectWriter } from "../project-writer.js";
 import type { LimitedCall } from "./checks.js";
 import { RULES, type Rule, type UserRoute } from "./rules.js";
 import { Scope, unitNamesIn } from "./scope.js";
 
 /** The parts of the daemon that the gate uses. The view must be a manager's. */
 export interface GateOptions
-  extends Pick<FeatureContext, "store" | "keys" | "view" | "models">,
-    Pick<LimitedCall, "ownership" | "confinement"> {}
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<LimitedCall, "ownership" | "confinement"> {
+  readonly writer: Pick<ProjectWriter, "create">;
+}
 
 /** Applies the rule of its route to each request of a caller that is limited to a project. */
 export function projectGate(options: GateOptions): ProjectGate {
@@ -21,7 +21,9 @@ export function projectGate(options: GateOptions): ProjectGate {
     const { request, response, caller } = call;
     const rule = (RULES[route as UserRoute] ?? "refused") as Rule<unknown>;
     if (rule === "refused") throw limitedRefusal(caller, route);
-    if (caller.role === "deploy" && /^(PUT|POST)/.test(route)) await create(project, options);
+    // A CI job may build an image or store a secret before its first `compose up`.
+    const isChange = caller.role === "deploy" && /^(PUT|POST)/.test(route);
+    if (isChange && !ownership.project(project)) await options.writer.create([project]);
     const scope = new Scope(project, options);
     await rule.check?.({ ...call, scope, view, models, ownership, confinement });
     // An error may repeat the names that the caller has sent.
@@ -34,15 +36,4 @@ export function projectGate(options: GateOptions): ProjectGate {
       },
     });
   };
-}
-
-/** A CI job may build an image or store a secret before its first `compose up`. */
-async function create(project: string, { store, keys, view }: GateOptions): Promise<void> {
-  if (view.records.project.has(project)) return;
-  const key = keys.of("project", project);
-  const { revision } = await store.txn({
-    compare: [unchanged(key, 0)],
-    success: [putOp(key, encodeRecord("project", newProject(Date.now())))],
-  });
-  await view.reaches(revision);
 }
