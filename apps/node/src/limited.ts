@@ -1,3 +1,5 @@
+import { setMaxListeners } from "node:events";
+
 /**
  * Returns a signal that aborts with `signal`, or after `ms` milliseconds. It uses its own timer,
  * because Node 20 garbage-collects an AbortSignal.timeout that only AbortSignal.any references, so
@@ -6,7 +8,10 @@
 export function limited(signal: AbortSignal, ms: number): AbortSignal {
   const limit = new AbortController();
   setTimeout(() => limit.abort(timeoutError()), ms).unref();
-  return AbortSignal.any([signal, limit.signal]);
+  const either = AbortSignal.any([signal, limit.signal]);
+  // A batch of requests may share it.
+  setMaxListeners(0, either);
+  return either;
 }
 
 /**

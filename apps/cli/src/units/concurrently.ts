@@ -1,5 +1,8 @@
-/** The number of requests in flight. The store syncs concurrent writes to disk in one batch. */
-const AT_ONCE = 32;
+/**
+ * The number of requests in flight. The store syncs concurrent writes to disk in one batch, but with
+ * many more, a node that is short of CPU time answers none of them in time.
+ */
+const AT_ONCE = 8;
 
 /**
  * Runs `work` for each item, several at a time, starting them in order. After a failure it starts no

@@ -4,6 +4,16 @@ import { parseUnit } from "./unit-models.js";
 const file = (options: string): string => `[Service]\nExecStart=/x\n[X-Fleet]\n${options}\n`;
 
 describe("parseUnit", () => {
+  it("parses a recent file once, and keeps only a few", () => {
+    const first = parseUnit("a@1.service", file(""));
+    expect(parseUnit("a@1.service", file(""))).toBe(first);
+    expect(parseUnit("a@1.service", file("Global=true")).model?.fleet.global).toBe(true);
+    for (let i = 2; i < 20; i++) {
+      expect(parseUnit(`a@${i}.service`, file("")).model?.name.name).toBe(`a@${i}.service`);
+    }
+    expect(parseUnit("a@1.service", file(""))).not.toBe(first);
+  });
+
   it("reads the scheduler's options beside fleet's", () => {
     const { model, placement, diagnostics } = parseUnit(
       "web@1.service",

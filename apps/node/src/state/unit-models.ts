@@ -57,11 +57,24 @@ export class UnitModels {
   }
 }
 
+/** A submitted file is checked, pinned and then read from the view, concurrently with others. */
+const RECENT_MAX = 16;
+const recent: { readonly name: string; readonly content: string; readonly parsed: ParsedUnit }[] =
+  [];
+
 /**
  * Parses a unit file for cluster-level use. Machine-specific specifiers stay unexpanded until the
  * unit runs.
  */
 export function parseUnit(name: string, content: string): ParsedUnit {
+  const known = recent.find((one) => one.name === name && one.content === content);
+  if (known !== undefined) return known.parsed;
+  const parsed = parseAnew(name, content);
+  if (recent.push({ name, content, parsed }) > RECENT_MAX) recent.shift();
+  return parsed;
+}
+
+function parseAnew(name: string, content: string): ParsedUnit {
   const file = parseUnitFile(content, { file: name });
   const read = isValidUnitName(name) ? readPlacement(parseUnitName(name), file) : NOTHING_READ;
   const checks = isValidUnitName(name) ? readHealth(parseUnitName(name), file) : NO_CHECKS;

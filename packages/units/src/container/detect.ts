@@ -19,6 +19,10 @@ export function isPod(name: UnitName, files: readonly UnitFile[]): boolean {
 
 function runsNothing(name: UnitName, files: readonly UnitFile[]): boolean {
   if (files.some((file) => assignment(file, "Service", "ExecStart"))) return false;
+  // Reading all settings takes a third of a unit's load time, and only these can change the result.
+  const matters = ({ key }: { key: string }): boolean =>
+    key === "ExecStop" || key === "SuccessAction";
+  if (!files.some(({ assignments }) => assignments.some(matters))) return true;
   return !loadsWithoutExecStart(new Settings(files, name, undefined));
 }
 

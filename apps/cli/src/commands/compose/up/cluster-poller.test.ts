@@ -33,7 +33,7 @@ it("polls if the events are refused", async () => {
   expect(await poller.next()).toEqual({ units: [], states: [] });
 });
 
-it("destroys a template first, and then up to 32 instances at once", async () => {
+it("destroys a template first, and then up to 8 instances at once", async () => {
   const seen = [];
   let pending = 0;
   const destroy = async (name) => {
@@ -47,7 +47,7 @@ it("destroys a template first, and then up to 32 instances at once", async () =>
     ["a@.service", 1],
     ["a@0.service", 1],
   ]);
-  expect([seen.length, Math.max(...seen.map(([, count]) => count))]).toEqual([41, 32]);
+  expect([seen.length, Math.max(...seen.map(([, count]) => count))]).toEqual([41, 8]);
 });
 
 it("submits in advance only the services that have a volume or must wait", async () => {
