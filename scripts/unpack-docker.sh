@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes a Debian forky tree with Docker, BuildKit and Compose in .cache/docker-root, for tests that start their own
+# Makes a Debian forky tree with Docker, BuildKit, Compose and etcd in .cache/docker-root, for tests that start their own
 # engine. Installing the packages would enable their services and replace the machine's docker command.
 # It needs root. If DOCKER_ROOT names an existing tree, the tests use that one.
 set -eu
@@ -23,6 +23,6 @@ chmod 755 "$work"
 timeout 900 unshare --mount mmdebstrap --quiet --variant=minbase --keyring="$keyring" \
   --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
   --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='Acquire::Check-Date "false"' \
-  --include=docker.io,docker-cli,docker-buildx,docker-compose,iptables,iproute2,procps,ca-certificates \
+  --include=docker.io,docker-cli,docker-buildx,docker-compose,etcd-server,iptables,iproute2,procps,ca-certificates \
   forky "$work/root" "deb http://deb.debian.org/debian forky main" >/dev/null
 mv "$work/root" "$target"

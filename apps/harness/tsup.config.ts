@@ -14,7 +14,7 @@ export default defineConfig(
     "bench-cluster": "src/bench/cluster/main.ts",
     "bench-store": "src/bench/store-bench.ts",
     "bench-dashboard": "src/bench/dashboard-bench.ts",
-    "bench-compose": "src/bench/compose-bench.ts",
+    "bench-docker": "src/bench/docker/main.ts",
     "bench-keys": "src/bench/keys-bench.ts",
     "bench-watch-reader": "src/bench/watch-reader.ts",
     failover: "src/failover/main.ts",

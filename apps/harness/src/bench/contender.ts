@@ -1,8 +1,9 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@flotilla/kv/client";
+import { DOCKER_ROOT } from "@flotilla/test-support";
 import { EtcdCluster } from "../cluster/etcd-cluster.js";
-import { DEBIAN_ETCD, ETCD } from "../cluster/executables.js";
+import { ETCD } from "../cluster/executables.js";
 import { cpuSeconds } from "./cpu.js";
 import { H2LOAD } from "./h2load.js";
 
@@ -17,14 +18,17 @@ export interface Contender {
 /** The key that the benchmarks use in both stores. */
 export const KEY = "bench";
 
+/** etcd 3.5, from the Debian tree that has Docker. */
+const PEER_ETCD = join(DOCKER_ROOT, "usr/bin/etcd");
+
 /** Exits if a required Debian program is missing. */
 export function checkTools(): void {
-  for (const [path, name] of [
-    [H2LOAD, "nghttp2-client"],
-    [DEBIAN_ETCD, "etcd-server"],
+  for (const [path, remedy] of [
+    [H2LOAD, "apt-get install nghttp2-client"],
+    [PEER_ETCD, "remove that tree if it exists, and run scripts/unpack-docker.sh"],
   ] as const) {
     if (existsSync(path)) continue;
-    console.error(`${path} is missing: apt-get install ${name}`);
+    console.error(`${path} is missing: ${remedy}`);
     process.exit(1);
   }
 }
@@ -38,7 +42,7 @@ export async function withContenders<T>(
   const contenders: Contender[] = [];
   try {
     contenders.push(await contender("flotilla", [process.execPath, ETCD], directory, members));
-    contenders.push(await contender("etcd", [DEBIAN_ETCD], directory, members));
+    contenders.push(await contender("etcd", [PEER_ETCD], directory, members));
     return await work(contenders);
   } finally {
     for (const { cluster } of contenders) await cluster[Symbol.asyncDispose]();

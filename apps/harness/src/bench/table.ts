@@ -7,7 +7,8 @@ export interface Sample {
   readonly cpu: number;
 }
 
-const ROUNDS = Number(process.env["ROUNDS"] ?? 3);
+/** `ROUNDS=`, by default 3. */
+export const ROUNDS: number = Number(process.env["ROUNDS"] ?? 3);
 const ONLY = new RegExp(process.env["ONLY"] ?? "");
 
 /** Whether a row's label matches `ONLY=`. */

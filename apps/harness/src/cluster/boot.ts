@@ -30,12 +30,15 @@ export function childOf(pid: number): number | undefined {
 export class Boot {
   /** Prefix this to a command to run it in the boot. The command is a child of the spawned process. */
   readonly enter: readonly string[];
+  /** The path of the boot's /proc on the host. */
+  readonly proc: string;
   readonly #holder: ChildProcess;
 
   private constructor(holder: ChildProcess) {
     this.#holder = holder;
     const init = String(childOf(holder.pid!));
     this.enter = ["nsenter", "--target", init, "--net", "--uts", "--mount", "--pid"];
+    this.proc = `/proc/${init}/root/proc`;
   }
 
   static async start(host: TestHost): Promise<Boot> {

@@ -1,0 +1,93 @@
+/**
+ * `npm run bench:docker -w @flotilla/harness`, as root: the same work on Flotilla and on Docker with
+ * Compose and Swarm. `ONLY=` matches scenarios, `SIDE=` matches sides, and `ROUNDS=` defaults to 3.
+ */
+import { chmodSync, copyFileSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { dockerUnavailable, TestNetwork } from "@flotilla/test-support";
+import { removeCgroups } from "../../cluster/boot.js";
+import { isWanted, median, ROUNDS } from "../table.js";
+import { Machine } from "./machine.js";
+import { writeLargeContext } from "./projects.js";
+import { prepareImages, startRegistry } from "./registry.js";
+import { ROWS, type Row, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
+import { DOCKER, flotilla, type Side } from "./sides.js";
+
+/** Runs scenarios on new machines, in a network that has no uplink. */
+async function runTrial(
+  scenarios: readonly Scenario[],
+  options: Omit<Trial, "machines">,
+): Promise<void> {
+  const place = mkdtempSync(join(options.directory, "trial-"));
+  chmodSync(place, 0o755);
+  const machines: Machine[] = [];
+  const cgroups: string[] = [];
+  await using network = await TestNetwork.create();
+  await using registry = await startRegistry(network, place);
+  try {
+    while (machines.length < scenarios[0]!.machines) {
+      const name = `m${machines.length + 1}`;
+      const machine = await Machine.boot(await network.addHost(name), join(place, name));
+      machine.environment["SSL_CERT_FILE"] = registry.certificate;
+      machines.push(machine);
+    }
+    await options.side.start(machines, (name) => cgroups.push(name));
+    for (const scenario of scenarios) await scenario.run({ ...options, machines });
+  } finally {
+    for (const machine of machines) await machine.powerOff();
+    for (const name of cgroups) await removeCgroups(name);
+    rmSync(place, { recursive: true, force: true, maxRetries: 10 });
+  }
+}
+
+function shown(row: Row, value: number): string {
+  if (Number.isNaN(value)) return "-";
+  if (row.endsWith("Memory")) return `${value.toFixed(0)} MB`;
+  return `${value.toFixed(value < 1 ? 2 : 1)} s`;
+}
+
+function printTable(sides: readonly Side[], samples: ReadonlyMap<string, number[]>): void {
+  console.log("| Work | Flotilla | Docker | Ratio |\n| --- | --- | --- | --- |");
+  for (const [row, label] of Object.entries(ROWS) as [Row, string][]) {
+    const figures = sides.map(({ name }) => median(samples.get(`${name} ${row}`) ?? []));
+    if (figures.every(Number.isNaN)) continue;
+    const ratio = figures[0]! / figures[1]!;
+    const cells = [label, ...figures.map((value) => shown(row, value))];
+    console.log(`| ${cells.join(" | ")} | ${Number.isNaN(ratio) ? "-" : `${ratio.toFixed(2)}×`} |`);
+  }
+}
+
+async function main(directory: string): Promise<void> {
+  const scenarios = SCENARIOS.filter(({ name }) => isWanted(name));
+  const groups = [1, 3].map((count) => scenarios.filter(({ machines }) => machines === count));
+  const node = join(directory, "node");
+  const sides = [flotilla(node), DOCKER];
+  const wanted = new RegExp(process.env["SIDE"] ?? "", "i");
+  const samples = new Map<string, number[]>();
+  prepareImages();
+  copyFileSync(process.execPath, node);
+  if (isWanted("build")) writeLargeContext(join(directory, "large"));
+  try {
+    for (let round = 1; round <= ROUNDS; round++) {
+      for (const group of groups.filter(({ length }) => length > 0)) {
+        for (const side of sides.filter(({ name }) => wanted.test(name))) {
+          const record = (row: Row, value: number): void => {
+            const key = `${side.name} ${row}`;
+            samples.set(key, [...(samples.get(key) ?? []), value]);
+            console.error(`Round ${round}, ${side.name}: ${ROWS[row]}: ${shown(row, value)}`);
+          };
+          await runTrial(group, { side, directory, record });
+        }
+      }
+    }
+  } finally {
+    printTable(sides, samples);
+  }
+}
+
+const problem = dockerUnavailable();
+if (problem !== undefined) throw new Error(problem);
+const directory = mkdtempSync(join(tmpdir(), "flotilla-bench-"));
+chmodSync(directory, 0o755);
+await main(directory).finally(() => rmSync(directory, { recursive: true, force: true }));

@@ -1,0 +1,155 @@
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { median } from "../table.js";
+import type { Machine } from "./machine.js";
+import { writeApplication, writeSleepers, writeSourceFile } from "./projects.js";
+import { REGISTRY } from "./registry.js";
+import type { Side } from "./sides.js";
+
+/** The table's rows, in order. Those of memory are in MB, and the others in seconds. */
+export const ROWS = {
+  firstUp: "First `up` of three services: pull, build, healthy",
+  unchangedUp: "Unchanged `up`",
+  edit: "Edit one line, `up --build`",
+  down: "`down`",
+  upAgain: "`up` after `down`",
+  ps: "`compose ps`",
+  exec: "`compose exec`",
+  run: "`run --rm`",
+  firstBuild: "First build, 20,000 files",
+  unchangedBuild: "The same, unchanged",
+  changedBuild: "The same, one file changed",
+  manyUp: "`up` of 100 containers",
+  manyDown: "`down` of 100 containers",
+  idleMemory: "Idle memory",
+  manyMemory: "Memory with 100 containers",
+  spread: "30 containers on three machines",
+  failover: "Failover of 10 containers",
+} as const;
+
+/** The key of a row. */
+export type Row = keyof typeof ROWS;
+
+/** One side's running machines. */
+export interface Trial {
+  readonly side: Side;
+  readonly machines: readonly Machine[];
+  /** Has the projects. `large` is the large build context. */
+  readonly directory: string;
+  readonly record: (row: Row, value: number) => void;
+}
+
+/** Steps that depend on each other. Scenarios with the same number of machines share them. */
+export interface Scenario {
+  readonly name: string;
+  readonly machines: number;
+  run(trial: Trial): Promise<void>;
+}
+
+/** Lets background work end before memory is read, or a cluster is used. */
+const SETTLE_MS = 5_000;
+const START_MS = 180_000;
+const UP = ["compose", "up", "-d", "--wait"];
+
+/** Returns functions that run a side's CLI in a project, on the first machine. */
+function commandsIn(project: string, { side, machines, directory, record }: Trial) {
+  const cwd = join(directory, project);
+  const cli = (...args: string[]): Promise<string> => machines[0]!.run([...side.cli, ...args], cwd);
+  async function timed(row: Row, args: readonly string[], repeats = 1): Promise<void> {
+    const times: number[] = [];
+    while (times.length < repeats) times.push(await secondsOf(() => cli(...args)));
+    record(row, median(times));
+  }
+  return { cwd, cli, timed };
+}
+
+async function secondsOf(work: () => Promise<unknown>): Promise<number> {
+  const began = performance.now();
+  await work();
+  return (performance.now() - began) / 1_000;
+}
+
+async function untilSleepers(machines: readonly Machine[], count: number): Promise<void> {
+  const signal = AbortSignal.timeout(START_MS);
+  while (machines.reduce((sum, machine) => sum + machine.sleepers(), 0) !== count) {
+    await sleep(50, undefined, { signal });
+  }
+}
+
+function check(what: string, actual: unknown, expected: unknown): void {
+  if (actual !== expected) throw new Error(`${what}: expected ${expected}, got ${actual}`);
+}
+
+async function idle({ machines, record }: Trial): Promise<void> {
+  await sleep(SETTLE_MS);
+  record("idleMemory", machines[0]!.megabytes());
+}
+
+async function application(trial: Trial): Promise<void> {
+  const { cwd, cli, timed } = commandsIn("app", trial);
+  writeApplication(cwd, "one");
+  await timed("firstUp", UP);
+  await timed("unchangedUp", UP);
+  writeApplication(cwd, "two");
+  await timed("edit", [...UP, "--build"]);
+  check("the response", await trial.machines[0]!.run(["bash", "-c", GET]), "two");
+  await timed("ps", ["compose", "ps"], 3);
+  await timed("exec", ["compose", "exec", "-T", "cache", "true"], 3);
+  await cli("image", "pull", `${REGISTRY}/busybox`);
+  await timed("run", ["run", "--rm", `${REGISTRY}/busybox`, "true"], 3);
+  await timed("down", ["compose", "down"]);
+  await timed("upAgain", UP);
+  await cli("compose", "down");
+}
+
+/** Prints the application's response. Docker's tree has no curl. */
+const GET = `exec 3<>/dev/tcp/127.0.0.1/8000; printf 'GET / HTTP/1.0\\r\\n\\r\\n' >&3; tail -n 1 <&3`;
+
+async function build(trial: Trial): Promise<void> {
+  const { cwd, cli, timed } = commandsIn("large", trial);
+  const args = ["image", "build", "-t", "localhost/large", "."];
+  await cli("image", "pull", `${REGISTRY}/debian`);
+  await timed("firstBuild", args);
+  await timed("unchangedBuild", args);
+  const content = writeSourceFile(cwd, 0);
+  await timed("changedBuild", args);
+  const copied = await cli("run", "--rm", "localhost/large", "cat", "/src/0/0");
+  check("the changed file", copied.trim(), content);
+}
+
+async function many(trial: Trial): Promise<void> {
+  const { cwd, cli, timed } = commandsIn("many", trial);
+  const machine = trial.machines[0]!;
+  writeSleepers(cwd, 100);
+  await cli("image", "pull", `${REGISTRY}/busybox`);
+  await timed("manyUp", ["compose", "up", "-d"]);
+  check("containers", machine.sleepers(), 100);
+  await sleep(SETTLE_MS);
+  trial.record("manyMemory", machine.megabytes());
+  await timed("manyDown", ["compose", "down"]);
+  check("containers", machine.sleepers(), 0);
+}
+
+/** The clock stops when the processes exist, because Swarm's command does not wait for them. */
+async function cluster(trial: Trial): Promise<void> {
+  const { side, machines, record } = trial;
+  const { cwd, cli } = commandsIn("many", trial);
+  writeSleepers(cwd, 30);
+  await sleep(SETTLE_MS);
+  const started = secondsOf(() => untilSleepers(machines, 30));
+  record("spread", (await Promise.all([started, cli(...side.spread(30))]))[0]);
+  await sleep(SETTLE_MS / 2);
+  const lost = machines[2]!;
+  check("containers on the third machine", lost.sleepers(), 10);
+  const failOver = () => Promise.all([lost.powerOff(), untilSleepers(machines.slice(0, 2), 30)]);
+  record("failover", await secondsOf(failOver));
+}
+
+/** All scenarios, in the order in which they run. */
+export const SCENARIOS: readonly Scenario[] = [
+  { name: "idle", machines: 1, run: idle },
+  { name: "application", machines: 1, run: application },
+  { name: "build", machines: 1, run: build },
+  { name: "many", machines: 1, run: many },
+  { name: "cluster", machines: 3, run: cluster },
+];

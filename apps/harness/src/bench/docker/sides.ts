@@ -1,0 +1,83 @@
+import { randomUUID } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { DOCKER_ROOT, waitFor } from "@flotilla/test-support";
+import { FLOTILLA, FLOTILLAD } from "../../cluster/executables.js";
+import { type Machine, SLEEPER } from "./machine.js";
+import { REGISTRY } from "./registry.js";
+
+/** Flotilla or Docker. Their CLIs take the same arguments, except in a cluster. */
+export interface Side {
+  readonly name: string;
+  readonly cli: readonly string[];
+  /** Starts the daemons, as one cluster if there are several. `onCgroup` gets the groups to remove. */
+  start(machines: readonly Machine[], onCgroup: (name: string) => void): Promise<void>;
+  /** The arguments that run this many sleepers on a network that spans the cluster. */
+  spread(count: number): readonly string[];
+}
+
+/** `node` is a copy of Node, so that the daemons share no memory with the benchmark. */
+export function flotilla(node: string): Side {
+  const cli = [node, FLOTILLA];
+  return {
+    name: "Flotilla",
+    cli,
+    async start(machines, onCgroup) {
+      let token: string | undefined;
+      for (const machine of machines) {
+        const data = join(machine.directory, "data");
+        machine.environment["FLOTILLA_ENDPOINT"] = `unix://${data}/api.sock`;
+        const setUp = token === undefined ? ["init"] : ["join", token];
+        // The machine has no route to the host's resolver.
+        const flags = ["--foreground", `--data-dir=${data}`, "--dns-forward=127.0.0.1:5300"];
+        const trust = `NODE_EXTRA_CA_CERTS=${machine.environment["SSL_CERT_FILE"]}`;
+        const daemon = machine.start(["env", trust, node, FLOTILLAD, ...setUp, ...flags]);
+        token ??= await waitFor("a join token", () => /flj1_[\w-]+/.exec(daemon.output())?.[0]);
+        await waitFor("flotillad", async () =>
+          (await machine.run([...cli, "list-machines"])).includes(machine.host.ip),
+        );
+        onCgroup(readFileSync(join(data, "machine-id"), "utf8").trim());
+      }
+    },
+    spread: (count) => ["compose", "up", "-d", "--scale", `s=${count}`],
+  };
+}
+
+/** Docker's programs need the libraries of their own tree. */
+const ENTER_TREE = `for d in /var/lib /opt; do mount -t tmpfs tmpfs $d; done
+for d in /etc/alternatives /usr; do mount --bind "$0$d" $d; done
+mount --make-rshared /`;
+
+/** Docker with Compose, and Swarm for a cluster. */
+export const DOCKER: Side = {
+  name: "Docker",
+  cli: ["docker"],
+  async start(machines, onCgroup) {
+    for (const machine of machines) {
+      const [cgroup, config] = [randomUUID(), join(machine.directory, "daemon.json")];
+      onCgroup(cgroup);
+      writeFileSync(config, "{}");
+      // Some kernels lack this table.
+      machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] = "1";
+      await machine.run(["sh", "-ec", ENTER_TREE, DOCKER_ROOT]);
+      machine.start([
+        ...["dockerd", `--data-root=${machine.directory}/data`, `--config-file=${config}`],
+        ...["--exec-opt=native.cgroupdriver=cgroupfs", `--cgroup-parent=/flotilla/${cgroup}`],
+      ]);
+    }
+    for (const machine of machines) await waitFor("dockerd", () => machine.run(["docker", "info"]));
+    const [first, ...others] = machines;
+    if (first === undefined || others.length === 0) return;
+    await first.run(["docker", "swarm", "init", "--advertise-addr", first.host.ip]);
+    const token = (await first.run(["docker", "swarm", "join-token", "-q", "manager"])).trim();
+    for (const machine of others) {
+      await machine.run(["docker", "swarm", "join", "--token", token, first.host.ip]);
+    }
+    await first.run(["docker", "network", "create", "--driver=overlay", "net"]);
+  },
+  // Swarm's virtual addresses need IPVS, which some kernels lack. DNS round robin is less work for it.
+  spread: (count) => [
+    ...["service", "create", "--detach", "--network=net", "--endpoint-mode=dnsrr"],
+    ...[`--replicas=${count}`, "--stop-signal=SIGKILL", `${REGISTRY}/busybox`, ...SLEEPER],
+  ],
+};
