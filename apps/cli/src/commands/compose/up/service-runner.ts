@@ -34,6 +34,8 @@ interface Culprit {
 const TIMED_OUT = 124;
 /** The exit code of a unit whose program could not be executed (systemd.exec(5)). */
 const EXEC_FAILED = 203;
+/** A container that looks exited for this long is asked about. */
+const EXITED_MS = 500;
 
 const isActive = ({ phase }: RolloutInfo): boolean => phase === "running" || phase === "reverting";
 
@@ -45,6 +47,8 @@ export class ServiceRunner {
   #printed = new Map<string, string>();
   /** Containers that were reported as exiting again and again. */
   readonly #looping = new Set<string>();
+  /** When each container was first seen as exited. */
+  readonly #exitedSince = new Map<string, number>();
   /** The extra replica that the cluster runs during a start-first update. */
   #extra: string | undefined;
 
@@ -334,7 +338,13 @@ export class ServiceRunner {
         );
         const seen = `${status} ${state?.machine} ${state?.hash} ${step}`;
         if (status === "pending" || this.#printed.get(key) === seen) continue;
-        if (status === "exited" && !silently && !(await this.#hasExited(unit.name))) continue;
+        if (status === "exited" && !silently) {
+          // Many replicas that are about to start must not cost a request each.
+          const sinceMs = this.#exitedSince.get(key) ?? performance.now();
+          this.#exitedSince.set(key, sinceMs);
+          if (performance.now() - sinceMs < EXITED_MS) continue;
+          if (!(await this.#hasExited(unit.name))) continue;
+        }
         this.#printed.set(key, seen);
         if (silently) continue;
         const where = state ? ` on ${await this.#options.machineName(state.machine)}` : "";
