@@ -29,8 +29,8 @@ export async function localMachine(
     const found = await api.volumes
       .identify({ machine: machine.id, path: directory })
       .catch((error: unknown) => {
-        // The manager that responds may be of an earlier release.
-        if (!ClientError.is(error) || error.status !== 404) throw error;
+        // The manager that responds may be of an earlier release, and a limited caller gets no paths.
+        if (!ClientError.is(error) || (error.status !== 404 && error.status !== 403)) throw error;
       });
     if (found?.identity === `${dev}:${ino}`) return machine;
   }
