@@ -92,6 +92,15 @@ it("keeps only tags, running versions, rollback targets and new images under pre
   expect(await imagesAfter(DAY)).toEqual([TAGGED, RUNNING, PREVIOUS]);
 });
 
+it("keeps the images of a project's revisions while the project has a unit", async () => {
+  const { imagesAfter, put } = await setUp("m1");
+  await put("retained", "shop", { units: ["web.service"], references: [`image:${GARBAGE}`] });
+  await imagesAfter(0);
+  expect(await imagesAfter(DAY)).toContain(GARBAGE);
+  await put("retained", "shop", { units: ["gone.service"], references: [`image:${GARBAGE}`] });
+  expect(await imagesAfter(DAY)).not.toContain(GARBAGE);
+});
+
 it("removes nothing while a unit's record cannot be read", async () => {
   const { imagesAfter, press, put } = await setUp("m1");
   await put("unit", "newer.service", { format: 99 });

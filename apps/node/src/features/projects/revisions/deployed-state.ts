@@ -80,7 +80,7 @@ function wantedFile(name: string, units: readonly string[], view: ClusterView): 
   if (phase === "reverting") return contents[before[name] ?? ""] ?? own;
   const isStuck =
     phase === "failed" &&
-    (given?.over === view.units.get(name)?.modRevision ||
+    ((given !== undefined && given.over === view.units.get(name)?.modRevision) ||
       units.some((unit) => view.units.get(unit)?.value.hash === hash));
   return ((phase === "running" || phase === "paused" || isStuck) && contents[hash]) || own;
 }

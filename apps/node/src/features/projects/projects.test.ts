@@ -1,0 +1,194 @@
+import { withPins } from "@flotilla/client";
+import { pino } from "pino";
+import { expect, it } from "vitest";
+import { digestOf, startImageState } from "../../../test/support/image-state.js";
+import { RolloutDuty } from "../../engine/rollouts/rollout-duty.js";
+import { ClusterPlanner } from "../../state/cluster-planner.js";
+import { Registry } from "../../state/registry.js";
+import { retainedReferences } from "../../state/retained.js";
+import { Confinement } from "./confinement/index.js";
+import { ProjectController } from "./controller.js";
+import { Ownership } from "./ownership.js";
+import { ProjectWriter } from "./project-writer.js";
+import { RevisionLog } from "./revisions/revision-log.js";
+import { Rollbacks } from "./revisions/rollback.js";
+
+const ADMIN = { kind: "user", role: "admin", name: "admin" };
+const IMAGE = digestOf("1");
+const WEB = "shop-web@.service";
+
+/** Units are inactive, so rollouts finish without machines. */
+async function setUp() {
+  const state = await startImageState();
+  const { store, keys, view, models, put } = state;
+  const leadership = (await store.put(keys.engine, "m1")).revision;
+  await put("image", IMAGE, { platforms: [], size: 1 });
+  const ownership = new Ownership(state);
+  const writer = new ProjectWriter({ ...state, ownership });
+  const revisions = new RevisionLog({ ...state, ownership, writer });
+  const parts = { ...state, ownership, writer, revisions };
+  const registry = new Registry(state);
+  const clock = { ms: 0 };
+  const controller = new ProjectController({ ...parts, now: () => clock.ms });
+  const rollbacks = new Rollbacks({ ...parts, confinement: new Confinement(parts), resolvers: [] });
+  const planner = new ClusterPlanner(view, models);
+  async function submit(project, service, lines = "", replicas = 1) {
+    const source = `[Container]\nImage=localhost/base\n${lines}\n[X-Compose]\nProject=${project}\nService=${service}\n`;
+    const content = withPins(source, { "image:localhost/base:latest": IMAGE });
+    for (const number of ["", ...Array.from({ length: replicas }, (_, i) => i + 1)]) {
+      const name = `${project}-${service}@${number}.service`;
+      await registry.putUnit(name, content, "inactive", { replace: true });
+    }
+  }
+  return {
+    ...{ ...parts, registry, submit },
+    async up(lines, replicas = 1) {
+      await writer.create(["shop"]);
+      await revisions.begin("shop", "ci");
+      await submit("shop", "web", lines, replicas);
+      await revisions.end("shop", "ci");
+    },
+    async rollback(revision, caller = ADMIN) {
+      const result = await rollbacks.start("shop", revision, caller);
+      const duty = new RolloutDuty({ ...state, planner, log: pino({ level: "silent" }) });
+      for (let pass = 0; pass < 3; pass++) await duty.run(leadership);
+      return result;
+    },
+    async minutes(count) {
+      for (let minute = 0; minute < count; minute++) {
+        clock.ms += 60_000;
+        await controller.run(leadership);
+      }
+    },
+    remove: async (kind, name) => view.reaches((await store.delete(keys.of(kind, name))).revision),
+    files: () =>
+      Object.fromEntries([...view.units].map(([name, one]) => [name, one.value.content])),
+  };
+}
+
+it("adopts the names that a project made, and none that it only uses", async () => {
+  const { submit, minutes, writer, put, files } = await setUp();
+  const volumes = "Volume=shop_data:/a\nVolume=shared:/b\nVolume=shop_a_b:/c\nNetwork=shop_default";
+  await submit(
+    "shop",
+    "web",
+    `${volumes}\n[X-Flotilla]\nSecret=shop_key\nIngress=a.example.com 80`,
+  );
+  await submit("shop_a", "db", "Volume=shop_a_b:/c\nVolume=shop_data:/a");
+  await put("config", "compose.shop.key", { versions: ["1-0"], createdAt: 0, updatedAt: 0 });
+  const before = files();
+  await minutes(1);
+  expect(writer.owned("shop")).toEqual([
+    ...["config/compose.shop.key", "host/a.example.com", "network/shop_default"],
+    ...["unit/shop-web", "volume/shop_data"],
+  ]);
+  expect(writer.owned("shop_a")).toEqual(["unit/shop_a-db", "volume/shop_a_b"]);
+  expect(files()).toEqual(before);
+});
+
+it("does not adopt again what is external or was revoked", async () => {
+  const { submit, minutes, writer } = await setUp();
+  await submit("shop", "web", "Volume=shop_data:/a\n[X-Flotilla]\nIngress=a.example.com 80");
+  await minutes(1);
+  await writer.declare("shop", { external: { volume: ["shop_data"] } });
+  await writer.changeGrants("shop", { revoke: { hosts: ["A.example.com"] } });
+  await minutes(1);
+  expect(writer.owned("shop")).toEqual(["unit/shop-web"]);
+});
+
+it("reserves a name for the project that has the longer name, and frees unused ones", async () => {
+  const { writer, ownership, minutes, submit } = await setUp();
+  await writer.create(["shop", "shop_a"]);
+  await expect(ownership.claim("shop", "volume", "shop_a_b")).rejects.toThrow("reserved");
+  await ownership.claim("shop", "volume", "shop_unused");
+  await submit("shop", "web");
+  await minutes(10);
+  expect(writer.owned("shop")).toEqual(["unit/shop-web", "volume/shop_unused"]);
+  await minutes(1);
+  expect(writer.owned("shop")).toEqual(["unit/shop-web"]);
+});
+
+it("normalises grants, and refuses invalid ones", async () => {
+  const { writer, ownership } = await setUp();
+  await writer.create(["shop"]);
+  const grant = { ports: ["80", "81-90/tcp"], hosts: ["*.Example.com."], images: ["nginx"] };
+  await writer.changeGrants("shop", { grant, limits: { cpu: 500, memory: 1 } });
+  await writer.changeGrants("shop", { limits: { memory: null } });
+  expect(ownership.project("shop").limits).toEqual({ cpu: 500 });
+  expect([90, 91].map((last) => ownership.mayPublish("shop", "tcp", 80, last))).toEqual([
+    true,
+    false,
+  ]);
+  expect(ownership.mayUse("shop", "image", "docker.io/library/nginx:1")).toBe(true);
+  const hosts = ["a.example.com", "example.com", "aexample.com"];
+  expect(hosts.filter((host) => ownership.mayUse("shop", "host", host))).toEqual([hosts[0]]);
+  for (const bad of [
+    { ports: ["9-1"] },
+    { ports: ["70000"] },
+    { hosts: ["*"] },
+    { images: ["a:1"] },
+  ]) {
+    await expect(writer.changeGrants("shop", { grant: bad })).rejects.toThrow("invalid");
+  }
+  await expect(writer.changeGrants("shop", { revoke: { ports: ["85"] } })).rejects.toThrow(
+    "no such",
+  );
+});
+
+it("keeps ten revisions, and none for an unchanged state", async () => {
+  const { up, revisions, view } = await setUp();
+  for (const user of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 11]) await up(`User=${user}`);
+  const kept = await revisions.stored("shop");
+  expect(kept.map(({ revision }) => revision)).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
+  expect([...retainedReferences(view)]).toEqual([[`image:${IMAGE}`, "shop"]]);
+});
+
+it("names an author only for the changes of an announced deployment", async () => {
+  const { submit, minutes, revisions } = await setUp();
+  await submit("shop", "web");
+  await minutes(1);
+  await revisions.begin("shop", "interrupted");
+  await submit("shop", "web", "User=2");
+  await minutes(12);
+  await submit("shop", "web", "User=3");
+  const authors = (await revisions.list("shop")).map(({ cause, author }) => author ?? cause);
+  expect(authors).toEqual(["found", "interrupted", "found"]);
+});
+
+it("restores files, replicas and services in both directions", async () => {
+  const { up, submit, registry, rollback, files } = await setUp();
+  await submit("shop", "old");
+  await up("User=1", 1);
+  const first = files();
+  for (const name of ["shop-old@.service", "shop-old@1.service"]) await registry.destroy(name);
+  await submit("shop", "added");
+  await up("User=2", 3);
+  const last = files();
+  expect(await rollback()).toMatchObject({ restores: 3, revision: 5, rollouts: [WEB] });
+  await rollback(2);
+  expect(files()).toEqual(first);
+  await rollback(4);
+  expect(files()).toEqual(last);
+});
+
+it("changes nothing if an image or a volume is gone, or a limited caller may not run it", async () => {
+  const { up, put, remove, rollback, files, minutes } = await setUp();
+  await put("volume", "shop_data", { machine: "m1", machineName: "m1", id: "0".repeat(16) });
+  await up("Volume=shop_data:/data\nVolume=/etc:/host");
+  await up("User=2");
+  await minutes(1);
+  const before = files();
+  await expect(rollback(1, { ...ADMIN, role: "deploy", project: "shop" })).rejects.toMatchObject({
+    code: "not-allowed",
+  });
+  await remove("image", IMAGE);
+  await remove("volume", "shop_data");
+  await expect(rollback(1)).rejects.toMatchObject({
+    diagnostics: [
+      `web: the image localhost/base:latest@${IMAGE} no longer exists`,
+      "web: the volume shop_data no longer exists",
+    ],
+  });
+  await expect(rollback(9)).rejects.toThrow("has no revision 9");
+  expect(files()).toEqual(before);
+});
