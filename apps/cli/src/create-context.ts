@@ -2,6 +2,7 @@ import { Connection, type ConnectionOptions, createClient } from "@flotilla/clie
 import type { Command } from "commander";
 import type { Context } from "./context.js";
 import { chooseContext, isContextOption } from "./contexts/contexts-file.js";
+import { followCa } from "./contexts/renewal.js";
 import { endpointsOf } from "./endpoints.js";
 import {
   credentialFiles,
@@ -57,8 +58,16 @@ export function createContext(
     const lack = isPartial ? " and may lack the units of other machines" : "";
     warn(`warning: ${endpoint} has no contact with the store; its view may be out of date${lack}`);
   };
+  let hasSeenCa = false;
+  const onCa = (header: string): void => {
+    if (hasSeenCa || global.caFile === undefined) return;
+    hasSeenCa = true;
+    const warning = followCa(environment, global.caFile, header);
+    if (warning !== undefined && !["renew", "rotate"].includes(command.name())) warn(warning);
+  };
   const connection = {
     onStale,
+    onCa,
     endpoints: endpointsOf(global.endpoint, ssh.tunnel),
     timeoutMs,
     ...credentials(global),

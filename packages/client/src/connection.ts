@@ -2,6 +2,7 @@ import http, { type ClientRequest, type IncomingMessage, type RequestOptions } f
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import type { SecureContextOptions } from "node:tls";
+import { CA_HEADER } from "./api/ca-rotation.js";
 import { type Endpoint, parseEndpoints } from "./endpoint.js";
 import { ClientError } from "./errors.js";
 import { reasonOf, unreachableHint } from "./unreachable-hint.js";
@@ -32,6 +33,8 @@ export interface ConnectionOptions {
    * `isPartial` means that the node has restarted since, and knows only its own units.
    */
   readonly onStale?: (stale: { readonly endpoint: string; readonly isPartial: boolean }) => void;
+  /** Called with the value of {@link CA_HEADER} if a response has it. */
+  readonly onCa?: (header: string) => void;
 }
 
 /** The response header of a node that has lost the store. Its value is `old` or `partial`. */
@@ -136,6 +139,8 @@ export class Connection {
       }
       const status = response.statusCode ?? 0;
       if (i >= count) this.#endpoints = [endpoint, ...this.#others(endpoint)];
+      const ca = response.headers[CA_HEADER];
+      if (typeof ca === "string") this.#options.onCa?.(ca);
       const stale = response.headers[STALE_HEADER];
       if (stale)
         this.#options.onStale?.({ endpoint: endpoint.text, isPartial: stale === "partial" });

@@ -2,6 +2,7 @@ export { AlertClient } from "./alerts.js";
 export type * from "./api/alerts.js";
 export type * from "./api/audit.js";
 export type * from "./api/backups.js";
+export * from "./api/ca-rotation.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export * from "./api/containers.js";
 export type { Diagnosis, Finding, FindingMatch } from "./api/doctor.js";

@@ -1,4 +1,10 @@
 import type {
+  CaRotation,
+  PostCaRotation,
+  PostContextRenewal,
+  RenewedContext,
+} from "./api/ca-rotation.js";
+import type {
   ClientCertificateInfo,
   JoinTokenInfo,
   MachineRole,
@@ -74,6 +80,21 @@ export class MembershipClient {
     options?: CallOptions,
   ): Promise<NewClientCertificate> {
     return call(this.#connection, "POST /flotilla/v1/certificates", { ...options, body });
+  }
+
+  /** Returns the state of the last rotation of the CA. */
+  caRotation(options?: CallOptions): Promise<CaRotation> {
+    return call(this.#connection, "GET /flotilla/v1/ca/rotation", options);
+  }
+
+  /** Starts or continues a rotation of the CA. */
+  rotateCa(body: PostCaRotation, options?: CallOptions): Promise<CaRotation> {
+    return call(this.#connection, "POST /flotilla/v1/ca/rotation", { ...options, body });
+  }
+
+  /** Returns the CAs that a client should trust and, given a proof, a certificate from the newest. */
+  renewContext(body: PostContextRenewal, options?: CallOptions): Promise<RenewedContext> {
+    return call(this.#connection, "POST /flotilla/v1/ca/renewal", { ...options, body });
   }
 
   /** Revokes a client certificate. */

@@ -2,7 +2,7 @@
 const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
   [
     /self-signed certificate|unable to (get|verify)/,
-    "give the CA certificate that signed the nodes' certificates (tls.ca, --ca-file)",
+    "give the CA certificate that signed the nodes' certificates (tls.ca, --ca-file); if the cluster has rotated its CA, import a new context",
   ],
   [
     /altnames/,

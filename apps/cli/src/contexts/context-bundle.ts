@@ -5,7 +5,7 @@ import { deflateSync, inflateSync } from "node:zlib";
 import { parseEndpoint } from "@flotilla/client";
 import { CliError } from "../errors.js";
 import type { Environment } from "../global-options.js";
-import { contextsPath, type NamedContext } from "./contexts-file.js";
+import { certificatesDirectory, type NamedContext } from "./contexts-file.js";
 
 const PREFIX = "flc1_";
 const BYTES_MAX = 64 * 1_024;
@@ -83,8 +83,4 @@ export function deleteStoredFiles(
   ]);
   if (files.some((file) => file !== undefined && dirname(file) === directory)) return;
   rmSync(directory, { recursive: true, force: true });
-}
-
-function certificatesDirectory(environment: Environment): string {
-  return join(dirname(contextsPath(environment)), "certificates");
 }

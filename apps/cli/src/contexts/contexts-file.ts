@@ -34,6 +34,11 @@ export function contextsPath(environment: Environment): string {
   return join(home, "flotilla", "contexts.json");
 }
 
+/** The directory beside the contexts file that has a folder for each stored certificate. */
+export function certificatesDirectory(environment: Environment): string {
+  return join(dirname(contextsPath(environment)), "certificates");
+}
+
 /** Reads the contexts file. A missing file means no contexts; an unreadable one is an error. */
 export function readContexts(environment: Environment): Contexts {
   const path = contextsPath(environment);

@@ -5,6 +5,7 @@ import { NodeError, type NodeErrorCode } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { expectMachine } from "./auth/managers.js";
+import { PeerKey } from "./auth/peer-key.js";
 import type { PeerRoute } from "./router.js";
 
 /** Timeout for another machine's response headers, in milliseconds. */
@@ -38,6 +39,11 @@ export class Peers {
 
   constructor(options: PeersOptions) {
     this.#options = options;
+  }
+
+  /** Signs and verifies requests with this key from now on. */
+  usePeerKey(key: string): void {
+    this.#options.authenticator.peerKey = new PeerKey(key);
   }
 
   /**

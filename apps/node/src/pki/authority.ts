@@ -63,14 +63,22 @@ export function parsePublicKey(pem: string): KeyObject {
   throw new NodeError("bad-request", "publicKey: must be a P-256 public key in PEM format");
 }
 
-/** Creates the CA of a new cluster. */
-export async function createAuthority(clusterId: string, now: number): Promise<Authority> {
+/** Creates the CA of a new cluster, or a later one, whose name then has its generation. */
+export async function createAuthority(
+  clusterId: string,
+  now: number,
+  generation = 1,
+): Promise<Authority> {
   const x509 = await loadX509();
   const key = generateKey();
   const publicKey = await webPublicKey(createPublicKey(key));
   const { keyCertSign, cRLSign } = x509.KeyUsageFlags;
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
-    name: [{ O: ["Flotilla"] }, { CN: [clusterId] }],
+    name: [
+      { O: ["Flotilla"] },
+      ...(generation > 1 ? [{ OU: [`CA ${generation}`] }] : []),
+      { CN: [clusterId] },
+    ],
     notBefore: new Date(now - BACKDATE_MS),
     notAfter: new Date(now + AUTHORITY_LIFETIME_MS),
     signingAlgorithm: ALGORITHM,

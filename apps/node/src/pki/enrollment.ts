@@ -6,6 +6,7 @@ import * as v from "valibot";
 import { NodeError } from "../errors.js";
 import { type Authority, generateKey, isKeyOf, issueCertificate } from "./authority.js";
 import { readIfPresent, readJsonFile, writeDurably, writeJsonFile } from "./files.js";
+import { authorityFingerprint } from "./fingerprint.js";
 import type { Credentials } from "./manager-client.js";
 import {
   AddressesSchema,
@@ -15,6 +16,7 @@ import {
   type ManagerAddresses,
 } from "./protocol.js";
 import { ReceivedAccess } from "./store-access.js";
+import { isSignedBy, splitCertificates } from "./succession.js";
 
 /** A machine's last known role, addresses and managers. */
 export interface EnrollmentState {
@@ -30,6 +32,8 @@ export interface EnrollmentState {
   readonly externalStore?: boolean;
 }
 
+const PRIVATE_KEY = /-----BEGIN [A-Z ]+KEY-----[^-]+-----END [A-Z ]+KEY-----\n?/g;
+
 const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
   role: v.picklist(["manager", "worker"]),
   addresses: AddressesSchema,
@@ -41,7 +45,8 @@ const StateSchema: v.GenericSchema<unknown, EnrollmentState> = v.looseObject({
 
 /**
  * A machine's keys, certificates and role, in `DATA-DIR/pki`. Each file is replaced atomically. The
- * machine's key never changes, so a renewal replaces one file.
+ * machine's key never changes, so a renewal replaces one file. During a rotation of the CA, `ca.crt`
+ * and `ca.key` have two entries; the first certificate is that of the CA that signs.
  */
 export class Enrollment {
   readonly directory: string;
@@ -50,6 +55,8 @@ export class Enrollment {
   readonly keyFile: string;
   readonly storeAccess: ReceivedAccess;
   readonly #caKeyFile: string;
+  /** The fingerprints of the CAs that rotations have retired, one a line. */
+  readonly #retiredFile: string;
   readonly #stateFile: string;
   #state: EnrollmentState | undefined;
   #certificate: X509Certificate | undefined;
@@ -61,6 +68,7 @@ export class Enrollment {
     this.keyFile = join(this.directory, "machine.key");
     this.storeAccess = new ReceivedAccess(this.directory);
     this.#caKeyFile = join(this.directory, "ca.key");
+    this.#retiredFile = join(this.directory, "retired-cas");
     this.#stateFile = join(this.directory, "state.json");
   }
 
@@ -74,9 +82,14 @@ export class Enrollment {
     return existsSync(this.#stateFile);
   }
 
-  /** The CA certificate, PEM. */
+  /** The trusted CA certificates, PEM. */
   get ca(): string {
     return required(this.caFile);
+  }
+
+  /** The certificates of {@link Enrollment.ca}, one by one. */
+  get authorities(): string[] {
+    return splitCertificates(this.ca);
   }
 
   get certificate(): X509Certificate {
@@ -88,10 +101,21 @@ export class Enrollment {
     return { ca: this.ca, cert: required(this.certFile), key: required(this.keyFile) };
   }
 
-  /** The CA with its key. Only managers have it. */
+  /** The CA that signs, with its key. Only managers have it. */
   get authority(): Authority | undefined {
-    const key = readIfPresent(this.#caKeyFile);
-    return key === undefined ? undefined : { certificate: this.ca, key };
+    return existsSync(this.#caKeyFile) ? this.authorityOf(this.authorities[0] ?? "") : undefined;
+  }
+
+  /** Returns a CA with its key, if this machine has that. */
+  authorityOf(certificate: string): Authority | undefined {
+    const key = this.#authorityKeys().find((each) => isKeyOf(certificate, each));
+    return key === undefined ? undefined : { certificate, key };
+  }
+
+  /** Whether this machine trusts the CA with this fingerprint, or did before a rotation. */
+  knowsAuthority(fingerprint: string): boolean {
+    const retired = readIfPresent(this.#retiredFile)?.split("\n") ?? [];
+    return [...this.authorities.map(authorityFingerprint), ...retired].includes(fingerprint);
   }
 
   /** The managers other than this machine. */
@@ -126,6 +150,30 @@ export class Enrollment {
     else writeDurably(this.#caKeyFile, key);
   }
 
+  /**
+   * Trusts exactly these CAs, and keeps only their keys, including `key` if it is one. The order of
+   * the writes leaves a manager with its signing key after a crash.
+   */
+  trust(certificates: readonly string[], key?: string): void {
+    const isWanted = (one: string): boolean => certificates.some((each) => isKeyOf(each, one));
+    const saved = this.#authorityKeys();
+    const keys = key && !saved.includes(key) && isWanted(key) ? [...saved, key] : saved;
+    if (keys !== saved) writeDurably(this.#caKeyFile, keys.join(""));
+    const dropped = this.authorities.filter((each) => !certificates.includes(each));
+    if (dropped.length > 0) {
+      const lines = dropped.map((each) => `${authorityFingerprint(each)}\n`).join("");
+      writeDurably(this.#retiredFile, (readIfPresent(this.#retiredFile) ?? "") + lines);
+    }
+    if (this.ca !== certificates.join("")) writeDurably(this.caFile, certificates.join(""));
+    if (!keys.every(isWanted)) writeDurably(this.#caKeyFile, keys.filter(isWanted).join(""));
+  }
+
+  /** Saves a certificate from a manager, unless this machine does not trust its CA yet or any more. */
+  acceptCertificate(certificate: string): void {
+    const parsed = new X509Certificate(certificate);
+    if (this.authorities.some((ca) => isSignedBy(parsed, ca))) this.saveCertificate(certificate);
+  }
+
   deleteAuthorityKey(): void {
     rmSync(this.#caKeyFile, { force: true });
   }
@@ -147,11 +195,15 @@ export class Enrollment {
   /** Saves what a manager answered to a check-in with these addresses. */
   accept(answer: CheckInResponse, addresses: MachineAddresses): void {
     const { role, certificate, caKey, managers } = answer;
-    if (caKey !== undefined && this.authority?.key !== caKey) this.saveAuthority(this.ca, caKey);
+    if (caKey !== undefined && this.authority?.key !== caKey) this.trust(this.authorities, caKey);
     if (role === "worker") this.deleteAuthorityKey();
-    if (certificate !== undefined) this.saveCertificate(certificate);
+    if (certificate !== undefined) this.acceptCertificate(certificate);
     const state = { ...this.state, role, addresses, managers };
     if (JSON.stringify(state) !== JSON.stringify(this.state)) this.saveState(state);
+  }
+
+  #authorityKeys(): string[] {
+    return readIfPresent(this.#caKeyFile)?.match(PRIVATE_KEY) ?? [];
   }
 }
 

@@ -10,12 +10,15 @@ import { authorityFingerprint } from "./fingerprint.js";
 import type { JoinToken } from "./join-token.js";
 import {
   CA_ROUTE,
+  CATCH_UP_ROUTE,
+  type CatchUpResponse,
   CHECK_IN_ROUTE,
   type CheckInRequest,
   type CheckInResponse,
   JOIN_ROUTE,
   type JoinRequest,
   type JoinResponse,
+  SUCCESSION_ROUTE,
 } from "./protocol.js";
 
 const TIMEOUT_MS = 15_000;
@@ -72,6 +75,28 @@ export function requestCheckIn(
   const tls = { ...credentials, checkServerIdentity: checkManager };
   return firstAnswer(apis, signal, (api, attempt) =>
     send(api, CHECK_IN_ROUTE, { ...tls, signal: attempt }, body),
+  );
+}
+
+/** Downloads the succession of CAs from any manager. The caller must verify its signatures. */
+export function fetchSuccession(
+  apis: readonly string[],
+  signal: AbortSignal,
+): Promise<CatchUpResponse["rotation"]["succession"]> {
+  return firstAnswer(apis, signal, (api, attempt) =>
+    send(api, SUCCESSION_ROUTE, { rejectUnauthorized: false, signal: attempt }),
+  );
+}
+
+/** Asks whichever manager answers first for the state of the CA's rotation and a certificate. */
+export function requestCatchUp(
+  apis: readonly string[],
+  credentials: Credentials,
+  signal: AbortSignal,
+): Promise<CatchUpResponse> {
+  const tls = { ...credentials, checkServerIdentity: checkManager };
+  return firstAnswer(apis, signal, (api, attempt) =>
+    send(api, CATCH_UP_ROUTE, { ...tls, signal: attempt }),
   );
 }
 

@@ -1,6 +1,7 @@
 import type { MachineRole } from "@flotilla/client";
 import * as v from "valibot";
 import { OPTIONS } from "../config/options.js";
+import type { Records } from "../state/records.js";
 import type { StoreAccess } from "./store-access.js";
 
 /** Returns the CA certificate. A joining machine compares it with the fingerprint in its token. */
@@ -12,6 +13,20 @@ export const JOIN_ROUTE = "POST /flotilla/v1/local/join";
  * request, so the certificate may have expired.
  */
 export const CHECK_IN_ROUTE = "POST /flotilla/v1/local/check-in";
+
+/** Returns the CAs of the last rotations, each signed by its predecessor; 404 before the first. */
+export const SUCCESSION_ROUTE = "GET /flotilla/v1/local/ca-succession";
+/** Brings a machine to the current CA. It is authenticated as a check-in is, and needs no quorum. */
+export const CATCH_UP_ROUTE = "POST /flotilla/v1/local/ca-catch-up";
+
+/** The response of {@link CATCH_UP_ROUTE}. */
+export interface CatchUpResponse {
+  readonly rotation: Records["authority"];
+  /** Present if the machine's certificate is from another CA than the one that signs now. */
+  readonly certificate?: string;
+  /** For managers only. */
+  readonly caKey?: string;
+}
 
 /** Where other machines reach a machine. A worker opens the store's ports when it is promoted. */
 export interface MachineAddresses {

@@ -1,5 +1,5 @@
 import { createHash, X509Certificate } from "node:crypto";
-import type { Role } from "@flotilla/client";
+import { caGeneration, type Role } from "@flotilla/client";
 import type { Records } from "./records.js";
 
 /** Managers hold the store and the CA. Workers only run units. */
@@ -15,7 +15,12 @@ export const USER_ROLES: readonly Role[] = ["read", "deploy", "admin"];
  * - `user`: `OU=read`, `OU=deploy` or `OU=admin`. Its `project` comes from the cluster's record.
  * - `unscoped`: anything else. Machines with hand-made certificates are of this kind.
  */
-export type CertificateClaim = { readonly name: string; readonly keyFingerprint: string } & (
+export type CertificateClaim = {
+  readonly name: string;
+  readonly keyFingerprint: string;
+  /** The generation of the CA that issued it. */
+  readonly generation: number;
+} & (
   | { readonly kind: "machine"; readonly role: MachineRole }
   | { readonly kind: "user"; readonly role: Role; readonly project?: string }
   | { readonly kind: "unscoped" }
@@ -30,6 +35,7 @@ export type Identity =
 export interface IdentityRecords {
   member(machineId: string): Records["member"] | undefined;
   client(keyFingerprint: string): Records["client"] | undefined;
+  authority(): Records["authority"] | undefined;
 }
 
 const MACHINE_ID = /^[0-9a-f]{32}$/;
@@ -40,7 +46,8 @@ export function claimOf(certificate: X509Certificate): CertificateClaim {
   const name = String(subject?.CN ?? "");
   const units: unknown[] = [subject?.OU].flat();
   const key = certificate.publicKey.export({ type: "spki", format: "der" });
-  const common = { name, keyFingerprint: createHash("sha256").update(key).digest("hex") };
+  const keyFingerprint = createHash("sha256").update(key).digest("hex");
+  const common = { name, keyFingerprint, generation: caGeneration(certificate.issuer) };
   const userRole = USER_ROLES.findLast((role) => units.includes(role));
   if (userRole !== undefined) return { ...common, kind: "user", role: userRole };
   const role = (["worker", "manager"] as const).find((each) => units.includes(each));
@@ -59,6 +66,9 @@ export function isMachineCertificate(pem: string | undefined): boolean {
  */
 export function identityOf(claim: CertificateClaim, records: IdentityRecords): Identity {
   const { name, keyFingerprint } = claim;
+  if (restsOnRetiredCa(claim, records)) {
+    return { kind: "revoked", name, reason: `the CA of certificate "${name}" was replaced` };
+  }
   if (claim.kind === "user") {
     const { revoked, project } = records.client(keyFingerprint) ?? {};
     if (revoked) return { kind: "revoked", name, reason: `certificate "${name}" was revoked` };
@@ -74,4 +84,19 @@ export function identityOf(claim: CertificateClaim, records: IdentityRecords): I
     return { kind: "revoked", name, reason: `machine ${member.name} now has another key` };
   }
   return { ...claim, role: member.role };
+}
+
+/**
+ * TLS refuses a retired CA only for new connections. An open one may stay if the cluster's records
+ * grant its key the same access, so that a rotation interrupts nothing that has followed it.
+ */
+function restsOnRetiredCa(claim: CertificateClaim, records: IdentityRecords): boolean {
+  const rotation = records.authority();
+  if (rotation === undefined) return false;
+  const isRetired = rotation.phase === "retire" || rotation.phase === "done";
+  if (claim.generation >= rotation.generation - (isRetired ? 0 : 1)) return false;
+  if (claim.kind === "machine") return records.member(claim.name) === undefined;
+  if (claim.kind === "unscoped") return true;
+  const client = records.client(claim.keyFingerprint);
+  return client?.role !== claim.role || (client.generation ?? 1) <= claim.generation;
 }

@@ -1,6 +1,7 @@
 import type { AlertRoutes } from "./alerts.js";
 import type { AuditRoutes } from "./audit.js";
 import type { BackupRoutes } from "./backups.js";
+import type { CaRotationRoutes } from "./ca-rotation.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
 import type { ContainerRoutes } from "./containers.js";
 import type { Diagnosis } from "./doctor.js";
@@ -83,6 +84,7 @@ export interface Routes
     AlertRoutes,
     AuditRoutes,
     MembershipRoutes,
+    CaRotationRoutes,
     NetworkRoutes,
     ScalingRoutes,
     PoolRoutes,

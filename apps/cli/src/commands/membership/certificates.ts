@@ -10,6 +10,7 @@ import {
   storeBundle,
 } from "../../contexts/context-bundle.js";
 import { readContexts, writeContexts } from "../../contexts/contexts-file.js";
+import { isRenewable, renewFiles } from "../../contexts/renewal.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { tells } from "../../output/format-option.js";
@@ -33,7 +34,7 @@ interface CreateOptions {
   readonly expires: string;
 }
 
-/** `flotilla context create`, `import`, `issued` and `revoke`: contexts with a client certificate. */
+/** `flotilla context create`, `import`, `renew`, `issued` and `revoke`: contexts with a client certificate. */
 export function addCertificates(
   parent: Command,
   contextOf: ContextOf,
@@ -63,6 +64,18 @@ export function addCertificates(
       const text = given === undefined || given === "-" ? await readAll(process.stdin) : given;
       const result = importBundle(environment, text, options.name);
       await outputOf(command).show(result, ({ name }) => `Context ${name} is set and in use\n`);
+    });
+  tells(parent.command("renew"))
+    .description("update this context's CA and certificate while the cluster rotates its CA")
+    .action(async (_: unknown, command: Command) => {
+      const { api, files, output } = contextOf(command);
+      if (!isRenewable(files)) {
+        throw new CliError("this context has no CA file of its own to renew", {
+          hint: "a machine's own context needs nothing; choose another with --context",
+        });
+      }
+      await renewFiles(api, files);
+      await output.show({ result: "renewed" }, () => "This context has the cluster's current CA\n");
     });
   tells(parent.command("issued"))
     .description("list the valid certificates that the cluster has issued for contexts")

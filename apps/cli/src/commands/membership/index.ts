@@ -5,6 +5,7 @@ import { addAvailability } from "../machines.js";
 import { addJoinTokens } from "./join-tokens.js";
 import { addSshSetup } from "./over-ssh/index.js";
 import { addRoles } from "./roles.js";
+import { addCaRotation } from "./rotate-ca.js";
 
 /** `flotilla machine`: the machines of a cluster that `flotillad init` created. */
 export function addMembership(
@@ -16,5 +17,6 @@ export function addMembership(
   addSshSetup(machine, context, environment);
   addJoinTokens(machine, context);
   addRoles(machine, context);
+  addCaRotation(machine, context);
   addAvailability(machine, context);
 }

@@ -166,4 +166,9 @@ function advise(
       "If a removed machine is not trusted, revoke the join tokens it knows: flotilla machine token ls",
     );
   }
+  if (removed.some(({ role }) => role === "manager")) {
+    warn(
+      "A manager knows the cluster's keys. To replace them: flotilla secret key rotate, then flotilla machine ca rotate",
+    );
+  }
 }

@@ -11,6 +11,7 @@ import {
   identityOf,
   USER_ROLES,
 } from "../../state/identity.js";
+import { CURRENT_AUTHORITY } from "../../state/kinds/membership.js";
 import { ANONYMOUS, type Caller } from "./caller.js";
 import { isIssuedBy } from "./limited-certificate.js";
 import { managerHint } from "./managers.js";
@@ -143,6 +144,7 @@ export class Authenticator {
     const identity = identityOf(claim, {
       member: (id) => records.member.get(id)?.value,
       client: (fingerprint) => records.client.get(fingerprint)?.value,
+      authority: () => records.authority.get(CURRENT_AUTHORITY)?.value,
     });
     if (identity.kind !== "revoked") return identity;
     throw new NodeError("unauthenticated", identity.reason, {

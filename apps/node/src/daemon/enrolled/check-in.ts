@@ -1,5 +1,6 @@
+import { catchUp } from "../../pki/catch-up.js";
 import type { Enrollment } from "../../pki/enrollment.js";
-import { requestCheckIn } from "../../pki/manager-client.js";
+import { isUnreachable, requestCheckIn } from "../../pki/manager-client.js";
 import {
   type CheckInResponse,
   isSameAddresses,
@@ -8,14 +9,24 @@ import {
 import { isRenewalDue } from "../../pki/renewal-time.js";
 
 /** Asks the other managers for this machine's role, and for a certificate if it needs one. */
-export function checkIn(
+export async function checkIn(
   enrollment: Enrollment,
   addresses: MachineAddresses,
   signal: AbortSignal,
 ): Promise<CheckInResponse> {
-  const { otherManagers, credentials, certificate, state } = enrollment;
+  const { otherManagers, certificate, state } = enrollment;
   const renew =
     isRenewalDue(certificate, Date.now()) || !isSameAddresses(state.addresses, addresses);
   const apis = otherManagers.map(({ api }) => api);
-  return requestCheckIn(apis, credentials, { addresses, renew }, signal);
+  const ask = (): Promise<CheckInResponse> =>
+    requestCheckIn(apis, enrollment.credentials, { addresses, renew }, signal);
+  try {
+    return await ask();
+  } catch (error) {
+    // The managers may have certificates of a CA that is newer than this machine's.
+    const isNewCa =
+      isUnreachable(error) && (await catchUp(enrollment, apis, signal).catch(() => false));
+    if (!isNewCa) throw error;
+    return await ask();
+  }
 }

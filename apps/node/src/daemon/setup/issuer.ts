@@ -10,6 +10,7 @@ import type { Enrollment } from "../../pki/enrollment.js";
 import { authorityFingerprint, keyFingerprint } from "../../pki/fingerprint.js";
 import { createJoinToken, JOIN_TOKEN_TTL_MS } from "../../pki/join-token.js";
 import { addPendingRecords } from "../../pki/pending-records.js";
+import { generationOf } from "../../pki/succession.js";
 import { registryKeys } from "../../state/keys.js";
 import { joinTokenKey } from "../../state/member-table.js";
 import { encodeRecord } from "../../state/records.js";
@@ -55,7 +56,12 @@ export function offlineIssuer(
     adminCertificate(pem) {
       const publicKey = parsePublicKey(pem);
       const now = Date.now();
-      const record = encodeRecord("client", { ...ADMIN, expiresAt: now + CLIENT_LIFETIME_MS });
+      const generation = generationOf(authority.certificate);
+      const record = encodeRecord("client", {
+        ...ADMIN,
+        generation,
+        expiresAt: now + CLIENT_LIFETIME_MS,
+      });
       addPendingRecords(enrollment, { [keys.of("client", keyFingerprint(publicKey))]: record });
       const request = { ...ADMIN, publicKey, hosts: [], now, lifetimeMs: CLIENT_LIFETIME_MS };
       return issueCertificate(authority, request);

@@ -4,7 +4,6 @@ import type { DataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
 import { messageOf, NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
-import { authorityFingerprint } from "../../pki/fingerprint.js";
 import type { JoinToken } from "../../pki/join-token.js";
 import {
   fetchAuthority,
@@ -50,9 +49,26 @@ export async function joinCluster(
   return { command: "join", options: { ...answer.options, ...options, ...fixed } };
 }
 
-/** Throws `wrong-cluster` if a machine that is set up belongs to another cluster than the token. */
-export function checkSameCluster(token: JoinToken, config: Config, enrollment: Enrollment): void {
-  if (authorityFingerprint(enrollment.ca) === token.fingerprint) return;
+/**
+ * Throws `wrong-cluster` if a machine that is set up belongs to another cluster than the token. If
+ * the token's cluster has an unknown CA but knows this machine's key, the machine takes that CA.
+ */
+export async function checkSameCluster(
+  token: JoinToken,
+  config: Config,
+  enrollment: Enrollment,
+): Promise<void> {
+  if (enrollment.knowsAuthority(token.fingerprint)) return;
+  try {
+    const { api, ca } = await fetchAuthority(token, NEVER);
+    const request = { addresses: enrollment.state.addresses, renew: true };
+    const answer = await requestCheckIn([api], { ...enrollment.credentials, ca }, request, NEVER);
+    enrollment.trust([ca], answer.caKey);
+    if (answer.certificate !== undefined) enrollment.acceptCertificate(answer.certificate);
+    return;
+  } catch (error) {
+    if (!NodeError.is(error) || error.code === "machine-removed") throw error;
+  }
   const message = `${config["data-dir"]} belongs to cluster ${config["cluster-id"]}, but the token is for another`;
   throw new NodeError("wrong-cluster", message, {
     hint: "give another --data-dir, or stop flotillad and move this one aside (it may hold volumes)",

@@ -253,7 +253,7 @@ async function merge(
     environment: {},
     file: given.configFile,
   });
-  if (token !== undefined) checkSameCluster(token, config, enrollment);
+  if (token !== undefined) await checkSameCluster(token, config, enrollment);
   if (enrollment.state.externalStore && Object.keys(options).some(isStoreOption)) {
     // The first manager claims the prefix when its daemon starts.
     const mayBeEmpty = !readIfPresent(join(dataDirectory, "cluster-id"));

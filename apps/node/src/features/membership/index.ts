@@ -7,6 +7,9 @@ import { MANAGER_CAPABILITY, MemberTable } from "../../state/member-table.js";
 import { knownMembers, managerAddresses } from "../../state/member-view.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
+import { caFindings } from "./ca-rotation/findings.js";
+import { startCaRotation } from "./ca-rotation/index.js";
+import { CA_ROTATION_CAPABILITY, rotationStatus } from "./ca-rotation/state.js";
 import { recordOwnAddresses } from "./controller/addresses.js";
 import { backUpAuthority } from "./controller/authority-backup.js";
 import { VoterController } from "./controller/voter-controller.js";
@@ -42,6 +45,7 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
   const table = new MemberTable(store, keys);
   const closing = new AbortController();
   let voters: VoterController | undefined;
+  let rotation: AsyncDisposable | undefined;
   let written: Promise<void> | undefined;
 
   async function authority(): Promise<Authority> {
@@ -79,22 +83,39 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
   }
 
   return {
-    capabilities: isManager ? [MANAGER_CAPABILITY] : [],
+    capabilities: [
+      ...(isManager ? [MANAGER_CAPABILITY] : []),
+      ...(isEnrolled ? [CA_ROTATION_CAPABILITY] : []),
+    ],
+    checks: { cluster: () => caFindings(rotationStatus(view, Date.now())) },
     start({ router }) {
       const storeMembers = context.member.isForeign ? undefined : context.member.members;
-      const parts: MembershipContext = { ...context, storeMembers, table, log, authority };
+      const parts: MembershipContext = {
+        ...context,
+        storeMembers,
+        table,
+        enrollment,
+        log,
+        authority,
+      };
       for (const add of [enrollmentRoutes, memberRoutes, joinTokenRoutes, certificateRoutes]) {
         add(router, parts);
       }
+      const { sealer } = secrets;
+      const { signal } = closing;
+      rotation = startCaRotation(router, { ...context, ...parts, sealer, signal }, isEnrolled);
       if (!isManager) return;
       written = writePendingRecords();
       voters = member && new VoterController({ member, table, view, log });
-      const sealer = secrets.sealer;
-      void backUpAuthority({ store, keys, sealer, enrollment, log, signal: closing.signal });
+      void backUpAuthority({ store, keys, sealer, enrollment, log, signal });
     },
     async close() {
       closing.abort();
-      await Promise.all([voters?.[Symbol.asyncDispose](), written]);
+      await Promise.all([
+        voters?.[Symbol.asyncDispose](),
+        rotation?.[Symbol.asyncDispose](),
+        written,
+      ]);
     },
   };
 }

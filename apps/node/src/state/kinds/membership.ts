@@ -37,11 +37,49 @@ const schemas = {
     /** Milliseconds since the epoch. */
     expiresAt: v.number(),
     revoked: v.exactOptional(v.boolean()),
+    /** The generation of the CA that last issued it; 1 if absent. */
+    generation: v.exactOptional(v.number()),
+  }),
+  /** One record, `current`: the last rotation of the CA. It has no private key. */
+  authority: fields({
+    /** The generation of the new CA. A cluster's first CA has 1. */
+    generation: v.number(),
+    phase: v.picklist(["trust", "contexts", "issue", "retire", "done"]),
+    /** The new CA and the one that it replaces, PEM. */
+    certificate: v.string(),
+    previous: v.string(),
+    /** The CAs of the last rotations, oldest first, each signed by its predecessor. */
+    succession: v.array(fields({ certificate: v.string(), signature: v.string() })),
+    /** Milliseconds since the epoch. */
+    startedAt: v.number(),
+    finishedAt: v.exactOptional(v.number()),
+    /** An admin has received the result, so the next request starts another rotation. */
+    acknowledged: v.exactOptional(v.boolean()),
+  }),
+  /** By machine ID: the last step of a rotation of the CA that is on the machine's disk and in use. */
+  authorityReport: fields({
+    generation: v.number(),
+    step: v.picklist(["trust", "issue", "retire"]),
   }),
 };
+
+/** The name of the record of kind `authority`. */
+export const CURRENT_AUTHORITY = "current";
 
 /** Record kinds for machine roles and certificates. Join tokens are under the private prefix. */
 export const MEMBERSHIP_KINDS = {
   member: { folder: "members", schema: schemas.member, writer: "manager", followers: "all" },
   client: { folder: "clients", schema: schemas.client, writer: "manager", followers: "all" },
+  authority: {
+    folder: "authorities",
+    schema: schemas.authority,
+    writer: "manager",
+    followers: "all",
+  },
+  authorityReport: {
+    folder: "authority-reports",
+    schema: schemas.authorityReport,
+    writer: "machine",
+    followers: "machine",
+  },
 } as const;

@@ -86,9 +86,9 @@ export class GrpcLane {
     return this.#agreement !== null;
   }
 
-  /** The TLS credentials currently used to dial the peer. */
+  /** The TLS credentials for a new connection. The lane's own may be older than the files. */
   get tls(): TlsOptions | undefined {
-    return this.#tls;
+    return this.#tls && (this.#options.tls?.(this.#options.address, this.#failures) ?? this.#tls);
   }
 
   /** Resolves with the negotiated protocol. Rejects if the current connection attempt fails. */

@@ -20,7 +20,9 @@ export function contextFor(
   const names = Object.keys(contexts).filter((name) => {
     const { caFile, certFile } = contexts[name] ?? {};
     if (caFile === undefined || certFile === undefined || !existsSync(caFile)) return false;
-    return readFileSync(caFile, "utf8").trim() === ca?.trim();
+    // During a rotation, either side may have two CAs.
+    const saved = readFileSync(caFile, "utf8");
+    return (ca?.match(/-----BEGIN[^-]+-----[^-]+/g) ?? []).some((one) => saved.includes(one));
   });
   const name = names.find((each) => each === current) ?? names[0];
   return name === undefined ? undefined : { name, context: contexts[name]! };

@@ -3,6 +3,7 @@ import { TLSSocket } from "node:tls";
 import type { Access, AppliedState, Authorizer, IncomingConnection } from "@flotilla/kv";
 import { isLoopback } from "../../../address.js";
 import { type CertificateClaim, claimOf, identityOf } from "../../../state/identity.js";
+import { CURRENT_AUTHORITY } from "../../../state/kinds/membership.js";
 import { decodeRecord, type Records } from "../../../state/records.js";
 import { LocalCallers, plainAddress } from "../local/local-callers.js";
 import { applicationPolicy } from "./application-policy.js";
@@ -18,6 +19,8 @@ export interface StoreAuthorizerOptions extends PolicyContext {
   readonly trustsNetwork: boolean;
 }
 
+const IDENTITY_KINDS = ["member", "client", "authority"] as const;
+
 type Listener = IncomingConnection["listener"];
 
 /** Maps each connection to the embedded store, on both ports, to its access. See SECURITY.md. */
@@ -28,7 +31,7 @@ export class StoreAuthorizer implements Authorizer {
 
   constructor(options: StoreAuthorizerOptions) {
     this.#options = options;
-    this.dependsOn = [options.keys.of("member", ""), options.keys.of("client", "")];
+    this.dependsOn = IDENTITY_KINDS.map((kind) => options.keys.of(kind, ""));
   }
 
   async identify(connection: IncomingConnection): Promise<(state: AppliedState) => Access> {
@@ -49,13 +52,17 @@ export class StoreAuthorizer implements Authorizer {
 
   #ofCertificate(claim: CertificateClaim, listener: Listener, state: AppliedState): Access {
     const { keys } = this.#options;
-    const read = <K extends "member" | "client">(kind: K, name: string): Records[K] | undefined => {
+    const read = <K extends (typeof IDENTITY_KINDS)[number]>(
+      kind: K,
+      name: string,
+    ): Records[K] | undefined => {
       const value = state.get(keys.of(kind, name));
       return value && decodeRecord(kind, value);
     };
     const identity = identityOf(claim, {
       member: (id) => read("member", id),
       client: (fingerprint) => read("client", fingerprint),
+      authority: () => read("authority", CURRENT_AUTHORITY),
     });
     if (identity.kind === "revoked") return refused(identity.reason);
     if (identity.kind === "unscoped") return "full";

@@ -3,25 +3,36 @@ import type { Logger } from "pino";
 import { messageOf } from "../../../errors.js";
 import type { Authority } from "../../../pki/authority.js";
 import type { Enrollment } from "../../../pki/enrollment.js";
+import { generationOf } from "../../../pki/succession.js";
 import { sleep } from "../../../sleep.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import type { Sealer } from "../../secrets/index.js";
 
-const LABEL = "pki/authority";
 const RETRY_MS_FIRST = 1_000;
 /** Also the interval between checks, because the cluster key can be reset. */
 const RETRY_MS_MAX = 600_000;
+
+/** The store key of the encrypted CA that signs machines' certificates. */
+export function authorityBackupKey(keys: RegistryKeys): string {
+  return `${keys.privatePrefix}pki/authority`;
+}
+
+/** The store key of the encrypted new CA during a rotation. */
+export function nextAuthorityKey(keys: RegistryKeys): string {
+  return `${keys.privatePrefix}pki/next-authority`;
+}
 
 /** Reads the CA from the store. Returns undefined if it has none, and rejects if the key is wrong. */
 export async function readAuthorityBackup(
   store: KeyValue,
   keys: RegistryKeys,
   unseal: Sealer["unseal"],
+  storeKey: string = authorityBackupKey(keys),
 ): Promise<Authority | undefined> {
-  const stored = await store.get(keys.privatePrefix + LABEL);
+  const stored = await store.get(storeKey);
   if (stored === null) return undefined;
   return JSON.parse(
-    Buffer.from(await unseal(keys.privatePrefix + LABEL, stored.value)).toString("utf8"),
+    Buffer.from(await unseal(storeKey, stored.value)).toString("utf8"),
   ) as Authority;
 }
 
@@ -44,12 +55,17 @@ export async function backUpAuthority(options: {
       const { authority } = enrollment;
       const unseal: Sealer["unseal"] = (label, sealed) => sealer.unseal(label, sealed);
       const stored = await readAuthorityBackup(store, keys, unseal).catch(() => undefined);
-      if (authority !== undefined && stored?.key !== authority.key && !signal.aborted) {
+      // This manager may not have followed a rotation yet.
+      const isBehind =
+        stored &&
+        authority &&
+        generationOf(stored.certificate) > generationOf(authority.certificate);
+      if (authority && stored?.key !== authority.key && !isBehind && !signal.aborted) {
         const sealed = await sealer.seal(
-          keys.privatePrefix + LABEL,
+          authorityBackupKey(keys),
           Buffer.from(JSON.stringify(authority)),
         );
-        await store.put(keys.privatePrefix + LABEL, sealed, { signal });
+        await store.put(authorityBackupKey(keys), sealed, { signal });
       }
       pauseMs = RETRY_MS_MAX;
     } catch (error) {

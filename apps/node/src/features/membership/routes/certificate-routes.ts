@@ -11,6 +11,7 @@ import { managerAddresses } from "../../../state/member-view.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
+import { clientAuthority } from "../ca-rotation/client-authority.js";
 import type { MembershipContext } from "./context.js";
 
 const TTL_MS_MAX = 3_653 * 86_400_000;
@@ -59,7 +60,7 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
       const { name, role, ttlMs, ...body } = checked(PostSchema, await readJson(request));
       const limit = projectLimit(role, body.project);
       const publicKey = parsePublicKey(body.publicKey);
-      const authority = await context.authority();
+      const { authority, bundle, generation } = await clientAuthority(context, signal);
       const id = keyFingerprint(publicKey);
       const now = Date.now();
       const record = { name, role, ...limit, expiresAt: now + ttlMs };
@@ -68,7 +69,7 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
         .slice(0, deletionsMax(store))
         .map(([each]) => deleteOp(keys.of("client", each)));
       const key = keys.of("client", id);
-      const success = [putOp(key, encodeRecord("client", record)), ...expired];
+      const success = [putOp(key, encodeRecord("client", { ...record, generation })), ...expired];
       // Overwriting a record would undo its revocation.
       const result = await store.txn({ compare: [unchanged(key, 0)], success }, { signal });
       if (!result.succeeded) {
@@ -81,7 +82,7 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
         id,
         ...record,
         certificate: await issueCertificate(authority, contents),
-        ca: authority.certificate,
+        ca: bundle,
         endpoints: managerAddresses(await table.list(signal)).map(({ api }) => api),
       };
       await view.reaches(result.revision);

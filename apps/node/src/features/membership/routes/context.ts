@@ -2,6 +2,7 @@ import type { KeyValue, MemberAdmin } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { Config } from "../../../config/options.js";
 import type { Authority } from "../../../pki/authority.js";
+import type { Enrollment } from "../../../pki/enrollment.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import type { Members, MemberTable } from "../../../state/member-table.js";
@@ -19,6 +20,7 @@ export interface MembershipContext {
   readonly view: ClusterView;
   readonly models: UnitModels;
   readonly table: MemberTable;
+  readonly enrollment: Enrollment;
   readonly log: Logger;
   /** Waits until this manager can serve. Throws on a worker, and in a cluster without a built-in CA. */
   authority(): Promise<Authority>;

@@ -23,6 +23,7 @@ import {
   type MachineAddresses,
 } from "../../../pki/protocol.js";
 import { type StoreAccess, sharedAccess } from "../../../pki/store-access.js";
+import { generationOf } from "../../../pki/succession.js";
 import { claimOf } from "../../../state/identity.js";
 import {
   decodeJoinToken,
@@ -117,7 +118,7 @@ async function join(context: MembershipContext, { request, signal }: Call): Prom
   return {
     name,
     role,
-    certificate: await issue(context, authority, id, record, publicKey),
+    certificate: await issueToMachine(context, authority, id, record, publicKey),
     managers: managerAddresses(members),
     options: {
       "cluster-id": config["cluster-id"],
@@ -191,12 +192,24 @@ async function checkIn(
   // A demoted manager keeps its certificate while it has a vote: the peer port would refuse the new one.
   const stays = record.role === "worker" && (part.store === "voter" || record.removing === true);
   if (stays) throw new NodeError("store-unavailable", `${record.name} is still leaving the store`);
-  const isCurrent = claim.kind === "machine" && claim.role === record.role && !renew;
+  const isCurrent =
+    claim.kind === "machine" &&
+    claim.role === record.role &&
+    claim.generation >= generationOf(authority.certificate) &&
+    !renew;
   return {
     role: record.role,
     ...(isCurrent
       ? {}
-      : { certificate: await issue(context, authority, claim.name, record, presented.publicKey) }),
+      : {
+          certificate: await issueToMachine(
+            context,
+            authority,
+            claim.name,
+            record,
+            presented.publicKey,
+          ),
+        }),
     ...(record.role === "manager" ? { caKey: authority.key } : {}),
     managers: managerAddresses(members),
     answeredAt: members.get(context.machineId)?.clientUrl ?? "",
@@ -220,7 +233,8 @@ function checkMove(
   });
 }
 
-function issue(
+/** Issues a machine's certificate for the role and addresses of its record. */
+export function issueToMachine(
   { config }: MembershipContext,
   authority: Authority,
   id: string,
@@ -232,7 +246,8 @@ function issue(
   return issueCertificate(authority, { ...subject, publicKey, now: Date.now(), lifetimeMs });
 }
 
-function certificateOf({ socket }: IncomingMessage): X509Certificate {
+/** Returns the TLS client's certificate, which is not verified. */
+export function certificateOf({ socket }: IncomingMessage): X509Certificate {
   const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
   if (certificate !== undefined) return certificate;
   throw new NodeError("unauthenticated", "a check-in requires the machine's certificate");

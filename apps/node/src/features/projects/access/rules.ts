@@ -34,6 +34,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /metrics": "refused",
   "GET /flotilla/v1/openapi.json": OPEN,
   "GET /flotilla/v1/whoami": OPEN,
+  "POST /flotilla/v1/ca/renewal": OPEN,
   "GET /flotilla/v1/cluster": { show: show.cluster },
   "GET /flotilla/v1/machines": OPEN,
   "GET /flotilla/v1/machines/down": OPEN,
