@@ -51,7 +51,7 @@ async function follow(
   project: string,
   { rollouts, created, destroyed }: ProjectRollback,
 ): Promise<string[]> {
-  const poller = new ClusterPoller(api);
+  using poller = new ClusterPoller(api);
   const shown = (unit: string): string =>
     printable(containerName(unit.slice(project.length + 1).replace(/(@\d*)?\.\w+$/, ""), unit));
   const isContainer = (unit: string): boolean => !unit.includes("@.") && !isTimer(unit);
