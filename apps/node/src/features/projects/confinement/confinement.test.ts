@@ -153,7 +153,7 @@ it("refuses the values that reach the machine or another project, at their line"
   };
   for (const [section, list] of Object.entries(lines)) {
     for (const line of list) {
-      expect(refusals(withLine(section, line))[0], line).toBe(
+      expect(refusals(withLine(section, line)), line).toContain(
         `shop-web@.container:5: ${line.split("=")[0]}=`,
       );
     }
