@@ -125,8 +125,10 @@ class Trial {
       return ask(group, { type: "start", options: { ...common, indexes } });
     });
     await Promise.all(started);
-    // The last registrations are still on their way to the other machines.
-    await this.#sleep(2 * POLL_MS);
+    // Every view has the manager too.
+    await this.#until((all) =>
+      all.every(({ machinesSeen }) => machinesSeen > this.#indexes.length),
+    );
   }
 
   async #lose(): Promise<void> {

@@ -10,7 +10,7 @@ export const READ_AS_HEADER = "flotilla-read-as";
 const PATHS = [
   "alerts|autoscalers|backup-status|configs|doctor|events|network|pools|reports|secrets|states",
   "trust|updates|volumes|volume-snapshots|members|machines(/down)?|ingress(/addresses)?",
-  "(images|projects|services|units)(/[^/]+)?|units/[^/]+/(diff|explain|scale)",
+  "(images|services|units)(/[^/]+)?|units/[^/]+/(diff|explain|scale)",
   "restarts/[^/]+|rollouts/[^/]+(/history)?",
 ];
 const READS = new RegExp(`^/(flotilla/v1/(${PATHS.join("|")})$|(fleet/v1|v1-alpha)(/|$))`);

@@ -130,7 +130,7 @@ export class FeedClient implements RecordFeed {
     }
   }
 
-  /** `isHopeless` means that every manager is too old, or has locked this machine out. */
+  /** `isHopeless` means that a manager is too old, or has locked this machine out. */
   async #connect(
     revision: number,
     signal: AbortSignal,
@@ -146,7 +146,7 @@ export class FeedClient implements RecordFeed {
     const found = await this.#options.managers(signal).catch(() => undefined);
     const isSuspect = ({ id }: FeedManager): number => Number(id === this.#lastFailed);
     const failures: string[] = [];
-    let isHopeless = found !== undefined;
+    let isHopeless = false;
     for (const manager of found?.toSorted((a, b) => isSuspect(a) - isSuspect(b)) ?? []) {
       const requests = new PassThrough({ objectMode: true });
       try {
@@ -157,7 +157,7 @@ export class FeedClient implements RecordFeed {
         });
         return { stream: { manager: manager.id, response, requests }, failures };
       } catch (error) {
-        isHopeless &&= ClientError.is(error) && (error.status === 404 || error.status === 401);
+        isHopeless ||= ClientError.is(error) && (error.status === 404 || error.status === 401);
         failures.push(`${manager.id.slice(0, 8)}: ${messageOf(error)}`);
       }
     }

@@ -30,7 +30,7 @@ export interface FeedServerOptions extends FeedSource {
 const TURN_MS = 15;
 /** The pause after a round of batches, as a multiple of its duration. It makes batches larger under load. */
 const PAUSE_FACTOR = 2;
-const PAUSE_MS_MAX = 500;
+const PAUSE_MS_MAX = 250;
 /** The time that the watch gets to reach a worker's revision before the store is asked, in milliseconds. */
 const SILENT_MS = 20;
 /** The time limit for that, in milliseconds. */
