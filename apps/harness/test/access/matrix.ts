@@ -13,6 +13,7 @@ import {
   send,
   storeOperations,
 } from "./operations.js";
+import { API_ROUTES } from "./routes.js";
 
 /** The classes of operation that an identity may use. All others must be refused. */
 export interface Rights {
@@ -26,12 +27,47 @@ const isRefusal = ({ status, text }: { status: number; text: string }): boolean 
 
 /** Sends every operation to every listener, and compares the outcomes with the rights. */
 export async function expectRights(identity: Caller, rights: Rights, fixture: Fixture) {
+  await expectStoreRights(identity, rights, fixture);
+  await expectApiRights(identity, rights.api);
+}
+
+function keptAlive(identity: Caller): Caller {
   const agent = new (identity.ca === undefined ? http : https).Agent({ keepAlive: true });
   onTestFinished(() => agent.destroy());
-  const caller = { ...identity, agent };
-  const { ca, files, client, peer, api } = caller;
-  // Without a certificate the TLS handshake fails, which a client retries until its deadline.
-  const isCutOff = ca !== undefined && files === undefined;
+  return { ...identity, agent };
+}
+
+/** Every route of openapi.json is sent, except for the changes that the identity may make. */
+async function expectApiRights(identity: Caller, allowed: Rights["api"]): Promise<void> {
+  const caller = keptAlive(identity);
+  const wrong: string[] = [];
+  const check = async (of: ApiClass, method: string, path: string, body?: object) => {
+    const headers = { "content-type": "application/json" };
+    const answer = await send(caller, method, caller.api + path, body, headers);
+    const isAllowed = of === "health" || allowed.includes(of);
+    if (isRefusal(answer) === isAllowed) wrong.push(`${of}: ${method} ${path}: ${answer.status}`);
+  };
+  for (const [of, request] of API_OPERATIONS) {
+    const [method = "", path = ""] = request.split(" ");
+    await check(of, method, path);
+  }
+  for (const { role, method, path, body } of API_ROUTES) {
+    if (role === "none" || (method !== "GET" && allowed.includes(role))) continue;
+    await check(role, method, path, body);
+  }
+  expect(wrong).toEqual([]);
+}
+
+/** Sends every operation to the store's client and peer ports. */
+export async function expectStoreRights(
+  identity: Caller,
+  rights: Omit<Rights, "api">,
+  fixture: Fixture,
+): Promise<void> {
+  const caller = keptAlive(identity);
+  const { ca, files, client, peer, isUnverified } = caller;
+  // Without a valid certificate the TLS handshake fails, which a client retries until its deadline.
+  const isCutOff = ca !== undefined && (files === undefined || isUnverified === true);
   const tls = {
     ...(ca && { caFile: ca }),
     ...(files && { certFile: files.cert, keyFile: files.key }),
@@ -64,16 +100,6 @@ export async function expectRights(identity: Caller, rights: Rights, fixture: Fi
     record(`peer port: ${path}`, status === 200, rights.peerPort);
   }
   record("peer port: consensus", await reachesConsensus(caller), rights.peerPort);
-
-  for (const [of, request] of API_OPERATIONS) {
-    const [method = "", path] = request.split(" ");
-    const answer = await send(identity, method, api + path);
-    record(
-      `API, ${of}: ${request}`,
-      !isRefusal(answer),
-      of === "health" || rights.api.includes(of),
-    );
-  }
   expect(actual).toEqual(expected);
 }
 

@@ -12,6 +12,8 @@ export interface Caller {
   readonly api: string;
   readonly ca?: string;
   readonly files?: CertificateFiles;
+  /** Set if TLS rejects the certificate, as it does one that is limited to a project. */
+  readonly isUnverified?: boolean;
   readonly token?: string;
   /** Keeps connections open between requests. */
   readonly agent?: http.Agent;
@@ -183,7 +185,7 @@ export function storeOperations({ directory, workerId, machineLease }: Fixture):
 
 export type ApiClass = "health" | "read" | "deploy" | "admin" | "any machine" | "managers";
 
-/** The requests that the matrix sends to the API. Most name something that does not exist. */
+/** The requests that the matrix sends besides those of openapi.json. Most name nothing that exists. */
 export const API_OPERATIONS: readonly (readonly [of: ApiClass, request: string])[] = [
   ["health", "GET /health"],
   ["read", "GET /flotilla/v1/units"],

@@ -1,0 +1,229 @@
+import { execFileSync } from "node:child_process";
+import type { Client } from "@flotilla/client";
+import { waitFor } from "../../src/index.js";
+
+/** A real request about one project's resources. */
+export interface ProjectRequest {
+  /** The value of the route's parameter. */
+  readonly name?: string;
+  readonly query?: string;
+  readonly body?: object;
+  /** Raw bytes. They follow `body` as its first line, if there is one. */
+  readonly upload?: Buffer;
+  /** Prepares the request as an admin, before the project's own credential sends it. */
+  readonly before?: (admin: Client) => Promise<unknown>;
+  /** The error code that the handler gives the project's own credential, if it cannot succeed. */
+  readonly fails?: string;
+  /** A text that the project's own credential must see in the response. */
+  readonly shows?: string;
+  /** Set if the request names no project, so that any limited credential may send it. */
+  readonly listing?: true;
+}
+
+/** What the requests upload and pull. */
+export interface Material {
+  /** The directory with the build context of each project's image, and a file named `note`. */
+  readonly context: string;
+  /** The host of a registry in which each project is granted the image of its name. */
+  readonly registry: string;
+}
+
+type Entry = "refused" | ((project: string, material: Material) => ProjectRequest);
+
+const tar = (directory: string, ...names: string[]): Buffer =>
+  execFileSync("tar", ["-C", directory, "-c", ...names], { maxBuffer: 2 ** 26 });
+
+export const imageOf = (project: string): string => `localhost/${project}-web:1`;
+
+/** A container that logs its project's name, and uses the project's volume and secret. */
+export function containerOf(project: string, more = "Exec=sh -c 'echo log of $P; exec sleep 999'") {
+  return `[Container]
+Image=${imageOf(project)}
+Network=none
+Entrypoint=/bin/busybox
+StopSignal=KILL
+${more.replace("$P", project)}
+[X-Compose]
+Project=${project}
+Service=web
+`;
+}
+
+export const webOf = (project: string): string =>
+  containerOf(project).replace(
+    "Network=none",
+    `Network=none\nVolume=${project}_data:/data\nSecret=${project}_key`,
+  );
+
+const jobOf = (project: string, version = 1): string =>
+  containerOf(project, `Exec=sleep 99${version}\n[Service]\nCPUQuota=10%\nMemoryMax=64M`);
+
+/** Waits until a unit runs. */
+export const running = (admin: Client, unit: string): Promise<unknown> =>
+  waitFor(`${unit} to run`, async () =>
+    (await admin.status(unit)).some(({ active }) => active === "active"),
+  );
+
+const settled = (admin: Client, unit: string): Promise<unknown> =>
+  waitFor(`the rollout of ${unit}`, async () =>
+    /done|reverted/.test((await admin.rollout(unit)).phase),
+  );
+
+const listing =
+  (shows?: string, query?: string): Entry =>
+  (p) => ({ listing: true, ...(shows && { shows: shows.replace("$P", p) }), query });
+const web =
+  (more: ProjectRequest = {}): Entry =>
+  (p) => ({
+    name: `${p}-web.service`,
+    before: (admin) => running(admin, `${p}-web.service`),
+    ...more,
+  });
+const job =
+  (more: ProjectRequest = {}): Entry =>
+  (p) => ({ name: `${p}-job@.service`, ...more });
+const project =
+  (more: ProjectRequest = {}): Entry =>
+  (name) => ({ name, ...more });
+const named =
+  (suffix: string, more: ProjectRequest = {}): Entry =>
+  (p) => ({ name: p + suffix, ...more });
+const VALUE = { body: { value: btoa("value") } };
+
+/**
+ * What a limited credential may do on each route of the roles `read` and `deploy`, without the prefix
+ * /flotilla/v1. The requests run in this order, and can be repeated. Each project has the unit `P-web`.
+ */
+export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
+  "GET /openapi.json": listing(),
+  "GET /whoami": listing('"project":"$P"'),
+  "POST /ca/renewal": () => ({ listing: true, body: {} }),
+  "GET /cluster": listing(),
+  "GET /machines": listing(),
+  "GET /machines/down": listing(),
+  "GET /build-settings": listing(),
+  "GET /reports": listing("$P-web.service"),
+  "GET /doctor": listing(),
+  "GET /events": listing("$P-web.service", "after=1&follow=false"),
+  "GET /audit": listing("$P-web.service", "limit=5000"),
+  "GET /units": listing("$P-web.service"),
+  "GET /states": listing("$P-web.service"),
+  "GET /services": listing(),
+  "GET /services/:name": named("-api", { fails: "not-allowed" }),
+  "GET /network": listing(),
+  "GET /ingress": listing(),
+  "GET /ingress/addresses": listing(),
+
+  "POST /images/build": (p, { context }) => ({
+    body: { tags: [imageOf(p)], network: "none" },
+    upload: tar(context, "."),
+  }),
+  "POST /images/tag": (p) => ({ body: { source: imageOf(p), target: `localhost/${p}-web:2` } }),
+  "GET /images": listing("localhost/$P-web"),
+  "GET /images/:reference": (p) => ({ name: imageOf(p) }),
+  "GET /images/:reference/history": (p) => ({ name: imageOf(p) }),
+  "DELETE /images/:reference": (p) => ({ name: `localhost/${p}-web:2` }),
+  "POST /images/pull": (p, { registry }) => ({ body: { reference: `${registry}/${p}:1` } }),
+
+  "PUT /secrets/:name": named("_spare", VALUE),
+  "GET /secrets": listing("$P_key"),
+  "DELETE /secrets/:name": named("_spare", { query: "force=true" }),
+  "PUT /configs/:name": named("_spare", VALUE),
+  "GET /configs": listing("$P_conf"),
+  "GET /configs/:name": named("_conf"),
+  "DELETE /configs/:name": named("_spare", { query: "force=true" }),
+
+  "PUT /volumes/:name": named("_spare", { body: {} }),
+  "POST /volumes/:name/restore": (p, { context }) => ({
+    name: `${p}_spare`,
+    query: "replace=true",
+    upload: tar(context, "note"),
+  }),
+  "GET /volumes": listing("$P_data"),
+  "GET /volumes/:name/archive": named("_data", { query: "live=true" }),
+  "DELETE /volumes/:name": named("_spare", { query: "force=true" }),
+  "DELETE /stores/:name": project(),
+
+  "GET /units/:name": web(),
+  "GET /units/:name/status": web({ shows: "log of" }),
+  "GET /units/:name/journal": web({ shows: "log of" }),
+  "GET /units/:name/explain": web(),
+  "GET /units/:name/diff": web(),
+  "GET /units/:name/processes": web({ shows: "sleep" }),
+  "POST /units/:name/exec": web({ body: { argv: ["/bin/busybox", "true"] } }),
+  "PUT /units/:name/archive": (p, { context }) => ({
+    name: `${p}-web.service`,
+    query: "path=/data",
+    upload: tar(context, "note"),
+  }),
+  "GET /units/:name/archive": web({ query: "path=/data/note", shows: "note" }),
+  "POST /units/:name/input": web({ body: {} }),
+  "POST /units/:name/signal": web({ body: { signal: "SIGCONT" } }),
+  "PUT /units/:name/stop-timeout": web({ body: { timeoutMs: 1_000 } }),
+  "POST /units/:name/restart": web(),
+  "PUT /restarts/:name": web({ body: { healthyMs: 0 } }),
+  "GET /restarts/:name": web(),
+  "POST /plan": (p) => ({
+    body: { units: [{ name: `${p}-web.service`, content: webOf(p), desired: "inactive" }] },
+  }),
+  "POST /run": (p) => ({
+    body: {
+      name: `${p}-web-run-1`,
+      image: imageOf(p),
+      content: containerOf(p, "Exec=true\n[Service]\nType=oneshot"),
+      remove: true,
+    },
+    shows: '"exitCode":0',
+  }),
+
+  "PUT /units/:name": (p) => ({
+    name: `${p}-job@.service`,
+    body: { content: jobOf(p), desired: "inactive", replace: true },
+  }),
+  "GET /units/:name/scale": job({ query: "count=1" }),
+  "PUT /units/:name/scale": job({ body: { count: 1 } }),
+  "PUT /autoscalers/:name": job({ body: { min: 1, max: 2, cpu: 80 } }),
+  "GET /autoscalers": listing(),
+  "DELETE /autoscalers/:name": job(),
+  "PUT /rollouts/:name": (p) => ({
+    name: `${p}-job@.service`,
+    body: { content: jobOf(p, 2), healthyMs: 0 },
+  }),
+  "GET /rollouts/:name": job(),
+  "GET /rollouts/:name/history": job(),
+  "POST /rollouts/:name/promote": job({ fails: "unit-differs" }),
+  "POST /rollouts/:name/revert": (p) => ({
+    name: `${p}-job@.service`,
+    before: (admin) => settled(admin, `${p}-job@.service`),
+  }),
+  "DELETE /units/:name": (p) => ({
+    name: `${p}-job@1.service`,
+    before: (admin) => settled(admin, `${p}-job@.service`),
+  }),
+
+  "GET /projects": listing('"name":"$P"'),
+  "GET /projects/:name": project(),
+  "POST /projects/:name/check": (p) => ({
+    name: p,
+    body: { units: [{ name: `${p}-web.service`, content: webOf(p) }] },
+  }),
+  "POST /projects/:name/deployments": (p) => ({
+    name: p,
+    body: { defines: { unit: [`${p}-web.service`] } },
+  }),
+  "POST /projects/:name/revisions": project(),
+  "GET /projects/:name/revisions": project(),
+  "POST /projects/:name/rollback": project({ body: { revision: 999 }, fails: "project-conflict" }),
+
+  ...refused(`GET /metrics, GET /members, GET /alerts, GET /pools, GET /updates, GET /trust,
+    POST /units/:name/move, POST /units/:name/commit, POST /path-identity, POST /volumes/:name/link,
+    POST /volumes/:name/move, POST /volumes/:name/promote, POST /volumes/:name/snapshots,
+    GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
+    GET /backup-status, GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,
+    GET /backup-dumps/:name, POST /images/push, POST /images/load, POST /images/prune,
+    GET /image-archive, GET /aci, POST /aci, POST /signatures, POST /signatures/target`),
+};
+
+function refused(routes: string): Record<string, Entry> {
+  return Object.fromEntries(routes.split(/,\s+/).map((route) => [route, "refused"]));
+}
