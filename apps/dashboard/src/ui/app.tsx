@@ -3,13 +3,15 @@ import { useEffect, useRef } from "preact/hooks";
 import { ActionDialog } from "./actions/dialog.js";
 import { logOut, token } from "./api/session.js";
 import { Badge, Loading } from "./components/basics.js";
-import { ApplicationsPage, EventsPage, UnitsPage } from "./pages/lists.js";
+import { AuditPage, EventsPage, ProjectsPage, UnitsPage } from "./pages/lists.js";
 import { Login } from "./pages/login.js";
+import { MachinePage } from "./pages/machine.js";
 import { MachinesPage } from "./pages/machines.js";
 import { NotFound } from "./pages/not-found.js";
 import { Overview } from "./pages/overview/index.js";
+import { ProjectPage } from "./pages/project/index.js";
 import { ImagesPage, SecretsPage, VolumesPage } from "./pages/resources.js";
-import { ProjectPage, UnitPage } from "./pages/workload/index.js";
+import { UnitPage } from "./pages/workload/index.js";
 import { isVisible, theme, toggleTheme } from "./state/browser.js";
 import {
   caller,
@@ -24,13 +26,14 @@ import { href, route } from "./state/route.js";
 /** The pages of the navigation, by the first part of their path. */
 const PAGES: ReadonlyMap<string, { readonly label: string; readonly Page: () => VNode }> = new Map([
   ["", { label: "Overview", Page: Overview }],
-  ["applications", { label: "Applications", Page: ApplicationsPage }],
+  ["projects", { label: "Projects", Page: ProjectsPage }],
   ["units", { label: "Units", Page: UnitsPage }],
   ["machines", { label: "Machines", Page: MachinesPage }],
   ["images", { label: "Images", Page: ImagesPage }],
   ["volumes", { label: "Volumes", Page: VolumesPage }],
   ["secrets", { label: "Secrets", Page: SecretsPage }],
   ["events", { label: "Events", Page: EventsPage }],
+  ["audit", { label: "Audit", Page: AuditPage }],
 ]);
 
 export function App(): VNode {
@@ -40,7 +43,9 @@ export function App(): VNode {
 function Shell(): VNode {
   const visible = isVisible.value;
   const main = useRef<HTMLElement>(null);
-  const [section = "", name] = route.value.path;
+  const [first = "", name] = route.value.path;
+  // Links of earlier releases say "applications".
+  const section = first === "applications" ? "projects" : first;
   const page = `${section}/${name}`;
   const shownPage = useRef(page);
 
@@ -82,6 +87,7 @@ function Shell(): VNode {
           <Connection />
           <span class="muted role" title={caller.value?.name}>
             {caller.value && `Role: ${caller.value.role}`}
+            {caller.value?.project && ` in ${caller.value.project}`}
           </span>
           <button type="button" class="plain" onClick={toggleTheme}>
             {theme.value === "dark" ? "Light" : "Dark"} theme
@@ -114,7 +120,8 @@ function Content({
   readonly name: string | undefined;
 }): VNode {
   if (name !== undefined && section === "units") return <UnitPage name={name} />;
-  if (name !== undefined && section === "applications") return <ProjectPage name={name} />;
+  if (name !== undefined && section === "projects") return <ProjectPage name={name} />;
+  if (name !== undefined && section === "machines") return <MachinePage id={name} />;
   const Page = PAGES.get(section)?.Page;
   return Page ? <Page /> : <NotFound what="This page" />;
 }

@@ -61,10 +61,11 @@ it("keeps the audit trail and the times of events when machines are lost", async
   });
   expect(times.length).toBeGreaterThan(2);
   expect(times).not.toContain(undefined);
-  await expect.poll(() => timesOf(worker.api, "app.service")).toHaveLength(times.length);
+  await expect.poll(() => timesOf(worker.api, "app.service")).toEqual(times);
 
   await n1.daemon!.kill();
   await n2.stop();
+  expect(await lines(n3.api), "without a quorum").toEqual(expect.arrayContaining(expected));
   n2.start();
   await waitFor("the trail", async () => {
     expect(await lines(n2.api)).toEqual(expect.arrayContaining(expected));

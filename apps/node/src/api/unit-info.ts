@@ -40,6 +40,7 @@ export class UnitReader {
       ...(isFinished(this.#view, name) && { finished: true }),
       ...(hasExited(this.#view, name) && { exited: true }),
       ...(compose && { compose }),
+      ...(model?.container?.image && { image: model.container.image }),
       ...(model?.container?.pod && { pod: model.container.pod.unit }),
     };
   }

@@ -5,8 +5,9 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { call } from "../api/http.js";
 import { ErrorNote, Loaded } from "../components/basics.js";
 import { Diff } from "../components/unit-file.js";
-import { changes, hasRole, machineName } from "../state/cluster.js";
-import { isTemplate, shortName } from "../state/model.js";
+import { changes, explained, hasRole, machineName, nameOf } from "../state/cluster.js";
+import { isTemplate } from "../state/model.js";
+import { qualified } from "../state/names.js";
 import { useQuery } from "../state/use-query.js";
 import type { Action } from "./action.js";
 
@@ -126,8 +127,12 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
   );
 }
 
+function shown(unit: string): string {
+  return qualified(nameOf(unit));
+}
+
 function stepOf({ name, change, before, after, restarts }: PlannedUnit): string[] {
-  const unit = shortName(name);
+  const unit = shown(name);
   if (isTemplate(name)) return [];
   if (change === "removed") return [`Remove ${unit}`];
   if (change === "created") return [`Create ${unit}`];
@@ -141,10 +146,10 @@ function Plan({ result }: { readonly result: PlanResult }): VNode {
   const moves = result.moves.flatMap(({ unit, from, to }) => {
     if (to === undefined) {
       const isListed = result.units.some(({ name }) => name === unit);
-      return isListed || !from ? [] : `Stop ${shortName(unit)} on ${machineName(from)}`;
+      return isListed || !from ? [] : `Stop ${shown(unit)} on ${machineName(from)}`;
     }
     const origin = from === undefined ? "" : ` from ${machineName(from)}`;
-    return `${from ? "Move" : "Place"} ${shortName(unit)}${origin} ${from ? "to" : "on"} ${machineName(to)}`;
+    return `${from ? "Move" : "Place"} ${shown(unit)}${origin} ${from ? "to" : "on"} ${machineName(to)}`;
   });
   const steps = [...result.units.flatMap(stepOf), ...moves];
   return (
@@ -160,7 +165,7 @@ function Plan({ result }: { readonly result: PlanResult }): VNode {
       {result.sideEffects && (
         <div class="note busy">
           {result.sideEffects.map(({ text }) => (
-            <p key={text}>{text}</p>
+            <p key={text}>{explained(text)}</p>
           ))}
         </div>
       )}
@@ -168,7 +173,7 @@ function Plan({ result }: { readonly result: PlanResult }): VNode {
         <div class="note busy">
           {result.waiting.slice(0, STEPS_MAX).map(({ unit, reason }) => (
             <p key={unit}>
-              {shortName(unit)} will wait: {reason}
+              {shown(unit)} will wait: {explained(reason)}
             </p>
           ))}
         </div>

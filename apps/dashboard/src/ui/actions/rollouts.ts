@@ -1,6 +1,7 @@
-import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
+import type { ProjectRevision, RolloutInfo, RolloutRevision } from "@flotilla/client";
 import { call } from "../api/http.js";
-import { shortName } from "../state/model.js";
+import { count } from "../format.js";
+import { nameOf } from "../state/cluster.js";
 import type { Action } from "./action.js";
 
 /** Promote and roll back, as far as they apply. `history` is oldest first. */
@@ -8,7 +9,7 @@ export function rolloutActions(
   { name, phase }: RolloutInfo,
   history: readonly RolloutRevision[],
 ): Action[] {
-  const common = { subject: shortName(name), role: "deploy", isDisruptive: true } as const;
+  const common = { subject: nameOf(name).text, role: "deploy", isDisruptive: true } as const;
   const input = { parameters: { name } };
   const actions: Action[] = [];
   const latest = history.at(-1);
@@ -17,7 +18,7 @@ export function rolloutActions(
     actions.push({
       ...common,
       verb: "Promote",
-      explanation: `The remaining instances are updated to revision ${latest.revision}.`,
+      explanation: "The remaining instances are updated.",
       prepare: async () => ({
         plan: { deploy: { name, content: latest.content } },
         apply: () => call("POST /flotilla/v1/rollouts/:name/promote", input),
@@ -29,7 +30,7 @@ export function rolloutActions(
     actions.push({
       ...common,
       verb: "Roll back",
-      explanation: `The instances return to revision ${previous.revision} in a rolling update.`,
+      explanation: "The instances return to the previous version in a rolling update.",
       prepare: async () => ({
         plan: { deploy: { name, content: previous.content } },
         diff: { from: latest.content, to: previous.content },
@@ -38,4 +39,22 @@ export function rolloutActions(
     });
   }
   return actions;
+}
+
+/** As `flotilla compose rollback`. */
+export function projectRollback(project: string, { revision, services }: ProjectRevision): Action {
+  const input = { parameters: { name: project }, body: { revision } };
+  const names = services.map(({ service }) => service).join(", ");
+  return {
+    verb: "Restore",
+    subject: `revision ${revision} of ${project}`,
+    role: "deploy",
+    isDisruptive: true,
+    explanation:
+      `The project returns to this revision's ${count(services.length, "service")} (${names}) in ` +
+      "rolling updates, and other services are removed. The data in volumes is not rolled back.",
+    prepare: async () => ({
+      apply: () => call("POST /flotilla/v1/projects/:name/rollback", input),
+    }),
+  };
 }

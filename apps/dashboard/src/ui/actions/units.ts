@@ -1,6 +1,7 @@
 import type { DesiredState } from "@flotilla/client";
 import { call, ifNotFound } from "../api/http.js";
-import { shortName, type Unit } from "../state/model.js";
+import { nameOf } from "../state/cluster.js";
+import type { Unit } from "../state/model.js";
 import type { Action } from "./action.js";
 
 const INSTANCES_MAX = 1_000;
@@ -64,9 +65,9 @@ export function lifecycleActions(subject: string, units: readonly Unit[]): Actio
 
 /** The cluster carries out each template's restart, even if the page is closed meanwhile. */
 async function restartAll(units: readonly Unit[]): Promise<void> {
-  const nameOf = ({ template, name }: Unit): string => template ?? name;
-  const restarts = [...new Set(units.map(nameOf))].map((name) => {
-    const own = units.filter((unit) => nameOf(unit) === name);
+  const groupOf = ({ template, name }: Unit): string => template ?? name;
+  const restarts = [...new Set(units.map(groupOf))].map((name) => {
+    const own = units.filter((unit) => groupOf(unit) === name);
     const [only, ...others] = own.flatMap(({ states }) => states);
     if (only !== undefined && others.length === 0) return restartUnit(only.name);
     return restartInTurn(
@@ -102,11 +103,11 @@ export function scaleAction(template: string, instances: readonly Unit[]): Actio
   const known = new Set(instances.map(({ name }) => name));
   return {
     verb: "Scale",
-    subject: shortName(template),
+    subject: nameOf(template).text,
     role: "deploy",
     explanation: "Missing instances are started, and those with a higher number are removed.",
     amount: {
-      label: "Instances",
+      label: nameOf(template).project ? "Replicas" : "Instances",
       initial: instances.filter(({ name }) => numberOf(name) > 0).length,
       max: Math.max(INSTANCES_MAX, instances.length),
     },

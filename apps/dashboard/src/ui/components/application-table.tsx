@@ -1,44 +1,65 @@
 import type { VNode } from "preact";
-import { type Application, shortName } from "../state/model.js";
-import { href } from "../state/route.js";
-import { Badge, Few, MachineLink } from "./basics.js";
+import { count } from "../format.js";
+import { projects } from "../state/cluster.js";
+import { type Application, isTemplate } from "../state/model.js";
+import { Badge, Few, MachineLinks, ProjectLink, UnitLink } from "./basics.js";
+import { Links, useIngress } from "./links.js";
 import { Table } from "./table.js";
 import { machinesOf } from "./unit-table.js";
 
-const KINDS = { project: "Compose project", template: "Template", unit: "Single unit" };
-
-export function ApplicationTable(props: {
-  readonly label: string;
+interface Props {
   readonly applications: readonly Application[];
   readonly filter?: boolean;
-}): VNode {
+}
+
+function servicesOf({ name, units }: Application): readonly string[] {
+  const listed = projects.value.find((project) => project.name === name)?.services;
+  return listed ?? [...new Set(units.flatMap(({ compose }) => compose?.service ?? []))].sort();
+}
+
+/** Compose projects. */
+export function ProjectTable({ applications, filter }: Props): VNode {
+  const ingress = useIngress();
+  const textOf = (project: Application): string => [project.name, ...servicesOf(project)].join(" ");
   return (
     <Table
-      label={props.label}
-      rows={props.applications}
-      keyOf={({ kind, name }) => `${kind}/${name}`}
+      label="Projects"
+      rows={applications}
+      keyOf={({ name }) => name}
       empty={
         <>
-          Nothing is deployed yet. Run <code>flotilla compose up</code> in a folder with a{" "}
+          No project is deployed yet. Run <code>flotilla compose up</code> in a folder with a{" "}
           <code>compose.yaml</code>.
         </>
       }
-      {...(props.filter && { textOf: ({ name }: Application) => name })}
+      {...(filter && { textOf })}
       columns={{
-        Name: ({ kind, name }) => (
-          <a href={href(kind === "project" ? "applications" : "units", name)}>{shortName(name)}</a>
-        ),
+        Project: ({ name }) => <ProjectLink name={name} />,
         Status: ({ condition }) => <Badge {...condition} />,
-        Type: ({ kind, units }) =>
-          kind !== "project" && units[0]?.compose ? "Compose service" : KINDS[kind],
-        Units: ({ units }) => units.length,
-        Machines: ({ units }) => (
-          <Few
-            items={[...new Set(units.flatMap(machinesOf))].map((id) => (
-              <MachineLink key={id} id={id} />
-            ))}
-          />
-        ),
+        Services: (project) => <Few items={servicesOf(project)} />,
+        Links: ({ units }) => <Links ingress={ingress} units={units} />,
+        Revision: ({ name }) => projects.value.find((one) => one.name === name)?.revision ?? "–",
+        Machines: ({ units }) => <MachineLinks ids={units.flatMap(machinesOf)} />,
+      }}
+    />
+  );
+}
+
+/** Templates and single units that belong to no project. */
+export function OtherUnitTable({ applications, filter }: Props): VNode {
+  return (
+    <Table
+      label="Other units"
+      rows={applications}
+      keyOf={({ name }) => name}
+      empty="No other units."
+      {...(filter && { textOf: ({ name }: Application) => name })}
+      columns={{
+        Unit: ({ name }) => <UnitLink name={name} />,
+        Status: ({ condition }) => <Badge {...condition} />,
+        Type: ({ name, units }) =>
+          isTemplate(name) ? `Template, ${count(units.length, "instance")}` : "Single unit",
+        Machines: ({ units }) => <MachineLinks ids={units.flatMap(machinesOf)} />,
       }}
     />
   );

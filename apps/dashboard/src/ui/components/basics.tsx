@@ -3,8 +3,9 @@ import { useEffect } from "preact/hooks";
 import { ApiError } from "../api/http.js";
 import { ago } from "../format.js";
 import { now } from "../state/browser.js";
-import { failure, machineName } from "../state/cluster.js";
-import { type Condition, shortName } from "../state/model.js";
+import { failure, machineName, nameOf } from "../state/cluster.js";
+import { type Condition, compareNames } from "../state/model.js";
+import { qualified } from "../state/names.js";
 import { href } from "../state/route.js";
 import type { Query } from "../state/use-query.js";
 
@@ -12,12 +13,49 @@ export function Badge({ tone, label }: Pick<Condition, "tone" | "label">): VNode
   return <span class={`badge ${tone}`}>{label}</span>;
 }
 
-export function UnitLink({ name }: { readonly name: string }): VNode {
-  return <a href={href("units", name)}>{shortName(name)}</a>;
+/** Names the project too, unless the link is shown `within` it. */
+export function UnitLink(props: {
+  readonly name: string;
+  readonly within?: string | undefined;
+}): VNode {
+  return <a href={href("units", props.name)}>{qualified(nameOf(props.name), props.within)}</a>;
+}
+
+export function ProjectLink({ name }: { readonly name: string | undefined }): VNode {
+  if (name === undefined) return <span class="muted">–</span>;
+  return <a href={href("projects", name)}>{name}</a>;
 }
 
 export function MachineLink({ id }: { readonly id: string }): VNode {
-  return <a href={`${href("units")}?machine=${encodeURIComponent(id)}`}>{machineName(id)}</a>;
+  return <a href={href("machines", id)}>{machineName(id)}</a>;
+}
+
+export function MachineLinks({ ids }: { readonly ids: readonly string[] }): VNode {
+  const sorted = [...new Set(ids)].sort((a, b) => compareNames(machineName(a), machineName(b)));
+  return <Few items={sorted.map((id) => <MachineLink key={id} id={id} />)} />;
+}
+
+/** An image's name without Docker's default registry, as in a Compose file. */
+export function ImageName({ name }: { readonly name: string | undefined }): VNode {
+  if (name === undefined) return <span class="muted">–</span>;
+  return <span title={name}>{name.replace(/^docker\.io\/(library\/)?/, "")}</span>;
+}
+
+/** A card of labelled values. Empty ones are left out. */
+export function Facts(props: {
+  readonly facts: Readonly<Record<string, ComponentChildren>>;
+}): VNode {
+  const shown = Object.entries(props.facts).filter(([, value]) => value);
+  return (
+    <dl class="card facts">
+      {shown.map(([label, value]) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
 }
 
 export function Ago({ time }: { readonly time: number | undefined }): VNode {

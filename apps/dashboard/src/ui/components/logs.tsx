@@ -2,7 +2,7 @@ import type { VNode } from "preact";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { callForLines, ifNotFound } from "../api/http.js";
 import { count, timeOfDay } from "../format.js";
-import { machineName } from "../state/cluster.js";
+import { machineName, nameOf } from "../state/cluster.js";
 import {
   appendLines,
   BATCH_LINES,
@@ -12,7 +12,7 @@ import {
   type LogLine,
   resumeTime,
 } from "../state/log-buffer.js";
-import { shortName, type Unit } from "../state/model.js";
+import type { Unit } from "../state/model.js";
 import { useQuery } from "../state/use-query.js";
 import { Empty, ErrorNote, Loading } from "./basics.js";
 import { SearchBox, searchText } from "./table.js";
@@ -110,7 +110,7 @@ function Line({ line, showUnit }: { readonly line: LogLine; readonly showUnit: b
       {line.afterGap && <div class="gap">Lines were skipped here. flotilla logs shows them.</div>}
       <div class="line">
         <span class="muted">{timeOfDay(line.timestamp)}</span>
-        <span class="origin">{showUnit ? shortName(line.unit) : machineName(line.machine)}</span>
+        <span class="origin">{showUnit ? nameOf(line.unit).text : machineName(line.machine)}</span>
         <span class={tone}>{line.message}</span>
       </div>
     </>

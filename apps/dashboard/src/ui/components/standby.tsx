@@ -1,6 +1,6 @@
-import type { Failover, StandbyInfo } from "@flotilla/client";
+import type { StandbyInfo } from "@flotilla/client";
 import type { VNode } from "preact";
-import { timeOfDay } from "../format.js";
+import { failoverText } from "../state/event-text.js";
 import { Ago, Badge } from "./basics.js";
 
 const TONES = {
@@ -13,15 +13,6 @@ const TONES = {
   unusable: "bad",
   waiting: "bad",
 } as const;
-
-/** Describes a failover and the writes that it lost. */
-export function failoverText({ from, to, snapshotAt, lossMs }: Failover): string {
-  const lost =
-    snapshotAt === undefined
-      ? "no writes"
-      : `the writes after ${timeOfDay(snapshotAt)} (at most ${Math.ceil(lossMs / 1_000)} s)`;
-  return `Failed over from ${from} to ${to}, and lost ${lost}`;
-}
 
 /** A volume's standby: its machine, its lag and the last failover. */
 export function Standby({ standby }: { readonly standby: StandbyInfo }): VNode {

@@ -1,7 +1,8 @@
 import type { ComponentChildren, VNode } from "preact";
-import { machineName } from "../state/cluster.js";
+import { explained, machineName, nameOf } from "../state/cluster.js";
 import type { Unit } from "../state/model.js";
-import { Ago, Badge, Few, MachineLink, UnitLink } from "./basics.js";
+import { qualified } from "../state/names.js";
+import { Ago, Badge, MachineLinks, UnitLink } from "./basics.js";
 import { Table } from "./table.js";
 
 export function machinesOf(unit: Unit): string[] {
@@ -13,11 +14,17 @@ export function UnitTable(props: {
   readonly units: readonly Unit[];
   readonly empty: ComponentChildren;
   readonly filter?: boolean;
+  /** The project of all the units. */
+  readonly within?: string | undefined;
 }): VNode {
   const textOf = (unit: Unit): string =>
-    [unit.name, unit.description, unit.condition.label, ...machinesOf(unit).map(machineName)].join(
-      " ",
-    );
+    [
+      unit.name,
+      qualified(nameOf(unit.name)),
+      unit.description,
+      unit.condition.label,
+      ...machinesOf(unit).map(machineName),
+    ].join(" ");
   return (
     <Table
       label={props.label}
@@ -26,15 +33,18 @@ export function UnitTable(props: {
       empty={props.empty}
       {...(props.filter && { textOf })}
       columns={{
-        Unit: ({ name }) => <UnitLink name={name} />,
+        Name: ({ name }) => <UnitLink name={name} within={props.within} />,
         Status: ({ condition }) => <Badge {...condition} />,
-        Machine: (unit) => (
-          <Few items={machinesOf(unit).map((id) => <MachineLink key={id} id={id} />)} />
-        ),
+        Machine: (unit) => <MachineLinks ids={machinesOf(unit)} />,
         Restarts: ({ states }) => states.reduce((sum, { restarts }) => sum + restarts, 0),
         Changed: ({ states }) => <Ago time={states[0]?.changedAt || undefined} />,
-        Details: ({ condition, description }) =>
-          condition.detail ?? <span class="muted">{description || "–"}</span>,
+        Details: ({ condition: { detail }, compose, description }) =>
+          detail ? (
+            explained(detail, compose?.project)
+          ) : (
+            // The description of a Compose unit only repeats its name.
+            <span class="muted">{(!compose && description) || "–"}</span>
+          ),
       }}
     />
   );

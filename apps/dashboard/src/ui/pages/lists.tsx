@@ -1,19 +1,32 @@
 import type { VNode } from "preact";
-import { ApplicationTable } from "../components/application-table.js";
-import { PageHead } from "../components/basics.js";
+import { OtherUnitTable, ProjectTable } from "../components/application-table.js";
+import { AuditTable } from "../components/audit-table.js";
+import { PageHead, Section } from "../components/basics.js";
 import { EventTable } from "../components/event-table.js";
+import { searchText } from "../components/table.js";
 import { machinesOf, UnitTable } from "../components/unit-table.js";
 import { count } from "../format.js";
-import { events, machineName, units } from "../state/cluster.js";
-import { groupApplications, isTemplate } from "../state/model.js";
+import { applications, machineName, shownEvents, units } from "../state/cluster.js";
+import { isTemplate } from "../state/model.js";
 import { href, route } from "../state/route.js";
 
-export function ApplicationsPage(): VNode {
-  const applications = groupApplications(units.value ?? []);
+export function ProjectsPage(): VNode {
+  const projects = applications.value.filter(({ kind }) => kind === "project");
+  const others = applications.value.filter(({ kind }) => kind !== "project");
+  const found = others.filter(({ name }) => name.toLowerCase().includes(searchText()));
   return (
     <>
-      <PageHead title="Applications" subtitle={count(applications.length, "application")} />
-      <ApplicationTable label="Applications" applications={applications} filter />
+      <PageHead title="Projects" subtitle={count(projects.length, "Compose project")} />
+      <ProjectTable applications={projects} filter />
+      {others.length > 0 && (
+        <Section title="Units outside Compose projects">
+          {/* The page has one search box, which filters both tables. */}
+          <OtherUnitTable
+            applications={projects.length > 0 ? found : others}
+            filter={projects.length === 0}
+          />
+        </Section>
+      )}
     </>
   );
 }
@@ -50,7 +63,19 @@ export function EventsPage(): VNode {
   return (
     <>
       <PageHead title="Events" subtitle="The latest changes in the cluster, newest first" />
-      <EventTable events={events.value} filter />
+      <EventTable events={shownEvents.value} filter />
+    </>
+  );
+}
+
+export function AuditPage(): VNode {
+  return (
+    <>
+      <PageHead
+        title="Audit trail"
+        subtitle="Changes, commands, exports and refusals, newest first"
+      />
+      <AuditTable />
     </>
   );
 }

@@ -6,26 +6,13 @@ import { PoolList } from "../components/pool-list.js";
 import { Table } from "../components/table.js";
 import { machinesOf } from "../components/unit-table.js";
 import { UpdateProgress } from "../components/update-progress.js";
-import { bytes, count } from "../format.js";
-import { hasRole, units } from "../state/cluster.js";
-import { type Machine, useMachines } from "../state/machines.js";
+import { count } from "../format.js";
+import { hasRole, isLimited, units } from "../state/cluster.js";
+import { capacityOf, type Machine, metadataOf, useMachines } from "../state/machines.js";
 import { groupBy } from "../state/model.js";
 
-function metadataOf({ info }: Machine): string {
-  return Object.entries(info?.metadata ?? {})
-    .map(([key, value]) => `${key}=${value}`)
-    .join(", ");
-}
-
-function capacityOf({ info }: Machine): string {
-  const { cpus, memoryBytes } = info?.capacity ?? {};
-  return [cpus && count(cpus, "core"), memoryBytes && bytes(memoryBytes)]
-    .filter(Boolean)
-    .join(", ");
-}
-
 export function MachinesPage(): VNode {
-  const machines = useMachines();
+  const { machines } = useMachines();
   const placed = groupBy((units.value ?? []).flatMap(machinesOf), (id) => id);
   return (
     <>
@@ -42,7 +29,7 @@ export function MachinesPage(): VNode {
           Name: ({ id }) => <MachineLink id={id} />,
           Status: ({ condition }) => <Badge {...condition} />,
           Address: ({ ip }) => ip,
-          Role: ({ member }) => member?.role ?? "–",
+          ...(!isLimited() && { Role: ({ member }: Machine) => member?.role ?? "–" }),
           Version: ({ info }) => (info ? `${info.version} ${info.architecture ?? ""}` : "–"),
           Capacity: (machine) => capacityOf(machine) || "–",
           Units: ({ id }) => placed.get(id)?.length ?? 0,
@@ -54,8 +41,8 @@ export function MachinesPage(): VNode {
           }),
         }}
       />
-      <PoolList />
-      <UpdateProgress />
+      {!isLimited() && <PoolList />}
+      {!isLimited() && <UpdateProgress />}
     </>
   );
 }

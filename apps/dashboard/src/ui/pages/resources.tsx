@@ -1,12 +1,14 @@
 import type { SecretInfo, VolumeInfo } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call } from "../api/http.js";
-import { Ago, Badge, Few, Loaded, MachineLink, PageHead, UnitLink } from "../components/basics.js";
+import { Ago, Badge, Few, Loaded, MachineLinks, PageHead, UnitLink } from "../components/basics.js";
 import { LastBackup } from "../components/last-backup.js";
 import { Standby } from "../components/standby.js";
 import { Table } from "../components/table.js";
 import { bytes, shortDigest } from "../format.js";
+import { isLimited } from "../state/cluster.js";
 import { type Condition, templateOf } from "../state/model.js";
+import { href } from "../state/route.js";
 import { useQuery } from "../state/use-query.js";
 
 function Users({ units }: { readonly units: readonly string[] }): VNode {
@@ -39,9 +41,7 @@ export function ImagesPage(): VNode {
               Digest: ({ digest }) => <code>{shortDigest(digest)}</code>,
               Size: ({ size }) => bytes(size),
               Built: ({ createdAt }) => <Ago time={createdAt || undefined} />,
-              Machines: ({ machines }) => (
-                <Few items={machines.map((id) => <MachineLink key={id} id={id} />)} />
-              ),
+              Machines: ({ machines }) => <MachineLinks ids={machines} />,
               "Used by": ({ units }) => <Users units={units} />,
             }}
           />
@@ -53,37 +53,49 @@ export function ImagesPage(): VNode {
 
 export function VolumesPage(): VNode {
   const query = useQuery((signal) => call("GET /flotilla/v1/volumes", { signal }));
-  const backups = useQuery((signal) => call("GET /flotilla/v1/backup-status", { signal })).data;
   return (
     <>
       <PageHead title="Volumes" subtitle="Each volume is written on one machine" />
-      <Loaded query={query}>
-        {(volumes) => (
-          <Table
-            label="Volumes"
-            rows={volumes}
-            keyOf={({ name, id }) => `${name}/${id}`}
-            textOf={({ name, machineName, state, units }) =>
-              [name, machineName, state, ...units].join(" ")
-            }
-            empty={
-              <>
-                No volumes. A container with <code>Volume=NAME:/PATH</code> creates one.
-              </>
-            }
-            columns={{
-              Name: ({ name, anonymous, destination }) => (anonymous && destination) || name,
-              Status: (volume) => <Badge {...volumeCondition(volume)} />,
-              Type: ({ anonymous }) => (anonymous ? "Anonymous" : "Named"),
-              Machine: ({ machineName }) => machineName,
-              Standby: ({ standby }) => (standby ? <Standby standby={standby} /> : "None"),
-              "Last backup": (volume) => <LastBackup volume={volume} status={backups} />,
-              "Used by": ({ units }) => <Users units={units} />,
-            }}
-          />
-        )}
-      </Loaded>
+      <Loaded query={query}>{(volumes) => <VolumeTable volumes={volumes} filter />}</Loaded>
     </>
+  );
+}
+
+export function VolumeTable(props: {
+  readonly volumes: readonly VolumeInfo[];
+  readonly filter?: boolean;
+}): VNode {
+  const { volumes, filter } = props;
+  const backups = useQuery(async (signal) =>
+    isLimited() ? undefined : call("GET /flotilla/v1/backup-status", { signal }),
+  ).data;
+  const textOf = ({ name, machineName, state, units }: VolumeInfo): string =>
+    [name, machineName, state, ...units].join(" ");
+  return (
+    <Table
+      label="Volumes"
+      rows={volumes}
+      keyOf={({ name, id }) => `${name}/${id}`}
+      {...(filter && { textOf })}
+      empty={
+        <>
+          No volumes. A container with <code>Volume=NAME:/PATH</code> creates one.
+        </>
+      }
+      columns={{
+        Name: ({ name, anonymous, destination }) => (anonymous && destination) || name,
+        Status: (volume) => <Badge {...volumeCondition(volume)} />,
+        Type: ({ anonymous }) => (anonymous ? "Anonymous" : "Named"),
+        Machine: ({ machine, machineName }) => (
+          <a href={href("machines", machine)}>{machineName}</a>
+        ),
+        Standby: ({ standby }) => (standby ? <Standby standby={standby} /> : "None"),
+        ...(!isLimited() && {
+          "Last backup": (volume: VolumeInfo) => <LastBackup volume={volume} status={backups} />,
+        }),
+        "Used by": ({ units }) => <Users units={units} />,
+      }}
+    />
   );
 }
 

@@ -1,26 +1,35 @@
-import type { CallerInfo, ClusterEvent, MachineInfo, Role } from "@flotilla/client";
+import type { CallerInfo, ClusterEvent, MachineInfo, ProjectInfo, Role } from "@flotilla/client";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";
-import { ApiError, call } from "../api/http.js";
-import { joinUnits, type Unit } from "./model.js";
+import { ApiError, call, ifNotFound } from "../api/http.js";
+import { type Described, describeEvents } from "./event-text.js";
+import { type Application, groupApplications, joinUnits, type Unit } from "./model.js";
+import { type ComposeUnits, type DisplayName, displayName, withDisplayNames } from "./names.js";
 import { refresher } from "./refresher.js";
 import { sleep } from "./sleep.js";
 
 const EVENTS_MAX = 500;
+/** Many revisions of the store have no event, or none that this user may see. */
+const PAST_REVISIONS = 2_000;
+/** The number of waiting units whose reason is fetched with each refresh. */
+const REASONS_MAX = 12;
 /** Events trigger a refresh at once. The interval catches what has no event, such as pull progress. */
 const REFRESH_MS = 5_000;
 const RETRY_MAX_MS = 5_000;
 const ROLES: readonly Role[] = ["read", "deploy", "admin"];
 
 /** An event with a number that is unique in this tab. */
-export type NumberedEvent = ClusterEvent & { readonly id: number };
+type NumberedEvent = ClusterEvent & { readonly id: number };
+export type ShownEvent = Described<NumberedEvent>;
 
 export const caller: Signal<CallerInfo | undefined> = signal(undefined);
 /** Undefined until the first response. Problems come first. */
 export const units: Signal<readonly Unit[] | undefined> = signal(undefined);
 export const machines: Signal<readonly MachineInfo[]> = signal([]);
+/** Empty on a machine of an earlier release. */
+export const projects: Signal<readonly ProjectInfo[]> = signal([]);
 /** Newest first. */
-export const events: Signal<readonly NumberedEvent[]> = signal([]);
+const events: Signal<readonly NumberedEvent[]> = signal([]);
 /** Set while the lists cannot be refreshed. */
 export const failure: Signal<Error | undefined> = signal(undefined);
 export const isStreaming: Signal<boolean> = signal(false);
@@ -32,6 +41,36 @@ const knownNames = signal<ReadonlyMap<string, string>>(new Map());
 export const unitsByName: ReadonlySignal<ReadonlyMap<string, Unit>> = computed(
   () => new Map(units.value?.map((unit) => [unit.name, unit])),
 );
+
+/** It keeps the units that events still mention after their removal. */
+const composeUnits = signal<ComposeUnits>(new Map());
+
+export const applications: ReadonlySignal<readonly Application[]> = computed(() =>
+  groupApplications(
+    units.value ?? [],
+    projects.value.map(({ name }) => name),
+  ),
+);
+
+/** The events in words, newest first. */
+export const shownEvents: ReadonlySignal<readonly ShownEvent[]> = computed(() =>
+  describeEvents(events.value, machineName),
+);
+
+/** The name under which a unit is shown. */
+export function nameOf(unit: string): DisplayName {
+  return displayName(unit, composeUnits.value);
+}
+
+/** A message of the cluster, with Compose's names in place of unit names. */
+export function explained(message: string, within?: string): string {
+  return withDisplayNames(message, composeUnits.value, within);
+}
+
+/** Whether the user is limited to a project. Routes about the whole cluster then refuse requests. */
+export function isLimited(): boolean {
+  return caller.value?.project !== undefined;
+}
 
 export function hasRole(needed: Role): boolean {
   return ROLES.indexOf(caller.value?.role ?? "read") >= ROLES.indexOf(needed);
@@ -57,6 +96,8 @@ export function forgetCluster(): void {
     caller.value = undefined;
     units.value = undefined;
     machines.value = [];
+    projects.value = [];
+    composeUnits.value = new Map();
     events.value = [];
     failure.value = undefined;
   });
@@ -71,15 +112,22 @@ export function followCluster(signal: AbortSignal): void {
 
 async function loadLists(signal: AbortSignal): Promise<void> {
   try {
-    const [me, unitList, states, machineList] = await Promise.all([
+    const [me, unitList, states, machineList, projectList = []] = await Promise.all([
       caller.peek() ?? call("GET /flotilla/v1/whoami", { signal }),
       call("GET /flotilla/v1/units", { signal }),
       call("GET /flotilla/v1/states", { signal }),
       call("GET /flotilla/v1/machines", { signal }),
+      call("GET /flotilla/v1/projects", { signal }).catch(ifNotFound),
     ]);
+    const joined = joinUnits(unitList, states);
+    const awaits = await loadReasons(joined, signal);
+    // The user may have logged out meanwhile.
+    if (signal.aborted) return;
     batch(() => {
       caller.value = me;
-      units.value = joinUnits(unitList, states);
+      units.value = awaits.size === 0 ? joined : joinUnits(unitList, states, awaits);
+      projects.value = projectList;
+      rememberComposeUnits(joined);
       machines.value = machineList;
       rememberNames(machineList);
       failure.value = undefined;
@@ -89,13 +137,44 @@ async function loadLists(signal: AbortSignal): Promise<void> {
   }
 }
 
+/** Only the route of a single unit says what it waits for. */
+async function loadReasons(
+  all: readonly Unit[],
+  signal: AbortSignal,
+): Promise<Map<string, string>> {
+  const waiting = all.filter(({ condition }) =>
+    ["waiting", "pending", "not started"].includes(condition.label),
+  );
+  const details = await Promise.all(
+    waiting
+      .slice(0, REASONS_MAX)
+      .map(({ name }) =>
+        call("GET /flotilla/v1/units/:name", { parameters: { name }, signal }).catch(
+          () => undefined,
+        ),
+      ),
+  );
+  return new Map(details.flatMap((unit) => (unit?.awaits ? [[unit.name, unit.awaits]] : [])));
+}
+
+function rememberComposeUnits(all: readonly Unit[]): void {
+  const before = composeUnits.peek();
+  const listed = new Set(all.map(({ name }) => name));
+  const gone = events.peek().flatMap((e) => ("unit" in e && !listed.has(e.unit) ? e.unit : []));
+  const entries = [
+    ...gone.map((name) => [name, before.get(name)] as const),
+    ...all.map(({ name, compose }) => [name, compose] as const),
+  ];
+  composeUnits.value = new Map(entries.flatMap(([name, of]) => (of ? [[name, of]] : [])));
+}
+
 let nextEventId = 0;
 
 async function followEvents(signal: AbortSignal): Promise<void> {
   let after = events.peek()[0]?.revision;
   for (let retryMs = 250; !signal.aborted; retryMs = Math.min(2 * retryMs, RETRY_MAX_MS)) {
     try {
-      const query = after === undefined ? { back: EVENTS_MAX } : { after };
+      const query = after === undefined ? { back: PAST_REVISIONS } : { after };
       for await (const received of readEvents(query, signal)) {
         if (received.length === 0) continue;
         retryMs = 250;

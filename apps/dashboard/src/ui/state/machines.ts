@@ -1,6 +1,7 @@
 import type { DownMachine, MachineInfo, MachineReport, MemberInfo } from "@flotilla/client";
 import { call, ifNotFound } from "../api/http.js";
-import { machines, rememberNames } from "./cluster.js";
+import { bytes, count } from "../format.js";
+import { isLimited, machines, rememberNames } from "./cluster.js";
 import { type Condition, compareNames } from "./model.js";
 import { useQuery } from "./use-query.js";
 
@@ -18,12 +19,12 @@ export interface Machine {
   readonly member?: MemberInfo | undefined;
 }
 
-/** Sorted by name. */
-export function useMachines(): Machine[] {
+/** Returns the machines by name. Those that are down are missing until `isLoaded`. */
+export function useMachines(): { readonly machines: Machine[]; readonly isLoaded: boolean } {
   const { data } = useQuery(async (signal) => {
     const [down = [], members = []] = await Promise.all([
       call("GET /flotilla/v1/machines/down", { signal }).catch(ifNotFound),
-      call("GET /flotilla/v1/members", { signal }).catch(() => undefined),
+      isLimited() ? [] : call("GET /flotilla/v1/members", { signal }).catch(() => undefined),
     ]);
     rememberNames(down);
     return { down, members: new Map(members.map((member) => [member.id, member])) };
@@ -63,5 +64,19 @@ export function useMachines(): Machine[] {
         member: data?.members.get(one.id),
       }),
     );
-  return [...down, ...up].sort((a, b) => compareNames(a.name, b.name));
+  const all = [...down, ...up].sort((a, b) => compareNames(a.name, b.name));
+  return { machines: all, isLoaded: data !== undefined };
+}
+
+export function metadataOf({ info }: Machine): string {
+  return Object.entries(info?.metadata ?? {})
+    .map(([key, value]) => `${key}=${value}`)
+    .join(", ");
+}
+
+export function capacityOf({ info }: Machine): string {
+  const { cpus, memoryBytes } = info?.capacity ?? {};
+  return [cpus && count(cpus, "core"), memoryBytes && bytes(memoryBytes)]
+    .filter(Boolean)
+    .join(", ");
 }

@@ -25,6 +25,15 @@ export interface Application {
   readonly condition: Condition;
 }
 
+/** A service of a Compose project. */
+export interface Service {
+  readonly name: string;
+  /** The template of its replicas, or the unit of a global service. */
+  readonly main: Unit;
+  readonly units: readonly Unit[];
+  readonly condition: Condition;
+}
+
 const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, busy: 1, good: 2, idle: 3 };
 
 /** Compares with numbers in order: web@2 comes before web@10. */
@@ -69,7 +78,10 @@ export function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition 
     return state.launched ? { tone: "idle", label: "exited" } : { tone: "busy", label: "waiting" };
   }
   if (health === "unhealthy") return { tone: "bad", label: health };
-  if (health === "starting" || health === "unready") return { tone: "busy", label: health };
+  if (health === "starting") {
+    return { tone: "busy", label: health, detail: "Its health check has not passed yet" };
+  }
+  if (health === "unready") return { tone: "busy", label: health };
   return { tone: "good", label: health ?? (sub === "running" ? sub : "active") };
 }
 
@@ -85,12 +97,21 @@ export function conditionOf(unit: UnitInfo, states: readonly UnitStateInfo[]): C
   return { tone: "idle", label: isTemplate(unit.name) ? "template" : "stopped" };
 }
 
-export function joinUnits(units: readonly UnitInfo[], states: readonly UnitStateInfo[]): Unit[] {
+/** `awaits` has the reasons why units wait, by name. */
+export function joinUnits(
+  units: readonly UnitInfo[],
+  states: readonly UnitStateInfo[],
+  awaits: ReadonlyMap<string, string> = new Map(),
+): Unit[] {
   const statesOf = groupBy(states, ({ name }) => name);
   return units
     .map((unit) => {
       const own = statesOf.get(unit.name) ?? [];
-      const condition = conditionOf(unit, own);
+      const reason = awaits.get(unit.name);
+      const condition = {
+        ...conditionOf(unit, own),
+        ...(reason && { detail: reason.replace(/^it /, "It ") }),
+      };
       return { ...unit, states: own, condition, template: templateOf(unit.name) };
     })
     .sort(byCondition);
@@ -110,17 +131,38 @@ export function summarize(units: readonly Unit[]): Condition {
   return { tone, label: `${running}/${tones.length} running${rest}` };
 }
 
-/** Groups units by project, or else by template. With `byProject` false, projects are ignored. */
-export function groupApplications(units: readonly Unit[], byProject = true): Application[] {
+/** Groups units by project, or else by template. `projects` are listed even if they have no unit. */
+export function groupApplications(
+  units: readonly Unit[],
+  projects: readonly string[] = [],
+): Application[] {
   const groups = groupBy(units, ({ compose, template, name }) =>
-    byProject && compose ? `/${compose.project}` : (template ?? name),
+    compose ? `/${compose.project}` : (template ?? name),
   );
+  for (const name of projects) if (!groups.has(`/${name}`)) groups.set(`/${name}`, []);
   return [...groups]
     .map(([key, members]): Application => {
       const kind = key.startsWith("/") ? "project" : isTemplate(key) ? "template" : "unit";
       const instances = members.filter(({ name }) => !isTemplate(name));
       const condition = kind === "unit" ? members[0]!.condition : summarize(instances);
       return { name: kind === "project" ? key.slice(1) : key, kind, units: instances, condition };
+    })
+    .sort(byCondition);
+}
+
+/** Groups the units of one project by service. */
+export function groupServices(members: readonly Unit[]): Service[] {
+  return [...groupBy(members, ({ compose }) => compose?.service ?? "")]
+    .map(([name, own]): Service => {
+      // A service may also have a timer, a pod and one-off containers.
+      const stem = `${own[0]!.compose?.project}-${name}`;
+      const isMain = (unit: string): boolean => [`${stem}@`, stem].includes(shortName(unit));
+      const replicas = own.filter(
+        (unit) => isMain(unit.template ?? unit.name) && !isTemplate(unit.name),
+      );
+      const main = own.find((unit) => isMain(unit.name)) ?? own[0]!;
+      const units = own.filter((unit) => !isTemplate(unit.name));
+      return { name, main, units, condition: summarize(replicas.length > 0 ? replicas : units) };
     })
     .sort(byCondition);
 }

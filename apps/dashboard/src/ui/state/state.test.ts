@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
+import { describeEvents } from "./event-text.js";
+import { linkOf } from "./links.js";
 import { appendLines, BATCH_LINES, EMPTY_LOG, LINES_MAX, resumeTime } from "./log-buffer.js";
-import { groupApplications, joinUnits } from "./model.js";
+import { groupApplications, groupServices, joinUnits } from "./model.js";
+import { displayName, qualified, withDisplayNames } from "./names.js";
 import { addSample } from "./usage.js";
 
 const unit = (name, more = {}) => ({ name, desired: "launched", global: false, ...more });
@@ -62,6 +65,81 @@ describe("conditions", () => {
       ["shop", "project", { tone: "good", label: "1/1 running, 1 stopped" }],
     ]);
   });
+});
+
+describe("Compose", () => {
+  const web = { project: "my-shop", service: "web" };
+  const known = new Map(
+    ["web@.service", "web.timer", "web-pod@.service", "agent.service"].map((name) => [
+      `my-shop-${name}`,
+      web,
+    ]),
+  );
+
+  it.each([
+    ["my-shop-web@.service", "my-shop/web"],
+    ["my-shop-web@12.service", "my-shop/web-12"],
+    ["my-shop-web-pod@1.service", "my-shop/web-pod-1"],
+    ["my-shop-web.timer", "my-shop/web schedule"],
+    ["my-shop-web-run-0a1b.service", "my-shop/web-run-0a1b"],
+    ["my-shop-agent.service", "my-shop/agent"],
+    ["my-shop-other@1.service", "my-shop-other@1"],
+  ])("shows %s as %s", (name, shown) => {
+    expect(qualified(displayName(name, known))).toBe(shown);
+  });
+
+  it("replaces only the names of Compose units in a message", () => {
+    const message = "it waits for my-shop-web@1.service, and for db.service.";
+    expect(withDisplayNames(message, known, "my-shop")).toBe(
+      "it waits for web-1, and for db.service.",
+    );
+  });
+
+  it("counts only the replicas of a service", () => {
+    const names = ["web@1", "web-pod@1", "web@", "web-run-0a"].map((n) => `my-shop-${n}.service`);
+    const units = joinUnits(
+      names.map((name) => unit(name, { compose: web })),
+      names.slice(0, 2).map((name) => state(name)),
+    );
+    expect(groupServices(units)).toMatchObject([
+      { name: "web", main: { name: "my-shop-web@.service" }, condition: { label: "1/1 running" } },
+    ]);
+  });
+
+  it("links to the proxy's port, and not to a wildcard", () => {
+    const ingress = { proxies: [{ http: ":80", https: "[::]:8443" }] };
+    const hrefOf = (route) => linkOf({ host: "a.localhost", path: "/", ...route }, ingress).href;
+    expect(hrefOf({})).toBe("http://a.localhost");
+    expect(hrefOf({ certificate: {}, path: "/api" })).toBe("https://a.localhost:8443/api");
+    expect(hrefOf({ host: "*.localhost" })).toBeUndefined();
+  });
+});
+
+it("describes a replica's life, without the states that say nothing", () => {
+  const at = { unit: "web@1.service", machine: "2" };
+  const is = (active, sub, health?) => ({ type: "unit-state", ...at, active, sub, health });
+  const life = [
+    { type: "unit-scheduled", ...at },
+    is("inactive", "dead"),
+    is("activating", "start-pre"),
+    is("activating", "start"),
+    is("active", "running", "starting"),
+    is("active", "running", "healthy"),
+    is("activating", "auto-restart"),
+    is("failed", "failed"),
+    is("inactive", "dead"),
+    { type: "unit-gone", ...at },
+  ];
+  const described = describeEvents(life.toReversed(), (id) => `n${id}`).toReversed();
+  expect(described.map(({ phrase }) => phrase)).toEqual([
+    "was placed on n2",
+    "is starting on n2",
+    "started on n2",
+    "became healthy on n2",
+    "exited and will restart on n2",
+    "failed on n2",
+    "stopped on n2",
+  ]);
 });
 
 describe("log buffer", () => {

@@ -10,6 +10,8 @@ import { type Mark, RevisionClock, timeIn } from "./revision-clock.js";
 
 /** The delay between a change and the write of its time, in milliseconds. */
 const SAVE_MS = 2_000;
+/** A manager that has missed some times skips this many turns, so that one that has them goes first. */
+const DEFERRALS_MAX = 3;
 const STORE_MS = 2_000;
 const CLOSE_MS = 500;
 /** The embedded store keeps the events of this many revisions. */
@@ -28,7 +30,7 @@ export interface EventTimesOptions {
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly log: Logger;
-  /** A worker can neither read nor write the stored times, and uses only its own. */
+  /** A worker cannot use the stored times. It forwards requests for events to a manager if it can. */
   readonly isWorker: boolean;
 }
 
@@ -44,6 +46,7 @@ export class EventTimes {
   readonly #closing = new AbortController();
   /** The times up to this revision are known to be in the store. */
   #saved = 0;
+  #deferrals = 0;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(options: EventTimesOptions) {
@@ -119,6 +122,9 @@ export class EventTimes {
       this.#saved = this.#clock.newest;
       return;
     }
+    const hasGap = marks[0]?.[1] === null && this.#options.view.machines.size > 1;
+    if (hasGap && !this.#closing.signal.aborted && this.#deferrals++ < DEFERRALS_MAX) return;
+    this.#deferrals = 0;
     const key = this.#keyOf(end);
     const last = marks.at(-1)![0];
     const expired = {

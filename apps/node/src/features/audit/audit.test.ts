@@ -172,6 +172,7 @@ describe("routes", () => {
     expect(actions(false, undefined).sort()).toEqual([
       "path-identity",
       "plan",
+      "projects check",
       "signatures target",
     ]);
     expect(actions(true, "logs")).toContain("logs");

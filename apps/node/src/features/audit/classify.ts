@@ -17,6 +17,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "GET /flotilla/v1/units/:name/processes",
   "POST /flotilla/v1/path-identity",
   "POST /flotilla/v1/plan",
+  "POST /flotilla/v1/projects/:name/check",
   "POST /flotilla/v1/signatures/target",
 ]);
 
@@ -67,7 +68,8 @@ const STREAMS = new Set(
 export function laneOf(route: string, access: Access): Lane | undefined {
   if (route === JOIN_ROUTE) return "changes";
   if (access === "none" || access === "peer" || access === "machine") return undefined;
-  if (UNRECORDED.has(route)) return undefined;
+  // Clients poll the progress of a rotation.
+  if (UNRECORDED.has(route) || /^GET .*\/rotation$/.test(route)) return undefined;
   if (access !== "read" || !/^(GET|HEAD) /.test(route)) return "changes";
   return STREAMS.has(route) ? "logs" : undefined;
 }

@@ -7,6 +7,7 @@ export type ProjectOf = (route: string, target: string) => string | undefined;
 /** The kind of resource that a route's target names, by the first part of the route's path. */
 const KINDS: ReadonlyMap<string, ProjectResourceKind> = new Map([
   ["units", "unit"],
+  ["run", "unit"],
   ["rollouts", "unit"],
   ["restarts", "unit"],
   ["autoscalers", "unit"],

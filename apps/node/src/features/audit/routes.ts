@@ -5,6 +5,7 @@ import { numberOption } from "../../api/query.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { withLimit } from "../../limited.js";
+import { sleep } from "../../sleep.js";
 import type { ProjectOf } from "./owner.js";
 import { ANONYMOUS, EntrySchema, LANES, shareOf } from "./records.js";
 import type { Trail } from "./trail.js";
@@ -15,6 +16,8 @@ export const RELAY_ROUTE = "POST /flotilla/v1/local/audit";
 export const BATCH = 500;
 
 const LIMIT = { default: 100, max: 30_000 };
+/** In milliseconds. A read waits only briefly for this machine's own entries. */
+const FLUSH_MS = 2_000;
 const STORE_MS = 8_000;
 
 const RelaySchema = v.pipe(
@@ -57,7 +60,7 @@ export function auditRoutes(router: Router, options: AuditRoutesOptions): void {
           onlyProjects: caller.role !== "admin",
         };
         const entries = await withLimit(signal, STORE_MS, async (limit) => {
-          await flush();
+          await Promise.race([flush(), sleep(FLUSH_MS, limit)]);
           return trail.read(selection, limit);
         });
         sendJson(response, 200, entries);

@@ -64,7 +64,7 @@ export class Trail {
     return `${this.#prefix}${lane}/${String(countdown).padStart(14, "0")}`;
   }
 
-  /** Yields a lane's keys, newest first. */
+  /** Yields a lane's keys, newest first. It reads one member's copy, so it needs no quorum. */
   async *#scan(
     lane: Lane,
     options: Pick<AuditQuery, "since" | "until"> & { readonly keysOnly?: boolean },
@@ -72,7 +72,7 @@ export class Trail {
   ): AsyncGenerator<KeyValuePair> {
     const { since = 0, until = TIME_MAX, keysOnly = false } = options;
     if (since > until) return;
-    const page = { rangeEnd: `${this.#keyAt(lane, since)}~`, limit: PAGE, keysOnly, signal };
+    const page = { rangeEnd: `${this.#keyAt(lane, since)}~`, limit: PAGE, keysOnly, serializable: true, signal };
     for (let from = this.#keyAt(lane, until); ; ) {
       const { kvs, more } = await this.#store.range(from, page);
       yield* kvs;

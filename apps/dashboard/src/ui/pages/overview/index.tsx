@@ -1,21 +1,14 @@
 import type { ClusterInfo } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call } from "../../api/http.js";
-import { ApplicationTable } from "../../components/application-table.js";
+import { OtherUnitTable, ProjectTable } from "../../components/application-table.js";
 import { PageHead, Section } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
 import { machinesOf } from "../../components/unit-table.js";
 import { count } from "../../format.js";
-import { events, units } from "../../state/cluster.js";
+import { applications, isLimited, shownEvents, units } from "../../state/cluster.js";
 import { type Machine, useMachines } from "../../state/machines.js";
-import {
-  byCondition,
-  groupApplications,
-  isTemplate,
-  summarize,
-  type Tone,
-  type Unit,
-} from "../../state/model.js";
+import { byCondition, isTemplate, summarize, type Tone, type Unit } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 import { MachineCard } from "./machine-card.js";
@@ -26,9 +19,10 @@ const ROWS_MAX = 8;
 
 export function Overview(): VNode {
   const cluster = useQuery((signal) => call("GET /flotilla/v1/cluster", { signal })).data;
-  const machines = useMachines();
+  const { machines } = useMachines();
   const instances = (units.value ?? []).filter(({ name }) => !isTemplate(name));
-  const applications = groupApplications(units.value ?? []);
+  const projects = applications.value.filter(({ kind }) => kind === "project");
+  const others = applications.value.filter(({ kind }) => kind !== "project");
   const unitsOn = new Map<string, Unit[]>(machines.map(({ id }) => [id, []]));
   for (const unit of instances) for (const id of machinesOf(unit)) unitsOn.get(id)?.push(unit);
   const up = machines.filter(({ info }) => info).length;
@@ -55,14 +49,22 @@ export function Overview(): VNode {
           }
         />
         <Tile
-          label="Units"
+          label={others.length > 0 ? "Containers and units" : "Containers"}
           value={instances.length === 0 ? "None" : running.label}
           tone={running.tone === "good" ? undefined : running.tone}
-          note={`in ${count(applications.length, "application")}`}
+          note={
+            count(projects.length, "project") +
+            (others.length > 0 ? `, ${count(others.length, "other unit")}` : "")
+          }
         />
-        <Tile label="Store" {...quorumOf(cluster, machines)} />
+        {!isLimited() && <Tile label="Store" {...quorumOf(cluster, machines)} />}
       </div>
       <Problems units={instances} />
+      {(projects.length > 0 || others.length === 0) && (
+        <Section title="Projects" aside={<a href={href("projects")}>All projects</a>}>
+          <ProjectTable applications={projects.slice(0, ROWS_MAX)} />
+        </Section>
+      )}
       <Section title="Machines" aside={<a href={href("machines")}>All machines</a>}>
         <div class="machines">
           {shown.map((machine) => (
@@ -70,11 +72,16 @@ export function Overview(): VNode {
           ))}
         </div>
       </Section>
-      <Section title="Applications" aside={<a href={href("applications")}>All applications</a>}>
-        <ApplicationTable label="Applications" applications={applications.slice(0, ROWS_MAX)} />
-      </Section>
+      {others.length > 0 && (
+        <Section
+          title="Units outside Compose projects"
+          aside={<a href={href("units")}>All units</a>}
+        >
+          <OtherUnitTable applications={others.slice(0, ROWS_MAX)} />
+        </Section>
+      )}
       <Section title="Recent events" aside={<a href={href("events")}>All events</a>}>
-        <EventTable events={events.value.slice(0, ROWS_MAX)} />
+        <EventTable events={shownEvents.value.slice(0, ROWS_MAX)} />
       </Section>
     </>
   );

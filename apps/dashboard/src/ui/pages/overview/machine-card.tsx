@@ -1,10 +1,12 @@
 import type { VNode } from "preact";
 import { ActionButtons } from "../../actions/dialog.js";
 import { machineActions } from "../../actions/machines.js";
-import { Ago, Badge, MachineLink, Meter } from "../../components/basics.js";
-import { bytes, count } from "../../format.js";
+import { Ago, Badge, MachineLink } from "../../components/basics.js";
+import { MachineMeters } from "../../components/machine-meters.js";
+import { nameOf } from "../../state/cluster.js";
 import type { Machine } from "../../state/machines.js";
-import { shortName, stateCondition, type Unit } from "../../state/model.js";
+import { stateCondition, type Unit } from "../../state/model.js";
+import { qualified } from "../../state/names.js";
 import { href } from "../../state/route.js";
 
 const CHIPS_MAX = 18;
@@ -32,17 +34,7 @@ export function MachineCard(props: {
           {down.since !== undefined && <Ago time={down.since} />}.
         </p>
       )}
-      {report && (
-        <div>
-          <Meter
-            label="Load"
-            fraction={report.load / report.cpus}
-            text={`${report.load.toFixed(1)} on ${count(report.cpus, "core")}`}
-          />
-          <Space label="Memory" {...report.memory} />
-          <Space label="Disk" {...report.disk} />
-        </div>
-      )}
+      {report && <MachineMeters report={report} />}
       <div class="chips">
         {units.slice(0, CHIPS_MAX).map((unit) => (
           <Chip key={unit.name} unit={unit} machine={id} />
@@ -60,18 +52,8 @@ function Chip({ unit, machine }: { readonly unit: Unit; readonly machine: string
   const { tone, label } = state ? stateCondition(state, unit) : unit.condition;
   return (
     <a class={`chip ${tone}`} href={href("units", unit.name)} title={label}>
-      {shortName(unit.name)}
+      {qualified(nameOf(unit.name))}
       {tone !== "good" && ` · ${label}`}
     </a>
   );
-}
-
-function Space(props: {
-  readonly label: string;
-  readonly totalBytes: number;
-  readonly freeBytes: number;
-}): VNode {
-  const used = props.totalBytes - props.freeBytes;
-  const text = `${bytes(used)} / ${bytes(props.totalBytes)}`;
-  return <Meter label={props.label} fraction={used / props.totalBytes} text={text} />;
 }

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { call } from "../../api/http.js";
 import { Loaded, Section, UnitLink } from "../../components/basics.js";
 import { count } from "../../format.js";
-import { unitsByName } from "../../state/cluster.js";
+import { explained, nameOf, unitsByName } from "../../state/cluster.js";
 import type { Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 
@@ -66,7 +66,7 @@ function findingOf({ name, condition: { label, detail } }: Unit): Finding {
   return { severity: "error", code: label, where: name, what: detail ?? label, hint };
 }
 
-function Problem({
+export function Problem({
   finding: { severity, where, what, hint },
 }: {
   readonly finding: Finding;
@@ -78,7 +78,7 @@ function Problem({
           {severity === "error" ? "Error" : "Warning"} ·{" "}
           {unitsByName.value.has(where) ? <UnitLink name={where} /> : where}:
         </strong>{" "}
-        {what}
+        {explained(what, nameOf(where).project)}
       </p>
       <p class="muted">Hint: {hint}</p>
     </div>

@@ -1,7 +1,7 @@
 import type { Autoscaler } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call } from "../../api/http.js";
-import { shortName } from "../../state/model.js";
+import { nameOf } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
 
 const TONES: Readonly<Record<string, string>> = { error: "bad", "no-metrics": "bad" };
@@ -15,8 +15,8 @@ export function AutoscaleNote({ templates }: { readonly templates: readonly stri
       {own.map(({ template, policy, status }) => (
         <p key={template} class={`note ${TONES[status.kind] ?? "idle"}`}>
           <strong>
-            {shortName(template)} is autoscaled between {policy.min} and {policy.max} instances, at{" "}
-            {targetsOf(policy)}.
+            {nameOf(template).text} is autoscaled between {policy.min} and {policy.max} instances,
+            at {targetsOf(policy)}.
           </strong>{" "}
           Now: {status.reason}.
         </p>

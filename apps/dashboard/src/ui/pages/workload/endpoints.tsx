@@ -2,8 +2,10 @@ import type { IngressInfo, NetworkInfo, ServiceInfo } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call, ifNotFound } from "../../api/http.js";
 import { Few, Loaded, Section } from "../../components/basics.js";
+import { ExternalLink } from "../../components/links.js";
 import { Table } from "../../components/table.js";
 import { machines } from "../../state/cluster.js";
+import { linkOf, routesOf } from "../../state/links.js";
 import type { Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 
@@ -11,19 +13,23 @@ import { useQuery } from "../../state/use-query.js";
 interface Endpoint {
   readonly type: string;
   readonly name: string;
+  readonly href?: string | undefined;
   readonly backends: readonly string[];
 }
 
 type Names = ReadonlySet<string>;
 
-function ingressRoutes(ingress: IngressInfo | undefined, names: Names): Endpoint[] {
-  return (ingress?.routes ?? [])
-    .filter(({ backends }) => backends.some(({ unit }) => names.has(unit)))
-    .map(({ host, path, certificate, backends }) => ({
-      type: certificate ? `Ingress, certificate ${certificate.state}` : "Ingress",
-      name: `${certificate ? "https" : "http"}://${host}${path}`,
-      backends: backends.flatMap(({ healthy, address }) => (healthy && address) || []),
-    }));
+function ingressRoutes(ingress: IngressInfo | undefined, units: readonly Unit[]): Endpoint[] {
+  if (ingress === undefined) return [];
+  return routesOf(ingress, units).map((route) => {
+    const { text, href } = linkOf(route, ingress);
+    return {
+      type: route.certificate ? `Ingress, certificate ${route.certificate.state}` : "Ingress",
+      name: text,
+      href,
+      backends: route.backends.flatMap(({ healthy, address }) => (healthy && address) || []),
+    };
+  });
 }
 
 function networkEndpoints(network: NetworkInfo | undefined, names: Names): Endpoint[] {
@@ -77,14 +83,15 @@ export function Endpoints({ units }: { readonly units: readonly Unit[] }): VNode
           <Table
             label="Endpoints"
             rows={[
-              ...ingressRoutes(ingress, names),
+              ...ingressRoutes(ingress, units),
               ...networkEndpoints(network, names),
               ...discovered(services, names),
             ]}
             keyOf={({ type, name, backends }) => `${type} ${name} ${backends[0]}`}
             empty="No endpoint is published."
             columns={{
-              Endpoint: ({ name }) => name,
+              Endpoint: ({ name, href }) =>
+                href ? <ExternalLink text={name} href={href} /> : name,
               Type: ({ type }) => type,
               Backends: ({ backends }) => <Few items={backends} />,
             }}

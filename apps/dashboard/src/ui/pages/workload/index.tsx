@@ -1,65 +1,33 @@
-import type { ComponentChildren, VNode } from "preact";
+import type { VNode } from "preact";
 import { ActionButtons } from "../../actions/dialog.js";
 import { rolloutActions } from "../../actions/rollouts.js";
 import { contentOf, lifecycleActions, scaleAction } from "../../actions/units.js";
-import { ApplicationTable } from "../../components/application-table.js";
-import { Loaded, PageHead, Section, UnitLink } from "../../components/basics.js";
+import {
+  ImageName,
+  Loaded,
+  PageHead,
+  ProjectLink,
+  Section,
+  UnitLink,
+} from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
 import { Logs } from "../../components/logs.js";
+import { Tabs } from "../../components/tabs.js";
 import { UnitFile } from "../../components/unit-file.js";
 import { UnitTable } from "../../components/unit-table.js";
 import { Usage } from "../../components/usage.js";
-import { events, units, unitsByName } from "../../state/cluster.js";
-import {
-  groupApplications,
-  isTemplate,
-  shortName,
-  summarize,
-  templateOf,
-  type Unit,
-} from "../../state/model.js";
-import { href, route } from "../../state/route.js";
+import { nameOf, shownEvents, units, unitsByName } from "../../state/cluster.js";
+import { isTemplate, summarize, templateOf, type Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 import { NotFound } from "../not-found.js";
+import { ProjectRevisions } from "../project/revisions.js";
 import { AutoscaleNote } from "./autoscale.js";
 import { Endpoints } from "./endpoints.js";
 import { Placement } from "./placement.js";
 import { Revisions, RolloutNote, useRollout } from "./revisions.js";
 import { Status } from "./status.js";
 
-/** The page of a Compose project. */
-export function ProjectPage({ name }: { readonly name: string }): VNode {
-  const members = (units.value ?? []).filter(({ compose }) => compose?.project === name);
-  if (members.length === 0) return <NotFound what={`The application ${name}`} />;
-  const instances = members.filter((unit) => !isTemplate(unit.name));
-  return (
-    <>
-      <PageHead title={name} condition={summarize(instances)} subtitle="Compose project">
-        <ActionButtons actions={lifecycleActions(name, instances)} />
-      </PageHead>
-      <AutoscaleNote templates={members.map((unit) => unit.name).filter(isTemplate)} />
-      <Tabs
-        tabs={{
-          Summary: (
-            <>
-              <Section title="Services">
-                <ApplicationTable
-                  label="Services"
-                  applications={groupApplications(members, false)}
-                />
-              </Section>
-              <Instances instances={instances} />
-            </>
-          ),
-          Logs: <Logs units={instances} />,
-          Events: <Events about={members.map((unit) => unit.name)} />,
-        }}
-      />
-    </>
-  );
-}
-
-/** The page of a template with its instances, or of one unit. */
+/** The page of a Compose service or container, of a template with its instances, or of one unit. */
 export function UnitPage({ name }: { readonly name: string }): VNode {
   const own = unitsByName.value.get(name);
   const isGroup = isTemplate(name);
@@ -69,15 +37,16 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   const rollout = useRollout(name);
   const example = own ?? instances[0];
   if (example === undefined) return <NotFound what={`The unit ${name}`} />;
+  const { compose } = example;
   const actions = [
     ...(isGroup ? [scaleAction(name, instances)] : []),
     ...(rollout.data?.info ? rolloutActions(rollout.data.info, rollout.data.history) : []),
-    ...lifecycleActions(shortName(name), instances),
+    ...lifecycleActions(nameOf(name).text, instances),
   ];
   return (
     <>
       <PageHead
-        title={shortName(name)}
+        title={nameOf(name).text}
         condition={isGroup ? summarize(instances) : example.condition}
         subtitle={<Subtitle name={name} unit={example} />}
       >
@@ -88,7 +57,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
       <Tabs
         tabs={{
           Summary: isGroup ? (
-            <Instances instances={instances} />
+            <Instances instances={instances} project={compose?.project} />
           ) : (
             <>
               <Status unit={example} />
@@ -98,9 +67,13 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
             </>
           ),
           Logs: <Logs units={instances} />,
-          File: <File name={name} instances={instances} />,
-          Revisions: <Revisions name={name} query={rollout} />,
+          Revisions: compose ? (
+            <ProjectRevisions {...compose} />
+          ) : (
+            <Revisions name={name} query={rollout} />
+          ),
           Events: <Events about={[name]} />,
+          File: <File name={name} instances={instances} />,
         }}
       />
     </>
@@ -109,55 +82,52 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
 
 function Subtitle({ name, unit }: { readonly name: string; readonly unit: Unit }): VNode {
   const template = templateOf(name);
-  const project = unit.compose?.project;
+  if (unit.compose === undefined) {
+    return (
+      <>
+        {unit.description || name}
+        {template && (
+          <>
+            {" "}
+            · instance of <UnitLink name={template} />
+          </>
+        )}
+      </>
+    );
+  }
+  const { project, service } = unit.compose;
+  const isService = nameOf(name).text === service;
   return (
     <>
-      {unit.description || name}
-      {template && (
+      {isService ? "Service" : "Part of the service "}
+      {!isService && (template ? <UnitLink name={template} within={project} /> : service)}
+      {" of the project "}
+      <ProjectLink name={project} />
+      {unit.image && (
         <>
-          {" · instance of "}
-          <UnitLink name={template} />
-        </>
-      )}
-      {project && (
-        <>
-          {" · part of "}
-          <a href={href("applications", project)}>{project}</a>
+          {" "}
+          · <ImageName name={unit.image} />
         </>
       )}
     </>
   );
 }
 
-function Tabs({ tabs }: { readonly tabs: Readonly<Record<string, ComponentChildren>> }): VNode {
-  const [list = "", name = "", wanted] = route.value.path;
-  const labels = Object.keys(tabs);
-  const current = labels.find((label) => label.toLowerCase() === wanted) ?? "Summary";
+function Instances(props: {
+  readonly instances: readonly Unit[];
+  readonly project: string | undefined;
+}): VNode {
+  const { instances, project } = props;
+  const title = project === undefined ? "Instances" : "Replicas";
   return (
     <>
-      <nav class="tabs" aria-label="Views">
-        {labels.map((label) => (
-          <a
-            key={label}
-            href={href(list, name, label.toLowerCase())}
-            aria-current={label === current ? "page" : undefined}
-          >
-            {label}
-          </a>
-        ))}
-      </nav>
-      <div key={current} class="stack">
-        {tabs[current]}
-      </div>
-    </>
-  );
-}
-
-function Instances({ instances }: { readonly instances: readonly Unit[] }): VNode {
-  return (
-    <>
-      <Section title="Instances">
-        <UnitTable label="Instances" units={instances} empty="There are no instances." />
+      <Section title={title}>
+        <UnitTable
+          label={title}
+          units={instances}
+          within={project}
+          empty={`There are no ${title.toLowerCase()}.`}
+        />
       </Section>
       <Endpoints units={instances} />
       <Usage units={instances} />
@@ -173,7 +143,7 @@ function File(props: { readonly name: string; readonly instances: readonly Unit[
 /** The events of some units and of their instances. */
 function Events({ about }: { readonly about: readonly string[] }): VNode {
   const names = new Set<string | undefined>(about);
-  const own = events.value.filter(
+  const own = shownEvents.value.filter(
     (event) => "unit" in event && (names.has(event.unit) || names.has(templateOf(event.unit))),
   );
   return <EventTable events={own} filter />;

@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { call } from "../../api/http.js";
 import { Ago, Badge, Loaded, MachineLink, Section } from "../../components/basics.js";
 import { Table } from "../../components/table.js";
+import { explained } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
 
 /** The scheduler's explanation, machine by machine. */
@@ -16,9 +17,9 @@ export function Placement({ name }: { readonly name: string }): VNode {
           <>
             <p>
               <span class="muted">Scheduler: </span>
-              {reason}
+              {explained(reason)}
             </p>
-            {stays && <p class="note idle">It stays on its machine: {stays}</p>}
+            {stays && <p class="note idle">It stays on its machine: {explained(stays)}</p>}
             {pools.map((each) => (
               <p key={each.pool} class="note idle">
                 Pool {each.pool}: {each.reason}
@@ -46,7 +47,8 @@ export function Placement({ name }: { readonly name: string }): VNode {
                     />
                   ),
                 Units: ({ load }) => load,
-                Reasons: ({ reasons }) => reasons.join("; ") || <span class="muted">–</span>,
+                Reasons: ({ reasons }) =>
+                  explained(reasons.join("; ")) || <span class="muted">–</span>,
               }}
             />
           </>

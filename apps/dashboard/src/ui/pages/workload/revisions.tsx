@@ -3,7 +3,8 @@ import type { VNode } from "preact";
 import { call, ifNotFound } from "../../api/http.js";
 import { Badge, Empty, Loaded, Section } from "../../components/basics.js";
 import { Diff, UnitFile } from "../../components/unit-file.js";
-import { type Condition, shortName, templateOf } from "../../state/model.js";
+import { explained, nameOf } from "../../state/cluster.js";
+import { type Condition, templateOf } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { type Query, useQuery } from "../../state/use-query.js";
 
@@ -43,7 +44,7 @@ export function RolloutNote({ info }: { readonly info: RolloutInfo }): VNode | n
       <strong>Latest rollout: {label}.</strong>{" "}
       {info.phase !== "reverted" &&
         `${updated} of ${info.units.length} instances have the new version. `}
-      {info.reason && `Reason: ${info.reason}`}
+      {info.reason && `Reason: ${explained(info.reason)}`}
     </p>
   );
 }
@@ -65,7 +66,7 @@ export function Revisions(props: { readonly name: string; readonly query: Query<
         ) : (
           <Empty>
             See the{" "}
-            <a href={href("units", template, "revisions")}>revisions of {shortName(template)}</a>.
+            <a href={href("units", template, "revisions")}>revisions of {nameOf(template).text}</a>.
           </Empty>
         );
       }}

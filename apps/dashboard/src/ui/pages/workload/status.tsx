@@ -1,9 +1,18 @@
 import type { UnitStatusReport } from "@flotilla/client";
 import type { ComponentChildren, VNode } from "preact";
 import { call, ifNotFound } from "../../api/http.js";
-import { Ago, Empty, Loaded, MachineLink, Section } from "../../components/basics.js";
+import {
+  Ago,
+  Empty,
+  Facts,
+  ImageName,
+  Loaded,
+  MachineLink,
+  Section,
+} from "../../components/basics.js";
 import { shortDigest } from "../../format.js";
-import type { Unit } from "../../state/model.js";
+import { explained } from "../../state/cluster.js";
+import { stateCondition, type Unit } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 
@@ -20,13 +29,16 @@ export function Status({ unit }: { readonly unit: Unit }): VNode {
     return { reports, awaits: detail.awaits };
   });
   const { detail, tone } = unit.condition;
+  const project = unit.compose?.project;
   return (
     <Section title="Status">
-      {detail && <p class={`note ${tone}`}>{detail}</p>}
+      {detail && <p class={`note ${tone}`}>{explained(detail, project)}</p>}
       <Loaded query={query}>
         {({ reports, awaits }) => (
           <>
-            {awaits && <p class="note busy">Waiting for: {awaits}</p>}
+            {awaits && !detail && (
+              <p class="note busy">Not started: {explained(awaits, project)}</p>
+            )}
             {reports.length === 0 && <Empty>The unit is not on any machine.</Empty>}
             {reports.slice(0, MACHINES_MAX).map((report) => (
               <Report key={report.machine} unit={unit} report={report} />
@@ -46,32 +58,28 @@ function Report({
   readonly report: UnitStatusReport;
 }): VNode {
   const { exitCode, exitSignal, healthFailure, imageDigest, mainPid } = report;
-  const health = unit.states.find(({ machine }) => machine === report.machine)?.health;
+  const state = unit.states.find(({ machine }) => machine === report.machine);
+  const health = state?.health;
   const facts: Readonly<Record<string, ComponentChildren>> = {
     Machine: <MachineLink id={report.machine} />,
-    State: `${report.active} (${report.sub})`,
+    State:
+      unit.compose && state
+        ? stateCondition(state, unit).label
+        : `${report.active} (${report.sub})`,
     Changed: <Ago time={report.changedAt || undefined} />,
     "Health check": health ?? (report.active === "active" ? "none defined" : "not running"),
     Restarts: String(report.restarts + (healthFailure?.restarts ?? 0)),
     "Main process": mainPid > 0 && String(mainPid),
     Result: report.result !== "success" && report.result,
     "Last exit": exitSignal ?? (exitCode !== undefined && `code ${exitCode}`),
-    Image: imageDigest && <code>{shortDigest(imageDigest)}</code>,
+    Image: unit.image && <ImageName name={unit.image} />,
+    Digest: imageDigest && <code>{shortDigest(imageDigest)}</code>,
+    Address: report.address,
     Message: report.statusText,
   };
   return (
     <>
-      <dl class="card facts">
-        {Object.entries(facts).map(
-          ([label, value]) =>
-            value && (
-              <div key={label}>
-                <dt>{label}</dt>
-                <dd>{value}</dd>
-              </div>
-            ),
-        )}
-      </dl>
+      <Facts facts={facts} />
       {healthFailure && (
         <p class={health === "healthy" ? "note idle" : "note bad"}>
           Last failed health check, <Ago time={healthFailure.at} />: {healthFailure.reason}

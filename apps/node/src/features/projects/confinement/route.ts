@@ -2,7 +2,9 @@ import { isValidUnitName } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
+import { noteOutcome } from "../../../api/observed-request.js";
 import { type Router, readJson } from "../../../api/router.js";
+import { NodeError } from "../../../errors.js";
 import type { Confinement } from "./index.js";
 
 const UNITS_MAX = 500;
@@ -26,6 +28,10 @@ export function checkRoute(router: Router, confinement: Confinement): void {
     const { project } = caller;
     if (project === undefined) return sendJson(response, 200, { limited: false, refusals: [] });
     const { units } = checked(Body, await readJson(request));
-    sendJson(response, 200, { limited: true, refusals: confinement.review(project, units) });
+    const refusals = confinement.review(project, units);
+    // The client stops here, so this is the refusal that the audit trail sees.
+    if (refusals.length > 0)
+      noteOutcome(request, { error: new NodeError("not-allowed", "refused") });
+    sendJson(response, 200, { limited: true, refusals });
   });
 }

@@ -1,0 +1,76 @@
+import type { VNode } from "preact";
+import { ActionButtons } from "../actions/dialog.js";
+import { machineActions } from "../actions/machines.js";
+import { call } from "../api/http.js";
+import { Ago, Facts, Loading, PageHead, Section } from "../components/basics.js";
+import { EventTable } from "../components/event-table.js";
+import { MachineMeters } from "../components/machine-meters.js";
+import { machinesOf, UnitTable } from "../components/unit-table.js";
+import { caller, shownEvents, units } from "../state/cluster.js";
+import { capacityOf, metadataOf, useMachines } from "../state/machines.js";
+import { useQuery } from "../state/use-query.js";
+import { NotFound } from "./not-found.js";
+import { Problem } from "./overview/problems.js";
+import { VolumeTable } from "./resources.js";
+
+const EVENTS_MAX = 20;
+
+/** The page of one machine. `id` may also be its name. */
+export function MachinePage({ id }: { readonly id: string }): VNode {
+  const { machines, isLoaded } = useMachines();
+  const volumes = useQuery((signal) => call("GET /flotilla/v1/volumes", { signal })).data ?? [];
+  const diagnosis = useQuery((signal) => call("GET /flotilla/v1/doctor", { signal }), {
+    intervalMs: 10_000,
+    pauseMs: 2_000,
+  }).data;
+  const machine = machines.find((one) => one.id === id || one.name === id);
+  if (machine === undefined)
+    return isLoaded ? <NotFound what={`The machine ${id}`} /> : <Loading />;
+  const { name, ip, condition, info, down, report, member } = machine;
+  const here = (units.value ?? []).filter((unit) => machinesOf(unit).includes(machine.id));
+  const stored = volumes.filter((volume) => volume.machine === machine.id);
+  const events = shownEvents.value.filter((one) => "machine" in one && one.machine === machine.id);
+  const project = caller.value?.project;
+  return (
+    <>
+      <PageHead title={name} condition={condition} subtitle={`Machine ${machine.id}`}>
+        {info && <ActionButtons actions={machineActions(info)} />}
+      </PageHead>
+      {condition.detail && <p class={`note ${condition.tone}`}>{condition.detail}</p>}
+      {diagnosis?.findings
+        .filter(({ where }) => where === name)
+        .map((finding) => (
+          <Problem key={finding.what} finding={finding} />
+        ))}
+      <div class="columns">
+        <Facts
+          facts={{
+            Address: ip,
+            "Down since": down?.since && <Ago time={down.since} />,
+            Role: member && [member.role, member.store].filter(Boolean).join(", "),
+            Version: info?.version,
+            Architecture: info?.architecture,
+            Capacity: capacityOf(machine),
+            Metadata: metadataOf(machine),
+          }}
+        />
+        {report && (
+          <div class="card">
+            <MachineMeters report={report} />
+          </div>
+        )}
+      </div>
+      <Section title={project === undefined ? "Containers and units" : `Containers of ${project}`}>
+        <UnitTable label="Units" units={here} empty="Nothing is placed on this machine." />
+      </Section>
+      {stored.length > 0 && (
+        <Section title="Volumes">
+          <VolumeTable volumes={stored} />
+        </Section>
+      )}
+      <Section title="Recent events">
+        <EventTable events={events.slice(0, EVENTS_MAX)} />
+      </Section>
+    </>
+  );
+}

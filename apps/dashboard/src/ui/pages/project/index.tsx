@@ -1,0 +1,65 @@
+import type { VNode } from "preact";
+import { ActionButtons } from "../../actions/dialog.js";
+import { lifecycleActions } from "../../actions/units.js";
+import { AuditTable } from "../../components/audit-table.js";
+import { PageHead, Section } from "../../components/basics.js";
+import { EventTable } from "../../components/event-table.js";
+import { Logs } from "../../components/logs.js";
+import { Tabs } from "../../components/tabs.js";
+import { UnitTable } from "../../components/unit-table.js";
+import { Usage } from "../../components/usage.js";
+import { nameOf, projects, shownEvents, units } from "../../state/cluster.js";
+import { isTemplate, summarize } from "../../state/model.js";
+import { NotFound } from "../not-found.js";
+import { AutoscaleNote } from "../workload/autoscale.js";
+import { Endpoints } from "../workload/endpoints.js";
+import { ProjectRevisions } from "./revisions.js";
+import { ServiceTable } from "./services.js";
+
+/** The page of a Compose project. */
+export function ProjectPage({ name }: { readonly name: string }): VNode {
+  const members = (units.value ?? []).filter(({ compose }) => compose?.project === name);
+  const record = projects.value.find((project) => project.name === name);
+  if (members.length === 0 && record === undefined)
+    return <NotFound what={`The project ${name}`} />;
+  const containers = members.filter((unit) => !isTemplate(unit.name));
+  const events = shownEvents.value.filter(
+    (event) => "unit" in event && nameOf(event.unit).project === name,
+  );
+  return (
+    <>
+      <PageHead
+        title={name}
+        condition={summarize(containers)}
+        subtitle={`Compose project${record?.revision ? ` · revision ${record.revision}` : ""}`}
+      >
+        <ActionButtons actions={lifecycleActions(name, containers)} />
+      </PageHead>
+      <AutoscaleNote templates={members.map((unit) => unit.name).filter(isTemplate)} />
+      <Tabs
+        tabs={{
+          Summary: (
+            <>
+              <Section title="Services">
+                <ServiceTable project={name} members={members} />
+              </Section>
+              {containers.length > 0 && (
+                <>
+                  <Section title="Containers">
+                    <UnitTable label="Containers" units={containers} within={name} empty="" />
+                  </Section>
+                  <Endpoints units={containers} />
+                  <Usage units={containers} />
+                </>
+              )}
+            </>
+          ),
+          Logs: <Logs units={containers} />,
+          Revisions: <ProjectRevisions project={name} />,
+          Events: <EventTable events={events} filter />,
+          Audit: <AuditTable project={name} />,
+        }}
+      />
+    </>
+  );
+}

@@ -1,0 +1,78 @@
+import type { ProjectRevision } from "@flotilla/client";
+import type { VNode } from "preact";
+import { ActionButtons } from "../../actions/dialog.js";
+import { projectRollback } from "../../actions/rollouts.js";
+import { call, ifNotFound } from "../../api/http.js";
+import { Ago, Badge, ImageName, Loaded } from "../../components/basics.js";
+import { Table } from "../../components/table.js";
+import { count, shortDigest } from "../../format.js";
+import { hasRole } from "../../state/cluster.js";
+import { useQuery } from "../../state/use-query.js";
+
+function causeOf({ cause, restores }: ProjectRevision): string {
+  if (restores !== undefined) return `Rollback to ${restores}`;
+  return cause === "found" ? "Changed without Compose" : `compose ${cause}`;
+}
+
+function Changes(props: {
+  readonly revision: ProjectRevision;
+  readonly only?: string | undefined;
+}) {
+  const { changed, services } = props.revision;
+  return (props.only === undefined ? changed : [props.only]).map((name) => {
+    const service = services.find((one) => one.service === name);
+    return (
+      <div key={name}>
+        <strong>{name}</strong> {service ? <ImageName name={service.image} /> : "removed"}{" "}
+        {service?.digest && <code>{shortDigest(service.digest)}</code>}{" "}
+        {service?.replicas !== undefined && (
+          <span class="muted">{count(service.replicas, "replica")}</span>
+        )}
+      </div>
+    );
+  });
+}
+
+/** A project's revisions, or those that changed one service. */
+export function ProjectRevisions(props: {
+  readonly project: string;
+  readonly service?: string;
+}): VNode {
+  const { project, service } = props;
+  const query = useQuery(async (signal) => {
+    const input = { parameters: { name: project }, signal };
+    return (await call("GET /flotilla/v1/projects/:name/revisions", input).catch(ifNotFound)) ?? [];
+  });
+  return (
+    <Loaded query={query}>
+      {(all) => (
+        <Table
+          label="Revisions"
+          rows={all.filter(({ changed }) => !service || changed.includes(service)).reverse()}
+          keyOf={({ revision }) => revision}
+          empty={
+            <>
+              There are no revisions yet. <code>flotilla compose up</code> adds one.
+            </>
+          }
+          columns={{
+            Revision: (one) => (
+              <>
+                {one.revision} {one === all.at(-1) && <Badge tone="good" label="latest" />}
+              </>
+            ),
+            Time: ({ at }) => <Ago time={at} />,
+            Author: ({ author }) => author ?? <span class="muted">unknown</span>,
+            Cause: causeOf,
+            Changes: (one) => <Changes revision={one} only={service} />,
+            ...(service === undefined &&
+              hasRole("deploy") && {
+                Actions: (one: ProjectRevision) =>
+                  one !== all.at(-1) && <ActionButtons actions={[projectRollback(project, one)]} />,
+              }),
+          }}
+        />
+      )}
+    </Loaded>
+  );
+}

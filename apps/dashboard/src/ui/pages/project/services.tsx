@@ -1,0 +1,34 @@
+import type { VNode } from "preact";
+import { Badge, ImageName, MachineLinks } from "../../components/basics.js";
+import { Links, useIngress } from "../../components/links.js";
+import { Table } from "../../components/table.js";
+import { machinesOf } from "../../components/unit-table.js";
+import { groupServices, type Unit } from "../../state/model.js";
+import { href } from "../../state/route.js";
+
+/** The services of a project. `members` are all its units. */
+export function ServiceTable(props: {
+  readonly project: string;
+  readonly members: readonly Unit[];
+}): VNode {
+  const ingress = useIngress();
+  return (
+    <Table
+      label="Services"
+      rows={groupServices(props.members)}
+      keyOf={({ name }) => name}
+      empty={
+        <>
+          No service is deployed. <code>flotilla compose -p {props.project} up</code> deploys them.
+        </>
+      }
+      columns={{
+        Service: ({ name, main }) => <a href={href("units", main.name)}>{name}</a>,
+        Status: ({ condition }) => <Badge {...condition} />,
+        Image: ({ main }) => <ImageName name={main.image} />,
+        Links: ({ units, main }) => <Links ingress={ingress} units={[main, ...units]} />,
+        Machines: ({ units }) => <MachineLinks ids={units.flatMap(machinesOf)} />,
+      }}
+    />
+  );
+}
