@@ -24,6 +24,14 @@ Service=web
 Port=808%i
 `;
 
+/** A Compose service as a plain process, so that the test needs no containers. */
+const service = (project, name, more = "") => `[Service]
+ExecStart=/bin/sleep 100000
+[X-Compose]
+Project=${project}
+Service=${name}
+${more}`;
+
 /** A request with any headers; fetch refuses to set Host. */
 function statusOf(url, headers, method = "GET") {
   return new Promise((resolve, reject) => {
@@ -216,6 +224,51 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     expect(await page.locator("main button").allTextContents()).toEqual([]);
   });
 
+  it("speaks Compose, and shows a limited user one project without a refused request", async () => {
+    const deploy = async (project, services) => {
+      const unit = Object.keys(services).map((name) => `${project}-${name}`);
+      await api.projects.beginDeployment(project, { defines: { unit } });
+      for (const [name, more] of Object.entries(services)) {
+        const content = service(project, name, more);
+        await api.put(`${project}-${name}@.service`, { content, desired: "inactive" });
+        await api.put(`${project}-${name}@1.service`, { desired: "launched" });
+      }
+      await api.projects.endDeployment(project);
+    };
+    await deploy("blog", { db: "" });
+    await deploy("shop", {
+      db: "[X-Fleet]\nMachineMetadata=disk=none\n",
+      api: "[X-Flotilla]\nWaitFor=shop-db@1.service started\n",
+      front: "[X-Health]\nReadyExec=/bin/true\n",
+    });
+    const { token } = await api.createToken({ name: "ci", role: "deploy", project: "shop" });
+    const { apiUrl } = cluster.members[0];
+    const markup = `${apiUrl}/flotilla/v1/secrets/${encodeURIComponent(MARKUP)}`;
+    expect(await statusOf(markup, { authorization: `Bearer ${token}` }, "DELETE")).toBe(403);
+
+    const page = await openPage(browser, `${apiUrl}/ui/#token=${token}`);
+    await page.getByText("Role: deploy in shop").waitFor();
+    await visit(page, "projects/shop");
+    await page.getByRole("row", { name: /^api-1 .*It waits for db-1/ }).waitFor();
+    await page.getByRole("link", { name: "Events", exact: true }).last().click();
+    await page.getByRole("cell", { name: /^front-1 became healthy on \w+$/ }).waitFor();
+    await visit(page, "projects/shop/revisions");
+    await page.getByRole("row", { name: /^1 latest .* the unix socket compose up/ }).waitFor();
+    const { target } = await api.unit("shop-front@1.service");
+    const paths = ["", "projects", "units", "machines", "images", "volumes", "secrets", "events"];
+    for (const path of [...paths, "units/shop-front@1.service", `machines/${target}`, "audit"]) {
+      await visit(page, path);
+      expect(await page.getByRole("alert").count(), path).toBe(0);
+      expect(await page.locator("main").innerText(), path).not.toMatch(/blog|web@|shop-front@/);
+    }
+    await page
+      .getByRole("row", { name: /token "ci" .* refused/ })
+      .getByText(MARKUP)
+      .waitFor();
+    expect(await page.locator("img").count()).toBe(0);
+    expect((await api.audit({ caller: "ci" })).map(({ target }) => target)).toEqual([MARKUP]);
+  });
+
   it("refuses other sites and callers without the link", async () => {
     const { origin, hash } = new URL(dashboard.url);
     const units = `${origin}/flotilla/v1/units`;
@@ -255,12 +308,15 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
       });
       const lists = [
         "",
-        "applications",
+        "projects",
+        "projects/shop",
         "units",
         "machines",
+        `machines/${cluster.members[0].name}`,
         "images",
         "volumes",
         "secrets",
+        "audit",
         "events",
       ];
       const tabs = ["logs", "file", "revisions", "summary"].map(
