@@ -42,9 +42,9 @@ export function EventTable(props: {
       {...(props.filter && { textOf })}
       columns={{
         Event: (event) => (
-          <>
+          <p>
             {subjectOf(event)} {phraseOf(event)}
-          </>
+          </p>
         ),
         ...(props.events.some(projectOf) && {
           Project: (event: ShownEvent) => <ProjectLink name={projectOf(event)} />,
