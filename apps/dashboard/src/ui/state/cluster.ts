@@ -62,9 +62,12 @@ export function nameOf(unit: string): DisplayName {
   return displayName(unit, composeUnits.value);
 }
 
-/** A message of the cluster, with Compose's names in place of unit names. */
+/** A message of the cluster, with Compose's names for units, and names for short machine IDs. */
 export function explained(message: string, within?: string): string {
-  return withDisplayNames(message, composeUnits.value, within);
+  return withDisplayNames(message, composeUnits.value, within).replaceAll(
+    /\b[0-9a-f]{8}\b/g,
+    (short) => machines.value.find(({ id }) => id.startsWith(short))?.name ?? short,
+  );
 }
 
 /** Whether the user is limited to a project. Routes about the whole cluster then refuse requests. */
