@@ -72,7 +72,13 @@ export class Trail {
   ): AsyncGenerator<KeyValuePair> {
     const { since = 0, until = TIME_MAX, keysOnly = false } = options;
     if (since > until) return;
-    const page = { rangeEnd: `${this.#keyAt(lane, since)}~`, limit: PAGE, keysOnly, serializable: true, signal };
+    const page = {
+      rangeEnd: `${this.#keyAt(lane, since)}~`,
+      limit: PAGE,
+      keysOnly,
+      serializable: true,
+      signal,
+    };
     for (let from = this.#keyAt(lane, until); ; ) {
       const { kvs, more } = await this.#store.range(from, page);
       yield* kvs;
