@@ -14,6 +14,17 @@ import { prepareImages, startRegistry } from "./registry.js";
 import { ROWS, type Row, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
 import { DOCKER, flotilla, type Side } from "./sides.js";
 
+let isInterrupted = false;
+/** Ends a trial early, so that its machines and files are removed. */
+const interrupted = new Promise<void>((resolve) => {
+  for (const signal of ["SIGINT", "SIGTERM"]) {
+    process.once(signal, () => {
+      isInterrupted = true;
+      resolve();
+    });
+  }
+});
+
 /** Runs scenarios on new machines, in a network that has no uplink. */
 async function runTrial(
   scenarios: readonly Scenario[],
@@ -32,8 +43,11 @@ async function runTrial(
       machine.environment["SSL_CERT_FILE"] = registry.certificate;
       machines.push(machine);
     }
-    await options.side.start(machines, (name) => cgroups.push(name));
-    for (const scenario of scenarios) await scenario.run({ ...options, machines });
+    const work = async (): Promise<void> => {
+      await options.side.start(machines, (name) => cgroups.push(name));
+      for (const scenario of scenarios) await scenario.run({ ...options, machines });
+    };
+    await Promise.race([work(), interrupted]);
   } finally {
     for (const machine of machines) await machine.powerOff();
     for (const name of cgroups) await removeCgroups(name);
@@ -77,7 +91,12 @@ async function main(directory: string): Promise<void> {
             samples.set(key, [...(samples.get(key) ?? []), value]);
             console.error(`Round ${round}, ${side.name}: ${ROWS[row]}: ${shown(row, value)}`);
           };
-          await runTrial(group, { side, directory, record });
+          if (isInterrupted) return;
+          // The other trials still give their figures.
+          await runTrial(group, { side, directory, record }).catch((error: unknown) => {
+            console.error(`Round ${round}, ${side.name} failed:`, error);
+            process.exitCode = 1;
+          });
         }
       }
     }
@@ -91,3 +110,4 @@ if (problem !== undefined) throw new Error(problem);
 const directory = mkdtempSync(join(tmpdir(), "flotilla-bench-"));
 chmodSync(directory, 0o755);
 await main(directory).finally(() => rmSync(directory, { recursive: true, force: true }));
+if (isInterrupted) process.exit(130);
