@@ -81,7 +81,7 @@ function check(what: string, actual: unknown, expected: unknown): void {
 }
 
 async function idle({ machines, record }: Trial): Promise<void> {
-  await sleep(SETTLE_MS);
+  await sleep(2 * SETTLE_MS);
   record("idleMemory", machines[0]!.megabytes());
 }
 
