@@ -43,8 +43,11 @@ export function flotilla(node: string): Side {
   };
 }
 
-/** Docker's programs need the libraries of their own tree. */
+/** Docker's programs need the libraries of their own tree. dockerd pauses if /sys lacks its links. */
 const ENTER_TREE = `for d in /var/lib /opt; do mount -t tmpfs tmpfs $d; done
+mkdir /run/sys
+mount -t sysfs sysfs /run/sys
+for d in /sys/class/net /sys/devices/virtual/net; do mount --bind /run$d $d; done
 for d in /etc/alternatives /usr; do mount --bind "$0$d" $d; done
 mount --make-rshared /`;
 
