@@ -273,6 +273,13 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
   });
 });
 
+it.skipIf(!canRun)("runs no command in a pod, which would be on the host", async () => {
+  const { supervisor } = await open({});
+  await supervisor.load("web-pod.service", "[Pod]\nNetwork=none\n");
+  expect(await supervisor.start("web-pod.service")).toBe("done");
+  expect(await supervisor.exec("web-pod.service", shell("true"), { signal })).toBeUndefined();
+});
+
 describe.skipIf(!canRun)("a container's files", () => {
   const tar = (script: string, cwd: string) =>
     Readable.from([execFileSync("sh", ["-ec", script], { cwd, maxBuffer: 1 << 24 })]);

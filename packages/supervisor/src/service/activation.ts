@@ -262,8 +262,9 @@ export class Activation {
     options: ExecOptions,
   ): Promise<ProcessExit | undefined> {
     const sandbox = this.#sandbox;
-    if (!sandbox) return undefined;
-    const { container } = this.#options;
+    const { container, pod } = this.#options;
+    // A pod has no file system of its own, so the command would run on the host.
+    if (!sandbox || pod) return undefined;
     if (container) {
       if (snapshot.mainPid === 0) return undefined;
       return runBeside(sandbox, await enteringProcess(this.#options, container, command), options);
