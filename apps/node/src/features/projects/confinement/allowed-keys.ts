@@ -201,7 +201,7 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
     ...all(
       any,
       `ContainerName DropCapability Entrypoint Environment Exec Group GroupAdd HealthCmd
-       HealthInterval HealthOnFailure HealthRetries HealthStartPeriod HealthTimeout Memory
+       HealthInterval HealthOnFailure HealthRetries HealthStartPeriod HealthTimeout
        NoNewPrivileges PidsLimit Pull ReadOnly ReadOnlyTmpfs RunInit StartWithPod StopSignal
        StopTimeout Tmpfs User WorkingDir`,
     ),
@@ -210,6 +210,8 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
       refer({ kind: "image", name: model().container!.image });
       return undefined;
     }),
+    // A specifier would give instances more than the template, which the project's limit counts.
+    Memory: literal(any),
     Mount: mounts,
     Notify: ({ value }) =>
       value === "healthy" || parseBoolean(value) === false

@@ -211,7 +211,7 @@ it("refuses plain services, the default network, and what hides in pins or pods"
 });
 
 it("pins an admitted unit, claims its references, and enters only such units", async () => {
-  const { admit, ownership, confinement, store } = await setUp();
+  const { admit, ownership, confinement, store, put } = await setUp();
   const content = await admit(
     "shop-web.service",
     `${BASE}Volume=shop_data:/data\nVolume=blog_shared:/s\n`,
@@ -225,8 +225,18 @@ it("pins an admitted unit, claims its references, and enters only such units", a
     undefined,
   ]);
   await store("shop-web.service", content);
+  const runs = (text) =>
+    put("state", "shop-web.service/m1", {
+      ...{ hash: unitHash(text), launched: true, load: "loaded", active: "active", sub: "running" },
+      ...{ mainPid: 1, restarts: 0, changedAt: 0 },
+    });
+  await runs(BASE);
+  expect(() => confinement.checkEntry("shop", "shop-web.service")).toThrow("being replaced");
+  expect(() => confinement.checkEntry("shop", "shop-gone.service")).toThrow("shop-gone.service");
+  await runs(content);
   confinement.checkEntry("shop", "shop-web.service");
   await store("shop-web.service", BASE);
+  await runs(BASE);
   expect(() => confinement.checkEntry("shop", "shop-web.service")).toThrow("an unlimited caller");
   await expect(resolveUnit([], WEB, BASE, undefined, { project: "shop" })).rejects.toThrow(
     "cannot confine",
@@ -247,7 +257,7 @@ it("limits the sum over replicas, one-off runs, autoscaling and concurrent reque
   expect(() => confinement.checkScale("shop", WEB, 3)).toThrow("not allowed");
   await expect(admit(WEB, `${BASE}Memory=200m\n`)).rejects.toMatchObject(detail);
   await expect(
-    admit(WEB, `${sized}[X-Flotilla]\nAutoscaleMax=4\nAutoscaleMemory=50\n`),
+    admit(WEB, `${sized}[X-Flotilla]\nAutoscaleMax=3\nAutoscaleMemory=50\n`),
   ).rejects.toMatchObject(detail);
   const smaller = { name: WEB, content: `${BASE}Memory=50m\n` };
   expect(confinement.review("shop", [{ ...smaller, instances: 6 }])).toEqual([]);
@@ -256,6 +266,38 @@ it("limits the sum over replicas, one-off runs, autoscaling and concurrent reque
     ["a", "b"].map((id) => admit(`shop-run-${id}.service`, sized)),
   );
   expect(runs.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
+});
+
+it("counts named instances beside those of the autoscaler and of scaling", async () => {
+  const { admit, confinement, store } = await setUp({ memory: 300 * 2 ** 20 });
+  const sized = `${BASE}Memory=100m\n`;
+  for (const name of [WEB, "shop-web@a@1.service", `shop-web@${"9".repeat(30)}.service`]) {
+    await store(name, await admit(name, sized));
+  }
+  expect(() => confinement.checkScale("shop", WEB, 2)).toThrow("not allowed");
+  const scaled = (max) => `${sized}[X-Flotilla]\nAutoscaleMax=${max}\nAutoscaleMemory=50\n`;
+  await expect(admit(WEB, scaled(2))).rejects.toThrow("not allowed");
+  await store(WEB, await admit(WEB, scaled(1)));
+  await expect(admit("shop-web@blue.service", sized)).rejects.toThrow("not allowed");
+});
+
+it("counts each instance as the largest file that scaling or a rollout can give it", async () => {
+  const { admit, store, put, refusals } = await setUp({ memory: 300 * 2 ** 20 });
+  const sized = (size) => `${BASE}Memory=${size}\n`;
+  const fits = (size) => refusals(sized(size), "shop-db.service").length === 0;
+  expect(refusals(sized("1%i0m"))[0]).toBe("shop-web@.container:4: Memory=");
+  for (const name of ["shop-web@5.service", "shop-web@blue.service"]) {
+    await store(name, await admit(name, sized("10m")));
+  }
+  await store(WEB, await admit(WEB, sized("100m")));
+  expect(["100m", "101m"].map(fits)).toEqual([true, false]);
+  const hash = unitHash(sized("140m"));
+  await put("rollout", "shop-web@blue.service", {
+    ...{ hash, units: ["shop-web@blue.service"], before: {}, contents: { [hash]: sized("140m") } },
+    strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 1, canaries: 0, revert: true },
+    ...{ phase: "running", reason: "" },
+  });
+  expect(["20m", "21m"].map(fits)).toEqual([true, false]);
 });
 
 it("unpacks only archives that stay in their directory", async () => {

@@ -3,13 +3,21 @@ import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
 import { instancesOf } from "../../../state/instances.js";
+import { unknownUnit } from "../../../state/registry.js";
 import type { UnitAdmission, UnitResolver } from "../../../state/unit-resolver.js";
 import type { FeatureContext } from "../../feature.js";
 import { autoscaleMax } from "../../scaling/index.js";
 import type { Ownership } from "../ownership.js";
 import type { Problem, Reference } from "./allowed-keys.js";
 import { type CheckedFile, checkFile } from "./check-file.js";
-import { type Change, containersOf, type Limited, limitOf, usageOf } from "./usage.js";
+import {
+  type Change,
+  containersOf,
+  isNamedInstance,
+  type Limited,
+  limitOf,
+  usageOf,
+} from "./usage.js";
 
 export { confinementHook } from "./hook.js";
 export { checkRoute } from "./route.js";
@@ -88,8 +96,7 @@ export class Confinement {
   checkScale(project: string, template: string, count: number): void {
     const { view } = this.#options;
     const instances = instancesOf(template, view);
-    // Scaling neither counts nor removes instances such as web@blue.
-    const named = instances.filter((name) => !/@[1-9]\d*\.[a-z]+$/.test(name)).length;
+    const named = instances.filter(isNamedInstance).length;
     if (count + named <= instances.length) return;
     // New instances get the template's file, or that of an instance if there is no template.
     const source = view.units.has(template) ? [template] : instances;
@@ -106,8 +113,15 @@ export class Confinement {
 
   /** Checks that running a command in a unit, or copying files to it, gives no access to the host. */
   checkEntry(project: string, unit: string): void {
-    const content = this.#options.view.units.get(unit)?.value.content;
-    if (content === undefined) return;
+    const { units, states } = this.#options.view;
+    const { content, hash } = units.get(unit)?.value ?? {};
+    if (content === undefined) throw unknownUnit(unit);
+    // The file that a machine still runs may not be confined.
+    if ([...(states.get(unit)?.values() ?? [])].some(({ value }) => value.hash !== hash)) {
+      throw new NodeError("not-allowed", `cannot enter ${unit}: it is being replaced`, {
+        hint: "try again once its new version runs",
+      });
+    }
     const { refusals } = checkFile(project, unit, content);
     refuseAny(project, unit, refusals);
     if (isConfined(content)) return;

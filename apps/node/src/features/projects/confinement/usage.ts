@@ -37,9 +37,14 @@ export function limitOf({ service }: UnitModel, resource: Limited): number | und
   return Number.isFinite(limit) ? limit : undefined;
 }
 
+/** Tells whether scaling neither counts nor removes an instance, as with `web@blue`. */
+export function isNamedInstance(name: string): boolean {
+  return !/^[^@]*@[1-9]\d{0,14}\.[a-z]+$/.test(name);
+}
+
 /**
  * Returns the sum of the limits of a project's containers after the changes. Stopped containers count,
- * and so do the instances that the autoscaler may add.
+ * and so do the instances that the autoscaler may add. Each instance counts as its template's largest.
  */
 export function usageOf(
   { view, models, isOwn, autoscaleMax }: UsageSource,
@@ -61,24 +66,30 @@ export function usageOf(
     model === undefined || model.container?.pod !== undefined
       ? 0
       : containersOf(model).reduce((sum, one) => sum + (limitOf(one, resource) ?? 0), 0);
+  const rollingOut = (name: string): UnitModel | undefined => {
+    const rollout = view.rollouts.get(name)?.value;
+    if (rollout?.phase !== "running" && rollout?.phase !== "paused") return undefined;
+    const content = rollout.contents[rollout.hash];
+    return content ? models.get(name, { ...rollout, content }).model : undefined;
+  };
+  const filesOf = (name: string): (UnitModel | undefined)[] => {
+    const model = changed.get(name)?.model;
+    return model ? [model] : [units.get(name), rollingOut(name)];
+  };
   let total = 0;
   for (const [name, members] of families) {
     const change = changed.get(name);
-    const rollout = view.rollouts.get(name)?.value;
-    const content = /^(?:running|paused)$/.test(rollout?.phase ?? "")
-      ? rollout?.contents[rollout.hash]
-      : undefined;
-    const next =
-      change?.model ?? (content ? models.get(name, { ...rollout!, content }).model : undefined);
-    const own = members.map((member) => changed.get(member)?.model ?? units.get(member));
     // A deployment replaces every instance's file. A template that is only submitted replaces none.
     const isReplaced = change?.model !== undefined && change.instances !== undefined;
-    const files = [next ?? units.get(name), ...(isReplaced ? [] : own)];
-    const scaled = Math.max(0, ...files.map((model) => model?.flotilla.autoscale?.max ?? 0));
-    const count = Math.max(change?.instances ?? members.length, scaled, autoscaleMax(name));
-    const amounts = own.map((model) => Math.max(isReplaced ? 0 : amountOf(model), amountOf(next)));
-    const added = Math.max(0, count - members.length) * Math.max(...files.map(amountOf));
-    total += added + amounts.slice(0, count).reduce((sum, amount) => sum + amount, 0);
+    const files = [name, ...(isReplaced ? [] : members)].flatMap(filesOf);
+    const maxima = files.map((model) => model?.flotilla.autoscale?.max ?? 0);
+    const scaled = Math.max(autoscaleMax(name), ...maxima);
+    const count = Math.max(
+      change?.instances ?? members.length,
+      scaled && scaled + members.filter(isNamedInstance).length,
+    );
+    // Scaling can replace any instance with a copy of the template or of another instance.
+    total += count * Math.max(...files.map(amountOf));
   }
   return total;
 }
