@@ -20,6 +20,8 @@ export interface Assignment extends Resource {
 /** A resource, and the projects of the units that name it. The empty name stands for other units. */
 export interface Usage extends Resource {
   readonly users: Set<string>;
+  /** The users through units that an unlimited caller deployed. A limited one claims its names. */
+  readonly trusted: Set<string>;
 }
 
 /** Returns the users of each resource that a unit names, by {@link resourceId}. */
@@ -34,12 +36,14 @@ export function usageByResource({ view, models, ownership }: AdoptionSource): Ma
     const { model, compose } = models.get(name, value);
     const owner = ownership.ownerOf("unit", name) ?? "";
     // A limited caller's text cannot speak for a project.
-    const user = isConfined(value.content) ? owner : (compose?.project ?? owner);
+    const isTrusted = !isConfined(value.content);
+    const user = isTrusted ? (compose?.project ?? owner) : owner;
     for (const resource of model ? resourcesOf(model) : [{ kind: "unit", name } as const]) {
       const id = resourceId(resource);
-      const usage = all.get(id) ?? { ...resource, users: new Set() };
+      const usage = all.get(id) ?? { ...resource, users: new Set(), trusted: new Set() };
       all.set(id, usage);
       usage.users.add(user);
+      if (isTrusted) usage.trusted.add(user);
     }
   }
   return all;
@@ -67,17 +71,17 @@ export function planAdoption(source: AdoptionSource): {
     if (ownership.project(project)?.external?.includes(resourceId({ kind, name }))) return;
     assignments.push({ project, kind, name });
   };
-  for (const { kind, name, users } of usage.values()) {
+  for (const { kind, name, users, trusted } of usage.values()) {
     const owner = ownership.ownerOf(kind, name);
     const [only = ""] = users.size === 1 ? users : [];
     if (kind === "unit") {
       if (owner === only || !isProjectName(only) || !inNamespace(only, kind, name)) continue;
       assignments.push({ project: only, kind, name, isNew: owner !== undefined });
     } else if (owner === undefined && kind === "host") {
-      if (isProjectName(only)) adopt(only, kind, name);
+      if (isProjectName(only) && trusted.has(only)) adopt(only, kind, name);
     } else if (owner === undefined && kind !== "secret" && kind !== "config") {
       const maker = known.find((project) => inNamespace(project, kind, name));
-      if (maker !== undefined && users.has(maker)) adopt(maker, kind, name);
+      if (maker !== undefined && trusted.has(maker)) adopt(maker, kind, name);
     }
   }
   // These names are not ambiguous, because a project's name has no dot. No unit names a project's key.
@@ -86,7 +90,7 @@ export function planAdoption(source: AdoptionSource): {
     const pattern = kind === "volume" ? /^([^.]+)\.bind\./ : /^compose\.([^.]+)\./;
     for (const name of view.records[kind].keys()) {
       const project = pattern.exec(name)?.[1] ?? "";
-      const isPlanned = kind === "volume" && usage.get(`volume/${name}`)?.users.has(project);
+      const isPlanned = kind === "volume" && usage.get(`volume/${name}`)?.trusted.has(project);
       if (!projects.has(project) || isPlanned || ownership.ownerOf(kind, name)) continue;
       adopt(project, kind, name);
     }

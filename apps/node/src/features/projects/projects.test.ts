@@ -4,6 +4,7 @@ import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
 import { RolloutDuty } from "../../engine/rollouts/rollout-duty.js";
 import { ClusterPlanner } from "../../state/cluster-planner.js";
+import { CONFINED_PIN } from "../../state/confined.js";
 import { Registry } from "../../state/registry.js";
 import { retainedReferences } from "../../state/retained.js";
 import { Confinement } from "./confinement/index.js";
@@ -84,6 +85,18 @@ it("adopts the names that a project made, and none that it only uses", async () 
   ]);
   expect(writer.owned("shop_a")).toEqual(["unit/shop_a-db", "volume/shop_a_b"]);
   expect(files()).toEqual(before);
+});
+
+it("adopts nothing that only a limited caller's unit names", async () => {
+  const { writer, ownership, registry, put, minutes } = await setUp();
+  await writer.create(["shop"]);
+  await put("imageTag", "localhost/shop-tool:latest", { digest: IMAGE });
+  await ownership.claim("shop", "unit", WEB);
+  const source = "[Container]\nImage=localhost/shop-tool\nVolume=shop_revoked:/data\n";
+  const content = withPins(source, { [CONFINED_PIN]: "required" });
+  await registry.putUnit(WEB, content, "inactive", { replace: true });
+  await minutes(1);
+  expect(writer.owned("shop")).toEqual(["unit/shop-web"]);
 });
 
 it("does not adopt again what is external or was revoked", async () => {
@@ -169,6 +182,18 @@ it("restores files, replicas and services in both directions", async () => {
   expect(files()).toEqual(first);
   await rollback(4);
   expect(files()).toEqual(last);
+});
+
+it("does not restore the count of an autoscaler that is gone", async () => {
+  const { up, put, remove, registry, rollback, files } = await setUp();
+  const policy = { min: 1, max: 3, cpu: 50, intervalMs: 1_000, upWindowMs: 0, downWindowMs: 0 };
+  await put("autoscaler", WEB, { policy, decisions: [] });
+  await up("User=1", 3);
+  await remove("autoscaler", WEB);
+  for (const number of [2, 3]) await registry.destroy(`shop-web@${number}.service`);
+  await up("User=2", 1);
+  expect(await rollback(1)).toMatchObject({ rollouts: [WEB], created: [] });
+  expect(Object.keys(files()).sort()).toEqual([WEB, "shop-web@1.service"]);
 });
 
 it("changes nothing if an image or a volume is gone, or a limited caller may not run it", async () => {

@@ -63,7 +63,8 @@ export function planRollback(
     const isSame = current && versionOf(current.content) === versionOf(target.content);
     const { content } = isSame ? current : target;
     const isAutoscaled = autoscaleMax(view, name) > 0 || hasPolicy(name, content);
-    const { units } = isAutoscaled && current ? current : target;
+    // The count that an autoscaler once chose is not restored, even if its policy is gone.
+    const { units } = (isAutoscaled || target.isAutoscaled) && current ? current : target;
     plan.groups.push({ ...target, content, units, isAutoscaled });
     if (name.includes("@.") && !view.units.has(name)) create(name, content, "inactive");
     for (const unit of Object.keys(current?.units ?? {})) if (!(unit in units)) destroy(unit);

@@ -101,7 +101,8 @@ export class Rollbacks {
     const touched = wanted.filter(({ service }) => changed.includes(service));
     this.#refuseMissing(project, target, touched);
     const { groups, writes, ...effects } = planRollback(deployed, wanted, this.#options);
-    if (caller.project !== undefined) await this.#confine(project, touched, effects.destroyed);
+    const planned = groups.filter(({ service }) => changed.includes(service));
+    if (caller.project !== undefined) await this.#confine(project, planned, effects.destroyed);
     for (const group of touched) await this.#admit(project, group);
     const stored = await revisions.stored(project);
     const origin = { author: caller.name, cause: "rollback", restores, at: Date.now() };
