@@ -275,4 +275,32 @@ networks: { theirs: { external: true, name: blog_default } }
     await cluster.api.projects.changeGrants("shop", { grant: { images: [`${host}/private`] } });
     await shop.ok("image", "pull", `${host}/private`);
   });
+
+  it("lets a CI credential build, deploy, run, read logs and roll back, under its own name", async () => {
+    const once = [
+      "run",
+      "--rm",
+      "-T",
+      "--no-deps",
+      "web",
+      "sh",
+      "-c",
+      "wget -qO- db/owner; cat /site/*",
+    ];
+    expect(await shop.ok(...shop.compose, ...once)).toBe("shop-passwordshop-site");
+    writeFileSync(join(shop.directory, "Dockerfile"), dockerfile("shop-v2"));
+    await shop.ok(...shop.compose, "up", "--build");
+    expect(await shop.ok(...shop.compose, "logs", "web")).toContain("shop-v2");
+    await shop.ok(...shop.compose, "rollback");
+    expect(await shop.inWeb("cat /version")).toBe("shop-v1\n");
+
+    await waitFor("the audit trail", async () => {
+      const entries = await cluster.api.audit({ caller: "shop-ci", limit: 1_000 });
+      const wanted = ["build ok", "up ok", "run ok", "logs ok", "rollback ok"];
+      expect(entries.map(({ action, outcome }) => `${action} ${outcome}`)).toEqual(
+        expect.arrayContaining(wanted),
+      );
+      return true;
+    });
+  });
 });
