@@ -22,7 +22,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["signature", "trust"],
   ["snapshots", "snapshots"],
   ["store", "store"],
-  ["variables", "secret-variables"],
+  ["variables", "variable-sets"],
   ["volumes", "volumes"],
   ["wait-for", "wait-for"],
 ]);

@@ -29,6 +29,8 @@ import { hasRelease, releasedBuild } from "./release.js";
 const FILES = {
   "app/compose.yaml": readFileSync(join(import.meta.dirname, "legacy/compose.yaml"), "utf8"),
   "app/web/Dockerfile": `FROM ${BUSYBOX}\nRUN mkdir /www && echo built >/www/index.html\nVOLUME /cache`,
+  "app/compose.override.yaml": "services: { db: { env_file: db.env } }",
+  "app/db.env": "DB_PASSWORD=swordfish\n",
   "app/password.txt": "hunter2\n",
   "app/site.conf": "site\n",
   "app/templates/page.html": "page\n",
@@ -136,6 +138,17 @@ async function expectUndisturbed(): Promise<void> {
   await expectIngress();
 }
 
+/** The release would not understand the secret, so the scheduler keeps the unit away from it. */
+async function expectNoVariablesOnOldWorker(): Promise<void> {
+  const { api, machines } = cluster;
+  await api.secrets.set("secret", "variables", Buffer.from("{}"));
+  const content = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nSecret=variables,type=variables\n`;
+  await api.put("variables.service", { content, desired: "inactive" });
+  const fitting = (await api.explain("variables.service")).machines.filter(({ fits }) => fits);
+  expect(fitting.map(({ machine }) => machine)).toEqual([machines[0].id]);
+  await api.destroy("variables.service");
+}
+
 // The cases build on each other.
 describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
   "a Compose application that release 0a7e35ad deployed",
@@ -196,7 +209,22 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
       for (const machine of cluster.machines) {
         await machine.restartDaemon("SIGUSR2");
         await expectUndisturbed();
+        if (machine === cluster.machines[0]) await expectNoVariablesOnOldWorker();
       }
+    });
+
+    it("is adopted as a project", async () => {
+      await waitFor("the project's owners", async () => {
+        expect((await cluster.api.projects.get("legacy")).owns).toMatchObject({
+          unit: expect.arrayContaining(["legacy-web", "legacy-cache-pod", "legacy-sidecar"]),
+          volume: expect.arrayContaining(["legacy_db", "legacy.bind.data"]),
+          config: expect.arrayContaining(["compose.legacy.key"]),
+          network: ["legacy_default"],
+          image: ["localhost/legacy-web"],
+          host: ["legacy.example.com"],
+        });
+        return true;
+      });
     });
 
     it.each(["machine", "client"] as const)("is left alone by `up` on a %s", async (place) => {
@@ -210,11 +238,24 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
     });
 
     it("keeps its data when the containers are replaced", async () => {
+      const file = async () => (await cluster.api.unit("legacy-db@1.service")).content;
+      expect(await file()).toContain("swordfish");
       await flotilla("machine", ["compose", "up", "--force-recreate"]);
+      expect(await file()).not.toContain("swordfish");
+      expect(await inService("db", "echo $DB_PASSWORD")).toContain("swordfish");
       const kept = (await processes()).filter((line) => released.includes(line));
       expect(kept.filter((line) => line.startsWith("legacy-"))).toEqual([]);
       await expectFiles();
       await expectIngress();
+    });
+
+    it("returns to the revision that the release deployed", async () => {
+      const revisions = await cluster.api.projects.revisions("legacy");
+      expect(revisions.map(({ cause }) => cause)).toEqual(["found", "up"]);
+      await flotilla("machine", ["compose", "rollback"]);
+      await expectFiles();
+      await expectIngress();
+      expect(await flotilla("client", ["compose", "up"], release)).toContain("is up to date.");
     });
 
     it.runIf(canBackUp)(

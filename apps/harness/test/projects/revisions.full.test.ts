@@ -156,6 +156,9 @@ describe.runIf(canRunNetworkCluster)("the revisions of a project", { timeout: 24
     const refused = await shop.run("flotilla compose rollback 2");
     expect(refused.stderr).toMatch(/web: the secret compose.shop.env.web.\w+ no longer exists/);
     expect(await cluster.api.units()).toEqual([]);
+    await shop.ok("flotilla token create ci --role deploy --project shop");
+    expect((await shop.run("flotilla project rm shop")).stderr).toContain("token revoke ci");
+    await shop.ok("flotilla token revoke ci");
     expect(await shop.ok("flotilla project rm shop")).toContain("volumes are kept: shop_data");
     expect(await cluster.api.projects.list()).toEqual([]);
     await shop.ok("flotilla compose up db");

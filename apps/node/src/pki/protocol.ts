@@ -1,8 +1,8 @@
 import type { MachineRole } from "@flotilla/client";
 import * as v from "valibot";
 import { OPTIONS } from "../config/options.js";
-import type { Records } from "../state/records.js";
 import type { StoreAccess } from "./store-access.js";
+import type { CaRotation } from "./succession.js";
 
 /** Returns the CA certificate. A joining machine compares it with the fingerprint in its token. */
 export const CA_ROUTE = "GET /flotilla/v1/local/ca";
@@ -21,7 +21,7 @@ export const CATCH_UP_ROUTE = "POST /flotilla/v1/local/ca-catch-up";
 
 /** The response of {@link CATCH_UP_ROUTE}. */
 export interface CatchUpResponse {
-  readonly rotation: Records["authority"];
+  readonly rotation: CaRotation;
   /** Present if the machine's certificate is from another CA than the one that signs now. */
   readonly certificate?: string;
   /** For managers only. */

@@ -1,10 +1,18 @@
 import { sign, verify, X509Certificate } from "node:crypto";
 import { caGeneration } from "@flotilla/client";
-import type { Records } from "../state/records.js";
 import type { Authority } from "./authority.js";
 
 /** The record of the last rotation of the CA. */
-export type CaRotation = Records["authority"];
+export interface CaRotation {
+  readonly generation: number;
+  readonly phase: "trust" | "contexts" | "issue" | "retire" | "done";
+  readonly certificate: string;
+  readonly previous: string;
+  readonly succession: { certificate: string; signature: string }[];
+  readonly startedAt: number;
+  readonly finishedAt?: number;
+  readonly acknowledged?: boolean;
+}
 /** A CA's certificate with the signature of the CA that it replaces. */
 type Successor = CaRotation["succession"][number];
 

@@ -97,8 +97,10 @@ export const imagesFeature: FeatureDefinition<Images, Needs> = {
 
 async function openImages(
   context: FeatureContext,
-  { secrets, network, names, projects: { ownership } }: Needs,
+  { secrets, network, names, projects }: Needs,
 ): Promise<Images> {
+  const { ownership } = projects;
+  projects.findImagesWith((digest) => context.view.records.image.has(digest));
   const { view, machineId, member } = context;
   const { commands } = context.directory;
   const log = context.log.child({ part: "images" });

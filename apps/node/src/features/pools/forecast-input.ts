@@ -16,7 +16,7 @@ const USUAL_CAPABILITIES = [
   "images",
   "network",
   "secrets",
-  "secret-variables",
+  "variable-sets",
   "volumes",
 ];
 

@@ -13,6 +13,8 @@ export type { Ownership };
 /** The services that projects offer to other features. */
 export interface Projects extends Feature {
   readonly ownership: Ownership;
+  /** Images depend on projects, so they supply the lookup that a rollback needs. */
+  findImagesWith(hasImage: (digest: string) => boolean): void;
 }
 
 /** Projects: their resources, grants and revisions. */
@@ -25,8 +27,12 @@ export const projectsFeature: FeatureDefinition<Projects> = {
 async function openProjects(context: FeatureContext): Promise<Projects> {
   const ownership = new Ownership(context);
   const confinement = new Confinement({ ...context, ownership });
+  let hasImage = (_digest: string): boolean => false;
   return {
     ownership,
+    findImagesWith(lookup) {
+      hasImage = lookup;
+    },
     hooks: [confinementHook],
     resolver: confinement.resolver,
     start({ router, engine, resolvers }) {
@@ -35,7 +41,7 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
       const revisions = new RevisionLog({ ...context, ownership, writer });
       const parts = { ...context, ownership, writer, revisions };
       router.limit(projectGate({ ...parts, confinement }));
-      projectRoutes(router, { ...parts, confinement, resolvers });
+      projectRoutes(router, { ...parts, confinement, resolvers, hasImage });
       engine?.addDuty(
         "projects",
         new ProjectController({ ...parts, now: () => performance.now() }),

@@ -31,7 +31,12 @@ async function setUp() {
   const registry = new Registry(state);
   const clock = { ms: 0 };
   const controller = new ProjectController({ ...parts, now: () => clock.ms });
-  const rollbacks = new Rollbacks({ ...parts, confinement: new Confinement(parts), resolvers: [] });
+  const rollbacks = new Rollbacks({
+    ...parts,
+    confinement: new Confinement(parts),
+    resolvers: [],
+    hasImage: (digest) => parts.view.records.image.has(digest),
+  });
   const planner = new ClusterPlanner(view, models);
   async function submit(project, service, lines = "", replicas = 1) {
     const source = `[Container]\nImage=localhost/base\n${lines}\n[X-Compose]\nProject=${project}\nService=${service}\n`;

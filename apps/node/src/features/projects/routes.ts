@@ -126,12 +126,28 @@ async function remove(name: string, options: RollbackOptions): Promise<void> {
   await writer.update(name, () => {
     const [service] = servicesByProject(options).get(name) ?? [];
     const unit = [...view.units.keys()].find((one) => ownership.ownerOf("unit", one) === name);
-    if ((service ?? unit) === undefined)
+    if ((service ?? unit) === undefined) {
+      refuseCredentials(name, view);
       return { record: undefined, also: revisions.deletions(name) };
+    }
     const left = service === undefined ? `the unit ${unit}` : `the service ${service}`;
     throw new NodeError("project-conflict", `cannot remove project ${name}: it has ${left}`, {
       hint: service ? `flotilla compose -p ${name} down` : `flotilla destroy ${unit}`,
     });
   });
   await writer.release(writer.owned(name));
+}
+
+/** A credential that outlived its project would create it again, without limits. */
+function refuseCredentials(project: string, { tokens, records }: RollbackOptions["view"]): void {
+  for (const [kind, all] of Object.entries({ token: tokens, context: records.client })) {
+    for (const { value } of all.values()) {
+      if (value.project !== project || value.role !== "deploy") continue;
+      if ("revoked" in value && value.revoked) continue;
+      if ((value.expiresAt ?? Number.POSITIVE_INFINITY) <= Date.now()) continue;
+      const message = `cannot remove project ${project}: the ${kind} ${value.name} can deploy to it`;
+      const hint = `flotilla ${kind} revoke ${value.name}`;
+      throw new NodeError("project-conflict", message, { hint });
+    }
+  }
 }

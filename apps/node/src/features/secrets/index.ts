@@ -83,7 +83,7 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
     vault,
     delivery,
     exportKey: () => ring.export(),
-    capabilities: ["secret-variables", ...(tmpfs === undefined ? [] : ["secrets"])],
+    capabilities: ["variable-sets", ...(tmpfs === undefined ? [] : ["secrets"])],
     hooks: [hook],
     checks: { cluster: () => keyFindings(view) },
     resolver: secretResolver(view),

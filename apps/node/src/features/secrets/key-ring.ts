@@ -349,9 +349,12 @@ export class KeyRing implements Sealer, AsyncDisposable {
       await this.#announce();
       return;
     }
-    // A demoted machine deletes its copies, but never the last one of the cluster key.
-    const isOwn = this.hasKey || retiredKeyIds(view).some((id) => this.#files.get(id));
-    if (!isOwn || keyHolders(view).every(({ id }) => id === machineId)) return;
+    // A demoted machine deletes its copies, but never the last one of a key.
+    const retired = retiredKeyIds(view).filter((id) => this.#files.get(id));
+    if (!this.hasKey && retired.length === 0) return;
+    const isLast = (key?: string): boolean =>
+      keyHolders(view, key).every(({ id }) => id === machineId);
+    if (isLast() || retired.some((id) => isLast(id))) return;
     await this.#files.deleteAll();
     log.info("deleted the cluster key: this machine is a worker");
   }

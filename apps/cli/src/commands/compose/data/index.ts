@@ -291,5 +291,5 @@ function isMissing(path: string): Promise<boolean> {
 /** An older manager would refuse a unit with private variables, even if it runs no containers. */
 function holdsVariables({ capabilities = [] }: MachineInfo): boolean {
   const has = (capability: string): boolean => capabilities.includes(capability);
-  return has("secret-variables") && (has("secrets") || !has("containers"));
+  return has("variable-sets") && (has("secrets") || !has("containers"));
 }

@@ -97,13 +97,16 @@ export class Confinement {
     const { view } = this.#options;
     const instances = instancesOf(template, view);
     const named = instances.filter(isNamedInstance).length;
-    if (count + named <= instances.length) return;
+    const numbered = instances.map((name) => Number(/@([1-9]\d*)\.[a-z]+$/.exec(name)?.[1]));
+    // With a gap in the numbers, even a lower count creates an instance.
+    if (numbered.filter((number) => number <= count).length >= count) return;
     // New instances get the template's file, or that of an instance if there is no template.
     const source = view.units.has(template) ? [template] : instances;
     for (const name of source) {
       const { refusals } = this.#check(project, name, view.units.get(name)!.value.content);
       refuseAny(project, template, refusals);
     }
+    if (count + named <= instances.length) return;
     refuseAny(
       project,
       template,

@@ -27,6 +27,7 @@ export interface RollbackOptions extends RevisionLogOptions {
   readonly revisions: RevisionLog;
   readonly confinement: Confinement;
   readonly resolvers: readonly UnitResolver[];
+  readonly hasImage: (digest: string) => boolean;
 }
 
 /** How often a rollback is planned if the project's units change meanwhile. */
@@ -155,7 +156,7 @@ export class Rollbacks {
       const lacks = (what: string): unknown => problems.add(`${service}: ${what} no longer exists`);
       for (const [key, version] of Object.entries(splitPins(content).pins)) {
         const [kind, reference] = key.split(/:(.*)/);
-        if (kind === "image" && !view.records.image.has(version)) {
+        if (kind === "image" && !this.#options.hasImage(version)) {
           lacks(`the image ${reference}@${version}`);
         } else if ((kind === "secret" || kind === "config") && !currentVersion(view, key)) {
           lacks(`the ${kind} ${reference}`);
