@@ -1,4 +1,4 @@
-// Generates docs/cli.md. `npm run docs` updates the page.
+// Generates docs/reference/cli.md. `npm run docs` updates the page.
 import { type Argument, type Command, Help, type Option } from "commander";
 import { expect, it } from "vitest";
 import { commandGroups, SPELLINGS } from "../src/help.js";
@@ -11,7 +11,7 @@ const INTRODUCTION = `# \`flotilla\` reference
 <!-- Generated from the help texts by \`npm run docs\`. Do not edit. -->
 
 This page lists every command and option. [Use the command line](command-line.md) explains connections, waiting and
-patterns. [Command output](../apps/cli/docs/output.md) lists the JSON shapes and exit codes.`;
+patterns. [Command output](../../apps/cli/docs/output.md) lists the JSON shapes and exit codes.`;
 
 const escaped = (text: string): string =>
   text.replaceAll(/[\\`*<]/g, "\\$&").replaceAll(/\s+/g, " ");
@@ -92,6 +92,6 @@ function page(program: Command): string {
   ].join("\n\n")}\n`;
 }
 
-it("docs/cli.md matches the help texts; if not, run `npm run docs`", async () => {
-  await expect(page(createProgram({}))).toMatchFileSnapshot("../../../docs/cli.md");
+it("docs/reference/cli.md matches the help texts; if not, run `npm run docs`", async () => {
+  await expect(page(createProgram({}))).toMatchFileSnapshot("../../../docs/reference/cli.md");
 });

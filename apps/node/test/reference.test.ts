@@ -1,4 +1,4 @@
-// Generates docs/options.md. `npm run docs` updates the page.
+// Generates docs/reference/options.md. `npm run docs` updates the page.
 import { Command, type Option } from "commander";
 import { expect, it, vi } from "vitest";
 import { OPTIONS } from "../src/config/options.js";
@@ -15,16 +15,14 @@ function optionsOf(...argv: string[]): Option[] {
   return command.options.filter(({ hidden }) => !hidden);
 }
 
-function table(options: readonly Option[]): string {
-  const rows = options.map(
-    ({ flags, description }) => `| \`${flags}\` | ${escaped(description)} |`,
-  );
-  return ["| Option | Description |", "| --- | --- |", ...rows].join("\n");
+function list(options: readonly Option[]): string {
+  return options
+    .map(({ flags, description }) => `- \`${flags}\`: ${escaped(description)}`)
+    .join("\n");
 }
 
 const settings = Object.entries(OPTIONS).map(
-  ([name, { default: value, help }]) =>
-    `| \`--${name}\` | ${value && `\`${value}\``} | ${escaped(help)} |`,
+  ([name, { default: value, help }]) => `- \`--${name}${value && `=${value}`}\`: ${escaped(help)}`,
 );
 
 const page = () => `# \`flotillad\` options
@@ -35,37 +33,35 @@ const page = () => `# \`flotillad\` options
 
 ## flotillad init
 
-${table(optionsOf("init"))}
+${list(optionsOf("init"))}
 
 ## flotillad join TOKEN
 
-${table(optionsOf("join", "TOKEN"))}
+${list(optionsOf("join", "TOKEN"))}
 
-Both commands also [accept and save most settings](cluster.md#options-of-init-and-join).
+Both commands also [accept and save most settings](../guides/cluster.md#options-of-init-and-join).
 
 ## flotillad check
 
-${table(optionsOf("check"))}
+${list(optionsOf("check"))}
 
 ## flotillad uninstall
 
-${table(optionsOf("uninstall"))}
+${list(optionsOf("uninstall"))}
 
 ## flotillad
 
-${table(optionsOf().filter((option) => !(option.name() in OPTIONS)))}
+${list(optionsOf().filter((option) => !(option.name() in OPTIONS)))}
 
 ## Settings
 
 Each setting is a flag (\`--data-dir\`), an environment variable (\`FLOTILLA_DATA_DIR\`) and a key of the configuration file
-(\`"data-dir"\`). The defaults are those of a plain \`flotillad\`. \`init\` and \`join\` choose their own name, addresses and
+(\`"data-dir"\`). The values shown are the defaults of a plain \`flotillad\`. \`init\` and \`join\` choose their own name, addresses and
 certificates, and turn \`--network\` on.
 
-| Setting | Default | Description |
-| --- | --- | --- |
 ${settings.join("\n")}
 `;
 
-it("docs/options.md matches the help texts; if not, run `npm run docs`", async () => {
-  await expect(page()).toMatchFileSnapshot("../../../docs/options.md");
+it("docs/reference/options.md matches the help texts; if not, run `npm run docs`", async () => {
+  await expect(page()).toMatchFileSnapshot("../../../docs/reference/options.md");
 });

@@ -72,7 +72,7 @@ it("lists every system module that the Perl programs load", () => {
 });
 
 it.each(["apt", "dnf"] as const)("has the same %s packages as the manual", (manager) => {
-  const page = readFileSync(join(import.meta.dirname, "../../../docs/install.md"), "utf8");
+  const page = readFileSync(join(import.meta.dirname, "../../../docs/start/install.md"), "utf8");
   const [required, optional] = [undefined, true].map((wanted) =>
     installCommand(
       manager,

@@ -7,7 +7,7 @@ import { REPOSITORY } from "../../src/cluster/executables.js";
 import { FLOTILLA, FLOTILLAD } from "../../src/index.js";
 import { canRunNetworkCluster, NetworkCluster } from "../network/cluster.js";
 
-const page = readFileSync(join(REPOSITORY, "docs/getting-started.md"), "utf8");
+const page = readFileSync(join(REPOSITORY, "docs/start/getting-started.md"), "utf8");
 const blocks = marked.lexer(page).filter((token) => token.type === "code");
 
 /** A block that starts with `# NAME` is a file that the reader saves. */
@@ -32,7 +32,7 @@ function linePattern(line: string): RegExp {
   return new RegExp(`^${line.split(/ *… */).map(literal).join(".*")} *$`, "m");
 }
 
-it.runIf(canRunNetworkCluster)("docs/getting-started.md works as written", async () => {
+it.runIf(canRunNetworkCluster)("docs/start/getting-started.md works as written", async () => {
   expect(steps[0].command).toBe("flotillad init");
   const cluster = new NetworkCluster(await TestNetwork.create());
   onTestFinished(() => cluster[Symbol.asyncDispose]());

@@ -61,8 +61,31 @@ it("every relative link and anchor in the repository's Markdown resolves", () =>
 
 it("docs/README.md lists every page of the manual", () => {
   const { links } = parse(join(REPOSITORY, "docs/README.md"));
-  const unlisted = readdirSync(join(REPOSITORY, "docs")).filter(
-    (name) => name.endsWith(".md") && name !== "README.md" && !links.includes(name),
-  );
+  const unlisted = readdirSync(join(REPOSITORY, "docs"), {
+    recursive: true,
+    encoding: "utf8",
+  }).filter((name) => name.endsWith(".md") && name !== "README.md" && !links.includes(name));
   expect(unlisted).toEqual([]);
+});
+
+/** Returns the folder of the package whose tarball has this file. */
+function publisherOf(file: string): string | undefined {
+  const [, folder, path] =
+    /^((?:packages|apps)\/[^/]+)\/(.*)/.exec(relative(REPOSITORY, file)) ?? [];
+  if (folder === undefined) return undefined;
+  const manifest = JSON.parse(readFileSync(join(REPOSITORY, folder, "package.json"), "utf8"));
+  const entries = manifest.private ? [] : ["README.md", ...manifest.files];
+  return entries.some((entry) => `${path}/`.startsWith(`${entry}/`)) ? folder : undefined;
+}
+
+it("the relative links of a published page stay inside its package's tarball", () => {
+  const published = [...pages].filter(([file]) => publisherOf(file) !== undefined);
+  expect(published.length).toBeGreaterThan(30);
+  const outside = published.flatMap(([file, { links }]) =>
+    links
+      .filter((link) => !/^([a-z]+:|#)/.test(link))
+      .filter((link) => publisherOf(join(dirname(file), link.split("#")[0])) !== publisherOf(file))
+      .map((link) => `${relative(REPOSITORY, file)}: ${link}`),
+  );
+  expect(outside).toEqual([]);
 });

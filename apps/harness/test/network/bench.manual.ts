@@ -1,4 +1,4 @@
-// Figures for docs/benchmarks.md: npm run bench:network. Needs root, podman and iperf3.
+// Figures for docs/reference/benchmarks.md: npm run bench:network. Needs root, podman and iperf3.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";

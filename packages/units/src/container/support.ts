@@ -209,7 +209,7 @@ const HINTS: readonly (readonly [keys: RegExp, hint: string])[] = [
 ];
 
 /** Returns the advice for a key of [Container] that is not in {@link SUPPORTED}. */
-export function unsupportedHint(key: string, page = "docs/containers.md"): string {
+export function unsupportedHint(key: string, page = "docs/reference/containers.md"): string {
   const [, hint] = HINTS.find(([keys]) => keys.test(key)) ?? [];
   return hint ?? `Remove it. ${page} lists the supported keys.`;
 }

@@ -82,7 +82,7 @@ export function start(
   }
   const hint = first.report
     ? "publish a release that fits the machines"
-    : "repeat flotillad init or join with an installed Flotilla; see docs/updates.md";
+    : "repeat flotillad init or join with an installed Flotilla; see docs/guides/updates.md";
   throw conflict(`no machine can be updated: ${first.name}: ${first.reason}`, hint);
 }
 

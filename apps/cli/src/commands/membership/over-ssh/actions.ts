@@ -125,7 +125,7 @@ function daemonFlags({ name, publicIp, set = [] }: SetupOptions): {
 } {
   const malformed = set.find((setting) => !/^[a-z][a-z-]*=/.test(setting));
   if (malformed !== undefined) {
-    const hint = "for example --set metadata=zone=a; docs/options.md lists the options";
+    const hint = "for example --set metadata=zone=a; docs/reference/options.md lists the options";
     throw new CliError(`--set: "${malformed}" is not OPTION=VALUE`, { hint, exitCode: 2 });
   }
   const settings = [...set];

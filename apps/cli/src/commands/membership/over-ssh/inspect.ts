@@ -43,7 +43,7 @@ export async function inspect(server: Server, dataDirectory: string): Promise<Se
     throw new CliError(`cannot set up ${server.label}: ${reason}`, { hint });
   };
   if (!fact("systemd")) {
-    refuse("it does not run systemd", "install Flotilla there by hand; see docs/install.md");
+    refuse("it does not run systemd", "install Flotilla there by hand; see docs/start/install.md");
   }
   if (!fact("manager") && fact("required")) {
     refuse(
