@@ -1,4 +1,5 @@
 import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
 import { EXEC_SILENCE_MS, readLines } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import { type MachinesOfUnit, machinesOf } from "../machines-of.js";
@@ -56,17 +57,34 @@ async function untilEnd(call: Call, { input }: Asked, run: () => Promise<void>):
 }
 
 async function runThere(
-  { response, parameters, signal }: Call,
+  call: Call,
   { command, input }: Asked,
   machine: string,
   { peers }: ExecRoutesOptions,
 ): Promise<void> {
+  const { parameters, signal } = call;
   const { name } = unitName(parameters);
   const route = `POST /flotilla/v1/local/units/${encodeURIComponent(name)}/exec` as const;
   const answer = await peers.open(machine, { route, body: command, following: input, signal });
+  await relayOutput(answer, call, input && { silenceMs: EXEC_SILENCE_MS });
+}
+
+/** Passes on the output of a command that runs on another machine. */
+export async function relayOutput(
+  answer: IncomingMessage,
+  { response, signal }: Pick<Call, "response" | "signal">,
+  limits?: { readonly silenceMs: number },
+): Promise<void> {
   begin(response);
-  for await (const line of readLines(answer, input && { silenceMs: EXEC_SILENCE_MS })) {
-    if (!response.write(`${line}\n`)) await once(response, "drain", { signal });
+  let hasEnded = false;
+  try {
+    for await (const line of readLines(answer, limits)) {
+      hasEnded ||= line.startsWith('{"type":"end"');
+      if (!response.write(`${line}\n`)) await once(response, "drain", { signal });
+    }
+  } catch (error) {
+    // A client disconnects as soon as it has the last message, which is not a failure.
+    if (!hasEnded) throw error;
   }
   response.end();
 }

@@ -32,7 +32,7 @@ const EXTERNAL_MAX = 1_000;
 /** The error for a project that does not exist. */
 export function unknownProject(name: string): NodeError {
   return new NodeError("not-found", `project ${name} does not exist`, {
-    hint: "flotilla project ls lists the projects",
+    hint: "flotilla project ls lists the projects, and an admin can add one with flotilla project create",
   });
 }
 

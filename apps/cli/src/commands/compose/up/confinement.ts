@@ -7,19 +7,20 @@ import type { Deployment } from "./pods.js";
 /**
  * Throws, before anything changes, if the caller is limited to the project and may not run these
  * services. The cluster decides; this finds the Compose key of each line that it refuses.
+ * Returns whether the caller is limited.
  */
 export async function checkConfinement(
   api: Client,
   project: Project,
   conversion: Conversion,
   deployments: readonly Deployment[],
-): Promise<void> {
+): Promise<boolean> {
   const units = deployments.flatMap(({ unit, content, instances, timer }) => [
     { name: unit, content, ...(unit.includes("@") && { instances: instances.length }) },
     ...(timer ? [{ name: timer.unit, content: timer.content }] : []),
   ]);
   const { limited, refusals } = await api.projects.check(project.name, { units }).catch(ifOlder);
-  if (!limited) return;
+  if (!limited) return false;
   const problems = new Map<string, string>();
   const add = (path: KeyPath, reason: string, hint: string): void => {
     const text = `${formatLocation(project.locate(path))}: ${formatKeyPath(path)}: ${reason}`;
@@ -35,7 +36,7 @@ export async function checkConfinement(
     const path = ["services", service, "build", "network"];
     add(path, "the machine's network cannot be used", "use private or none");
   }
-  if (problems.size === 0) return;
+  if (problems.size === 0) return true;
   const details = [...problems].flatMap(([text, hint]) => [text, `  hint: ${hint}`]);
   throw new CliError(`cannot run project ${project.name} with this credential`, { details });
 }

@@ -78,7 +78,7 @@ export async function up(
       return withLiveCount(service, { units, autoscalers, asked });
     });
   let services = servicesAt(snapshot);
-  await checkConfinement(api, project, conversion, deploymentsOf(services));
+  const isLimited = await checkConfinement(api, project, conversion, deploymentsOf(services));
   const binds = await data.binds(services);
   const relinked = data.usersOfRelinked(binds);
   const recreates = (service: string): boolean => isForced(service) || relinked.has(service);
@@ -173,7 +173,7 @@ export async function up(
   const isChanged = plan.services.some(({ action }) => action !== "none");
   const isCleaned = options.removeOrphans === true && orphans.length > 0;
   if (isChanged || isCleaned) await removeUnusedFiles(api, project.name);
-  await printSummary(context, plan, services, poller);
+  await printSummary(context, plan, services, poller, isLimited);
 }
 
 /** Applies `--scale`. */

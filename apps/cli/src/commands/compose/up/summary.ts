@@ -15,10 +15,12 @@ export async function printSummary(
   plan: ProjectPlan,
   services: readonly ConvertedService[],
   poller: ClusterPoller,
+  isLimited: boolean,
 ): Promise<void> {
   const isChanged = plan.services.some(({ action }) => action !== "none");
   const served = services.filter(({ unit, content }) => ingressUrls(unit, content).length > 0);
-  if (served.length > 0) await untilServed(context, served, isChanged ? poller : undefined);
+  if (served.length > 0)
+    await untilServed(context, served, isChanged ? poller : undefined, isLimited);
   const [portsOf, states] = await Promise.all([publishedPorts(context.api), context.api.states()]);
   const lines = services.flatMap(({ service, unit, content, instances, pod }) => {
     const attached = pod?.service === service ? pod.instances : instances;
@@ -36,6 +38,7 @@ async function untilServed(
   { api, warn }: Context,
   services: readonly ConvertedService[],
   poller: ClusterPoller | undefined,
+  isLimited: boolean,
 ): Promise<void> {
   const deadline = performance.now() + INGRESS_MS;
   const machines = await api.machines();
@@ -47,7 +50,8 @@ async function untilServed(
     const pending = own.filter(({ certificate }) => certificate?.state === "pending");
     const running = proxies.filter(({ machine, error }) => {
       const state = states.find((one) => one.name === INGRESS_UNIT && one.machine === machine);
-      return error === undefined && state?.active === "active";
+      // A caller that is limited to a project sees the proxies, but not the states of their unit.
+      return error === undefined && (isLimited || state?.active === "active");
     });
     const waits = able > 0 && (pending.length > 0 || running.length < able);
     if (waits && poller !== undefined && performance.now() < deadline) continue;

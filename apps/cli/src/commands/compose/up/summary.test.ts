@@ -1,0 +1,28 @@
+import { expect, it } from "vitest";
+import { contextOf } from "../../../../test/context.js";
+import { printSummary } from "./summary.js";
+
+const WEB = {
+  service: "web",
+  unit: "shop-web@.service",
+  content: "[Container]\nImage=localhost/shop-web\n[X-Flotilla]\nIngress=shop.localhost 8080\n",
+  instances: [],
+};
+
+/** The summary for a caller that sees these proxies, and no state of their unit. */
+async function summary(proxies, isLimited) {
+  const { context, said } = contextOf({
+    machines: async () => [{ id: "m1", capabilities: ["ingress"] }],
+    states: async () => [],
+    network: async () => ({ attachments: [] }),
+    ingress: { info: async () => ({ routes: [], proxies }) },
+  });
+  await printSummary(context, { project: "shop", services: [] }, [WEB], undefined, isLimited);
+  return said.join("\n");
+}
+
+it("does not expect a limited caller to see the states of Caddy's unit", async () => {
+  expect(await summary([{ machine: "m1" }], true)).not.toContain("warning");
+  expect(await summary([{ machine: "m1" }], false)).toContain("no machine runs Caddy");
+  expect(await summary([], true)).toContain("no machine runs Caddy");
+});
