@@ -182,7 +182,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     expect(job.stderr).toMatch(
       /not started or updated: web.*cannot update migrate: .*no such table/s,
     );
-    expect(await app.pids()).toEqual(before);
+    await expect.poll(() => app.pids()).toEqual(before);
 
     write("echo migrated", "echo bad flag; exit 3");
     const service = await app.run("up");
