@@ -6,6 +6,8 @@ import { formatOption } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { spanOption } from "../span-option.js";
 
+const FIELDS = "id,name,role,created,expires";
+
 interface CreateOptions {
   readonly role: Role;
   readonly project?: string;
@@ -33,7 +35,7 @@ export function addTokens(program: Command, context: (command: Command) => Conte
     .command("list")
     .alias("ls")
     .description("list the valid tokens, without their secrets")
-    .option("--fields <names>", "comma-separated columns", "id,name,role,created,expires,project")
+    .option("--fields <names>", "comma-separated columns", FIELDS)
     .option("--no-legend", "omit the heading")
     .addOption(formatOption())
     .action((options: { fields: string }, command: Command) => list(context(command), options));
@@ -94,6 +96,8 @@ async function list(
     created: ({ createdAt }) => time(createdAt),
     expires: ({ expiresAt }) => time(expiresAt),
   };
+  const tokens = await api.tokens();
   const names = fields.split(",");
-  await output.show(await api.tokens(), (tokens) => rowsText(tokens, columns, names, output));
+  if (fields === FIELDS && tokens.some(({ project }) => project)) names.push("project");
+  await output.show(tokens, () => rowsText(tokens, columns, names, output));
 }

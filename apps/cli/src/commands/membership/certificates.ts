@@ -83,7 +83,9 @@ export function addCertificates(
     .action(async (_: unknown, command: Command) => {
       const { api, output } = contextOf(command);
       const all = await api.membership.certificates();
-      await output.show(all, () => rowsText(all, COLUMNS, Object.keys(COLUMNS), output));
+      const isLimited = all.some(({ project }) => project);
+      const fields = Object.keys(COLUMNS).filter((name) => name !== "project" || isLimited);
+      await output.show(all, () => rowsText(all, COLUMNS, fields, output));
     });
   tells(parent.command("revoke <certificate...>"))
     .description("revoke certificates by ID, or all that have a name")
