@@ -42,7 +42,12 @@ it("converts a Compose project on Windows to the units that Linux gives", async 
     }),
   ]);
   expect(windows).toBe(linux);
-  for (const text of ["from-env-file", "from-second-file", "=/srv/media:/media", "subpath=cache"]) {
+  for (const text of [
+    "type=variables",
+    "from-second-file",
+    "=/srv/media:/media",
+    "subpath=cache",
+  ]) {
     expect(windows).toContain(text);
   }
 });

@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events";
 import type { Socket } from "node:net";
 import { pino } from "pino";
 import { afterEach, expect, it, vi } from "vitest";
@@ -18,7 +19,8 @@ async function remoteAccess() {
     view: () => undefined,
   };
   const { authorizer } = machineAccess(config, context, pino({ level: "silent" }));
-  const socket = { remoteAddress: "192.0.2.2", localAddress: "192.0.2.1" } as Socket;
+  const addresses = { remoteAddress: "192.0.2.2", localAddress: "192.0.2.1" };
+  const socket = Object.assign(new EventEmitter(), addresses) as Socket;
   const accessOf = await authorizer.identify({ listener: "client", socket });
   return accessOf({ get: () => undefined, members: () => [] });
 }
