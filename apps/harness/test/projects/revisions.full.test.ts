@@ -36,6 +36,8 @@ function release(version: string, services: object, dockerfile = ""): void {
     "compose.yaml": JSON.stringify({ name: "shop", services, volumes: { data: {} } }),
     Dockerfile: `FROM ${BUSYBOX}\nENV TOKEN=image\nRUN echo ${version} >/version${dockerfile}`,
     "app.env": `${MANY}BOTH=file\nTOKEN='hunter-${version} $a %b'\n`,
+    // The builder keeps a copy of the context.
+    ".dockerignore": "*.env\n.env\n",
     ".env": `PASSWORD=swordfish-${version}\n`,
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(shop.directory, name), text);
@@ -64,6 +66,7 @@ describe.runIf(canRunNetworkCluster)("the revisions of a project", { timeout: 24
     expect(await shop.ok(`flotilla compose run --rm -e BOTH=given web ${REPORT}`)).toBe(
       reportOf("1").replace("own", "given"),
     );
+    await expect.poll(async () => Object.keys(await processes())).toHaveLength(3);
     const before = await processes();
     expect(await shop.ok("flotilla compose up")).toContain("up to date");
     expect(await processes()).toEqual(before);
