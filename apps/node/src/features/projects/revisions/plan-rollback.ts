@@ -69,7 +69,7 @@ export function planRollback(
     if (name.includes("@.") && !view.units.has(name)) create(name, content, "inactive");
     for (const unit of Object.keys(current?.units ?? {})) if (!(unit in units)) destroy(unit);
     for (const [unit, state] of Object.entries(units)) {
-      // Launching a rollout's extra instance anew makes it an ordinary one.
+      // Launching a rollout's extra instance again makes it an ordinary one.
       if (!(unit in (current?.units ?? {}))) create(unit, content, state);
     }
     if (current === undefined || isSame) continue;

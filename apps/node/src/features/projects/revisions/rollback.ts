@@ -132,7 +132,7 @@ export class Rollbacks {
     }));
   }
 
-  /** Compose names each value of its own secrets anew. An external secret keeps its current value. */
+  /** Compose gives each value of its secrets a new name. An external secret keeps its current value. */
   #repinned(group: UnitGroup, caller: Caller): UnitGroup {
     const pins: Pins = Object.fromEntries(
       Object.entries(splitPins(group.content).pins).map(([reference, version]) => [
@@ -162,7 +162,7 @@ export class Rollbacks {
           lacks(`the ${kind} ${reference}`);
         }
       }
-      // A unit would create a missing volume anew, and start without its data.
+      // A unit would recreate a missing volume, and start without its data.
       for (const { kind, name: volume } of resourcesIn(group)) {
         const isGone = target.volumes.includes(volume) && !view.records.volume.has(volume);
         if (kind === "volume" && isGone) lacks(`the volume ${volume}`);
