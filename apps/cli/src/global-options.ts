@@ -71,14 +71,14 @@ const OF_ETCD = ["--driver <name>", "--etcd-key-prefix <key>", "--experimental-a
 const FOR_FLEETCTL = "accepted for fleetctl compatibility";
 
 /**
- * Creates a fleetctl option that is accepted but has no effect. {@link tellIgnored} warns about it.
+ * Creates a fleetctl option that is accepted but has no effect. {@link warnIgnored} warns about it.
  */
 export function ignored(flags: string): Option {
   return new Option(flags, FOR_FLEETCTL).hideHelp();
 }
 
 /** Warns about each given option that has no effect. */
-export function tellIgnored(program: Command, command: Command): void {
+export function warnIgnored(program: Command, command: Command): void {
   for (const each of new Set([program, command])) {
     for (const option of each.options) {
       const isGiven = each.getOptionValueSource(option.attributeName()) === "cli";

@@ -41,9 +41,9 @@ import { addUpdate } from "./commands/update/index.js";
 import { addVolumes } from "./commands/volumes/index.js";
 import type { ContextOf } from "./context.js";
 import { createContext, createOutput } from "./create-context.js";
-import { addGlobalOptions, type Environment, tellIgnored } from "./global-options.js";
+import { addGlobalOptions, type Environment, warnIgnored } from "./global-options.js";
 import { programHelp } from "./help.js";
-import { tells } from "./output/format-option.js";
+import { withFormat } from "./output/format-option.js";
 
 const { version } = createRequire(import.meta.url)("@flotilla/cli/package.json") as {
   version: string;
@@ -62,7 +62,7 @@ export function createProgram(environment: Environment, showsAll = false): Comma
     .addHelpText("after", `\nflotilla version ${version}`)
     .configureHelp({ formatHelp })
     .exitOverride()
-    .hook("preAction", (_, command) => tellIgnored(program, command));
+    .hook("preAction", (_, command) => warnIgnored(program, command));
   addGlobalOptions(program, environment);
   const context: ContextOf = (command) => createContext(command, program, environment);
   addUnitVerbs(program, context);
@@ -110,7 +110,7 @@ export function createProgram(environment: Environment, showsAll = false): Comma
     .command("fd-forward <socket>")
     .description("connect standard input and output to a unix socket")
     .action((path: string) => fdForward(path));
-  tells(program.command("version"))
+  withFormat(program.command("version"))
     .description("print the version")
     .action((_: unknown, command: Command) =>
       createOutput(command).show({ version }, () => `flotilla version ${version}\n`),

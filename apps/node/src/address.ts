@@ -44,8 +44,8 @@ export async function listen(server: Server, address: Address, option: string): 
  * Returns the address to advertise: `told` if set, otherwise the bound address, with `publicIp`
  * replacing a wildcard host.
  */
-export function advertised(told: string, bound: Address, publicIp: string): Address {
-  if (told !== "") return parseAddress(told);
+export function advertised(given: string, bound: Address, publicIp: string): Address {
+  if (given !== "") return parseAddress(given);
   const isWildcard = bound.host === "0.0.0.0" || bound.host === "::";
   return isWildcard ? { host: publicIp, port: bound.port } : bound;
 }

@@ -5,11 +5,11 @@ export interface Closer {
   readonly what: string;
   readonly close: () => Promise<void>;
   /** Deregisters from the store. Not awaited if the store does not answer. */
-  readonly farewell?: boolean;
+  readonly needsStore?: boolean;
 }
 
 /**
- * Closes in reverse order of opening; one failure does not keep the rest open. `farewell` closers
+ * Closes in reverse order of opening; one failure does not keep the rest open. `needsStore` closers
  * are not awaited if the store is unavailable, as when a whole cluster stops at once: lease expiry
  * has the same effect.
  */
@@ -19,10 +19,10 @@ export async function closeAll(
   storeAnswers: () => Promise<boolean> = async () => false,
 ): Promise<void> {
   for (let closer = closers.pop(); closer !== undefined; closer = closers.pop()) {
-    const { what, close, farewell = false } = closer;
+    const { what, close, needsStore = false } = closer;
     const closed = close().catch((error: unknown) => {
       log.warn({ what, reason: messageOf(error) }, "shutdown step failed");
     });
-    if (!farewell || (await storeAnswers())) await closed;
+    if (!needsStore || (await storeAnswers())) await closed;
   }
 }

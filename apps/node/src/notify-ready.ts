@@ -51,12 +51,12 @@ async function writeOwn(path: string, text: string): Promise<void> {
   const opener = spawn("perl", ["-e", OPENER, String(SENDMSG[process.arch]), path], {
     stdio: ["ignore", "ignore", "pipe", "ipc"],
   });
-  let complaint = "";
-  opener.stderr?.on("data", (chunk) => (complaint += String(chunk)));
+  let errorText = "";
+  opener.stderr?.on("data", (chunk) => (errorText += String(chunk)));
   try {
-    const [told] = await Promise.race([once(opener, "message"), once(opener, "close")]);
-    const inode = (told as { readonly inode?: number } | null)?.inode;
-    if (inode === undefined) throw new Error(complaint.trim() || "perl exited without output");
+    const [reply] = await Promise.race([once(opener, "message"), once(opener, "close")]);
+    const inode = (reply as { readonly inode?: number } | null)?.inode;
+    if (inode === undefined) throw new Error(errorText.trim() || "perl exited without output");
     writeSync(descriptorOf(inode), text);
   } finally {
     // Disconnecting closes the passed descriptor, and makes the helper exit.

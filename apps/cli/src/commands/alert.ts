@@ -3,7 +3,7 @@ import { formatTimeSpan } from "@flotilla/units";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { CliError } from "../errors.js";
-import { tells } from "../output/format-option.js";
+import { withFormat } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { ago } from "../output/times.js";
 import { spanOption } from "../span-option.js";
@@ -22,7 +22,7 @@ export function addAlerts(program: Command, context: ContextOf): void {
   const alert = program
     .command("alert")
     .description("send the findings of doctor to webhooks, Slack or ntfy");
-  tells(alert.command("add <url>"))
+  withFormat(alert.command("add <url>"))
     .description("add a receiver; - reads the URL from standard input")
     .option("--name <name>", "name of the receiver (default: its type)")
     .addOption(
@@ -41,12 +41,12 @@ export function addAlerts(program: Command, context: ContextOf): void {
     .action((url: string, options: AddOptions, command: Command) =>
       add(context(command), url, options),
     );
-  tells(alert.command("ls"))
+  withFormat(alert.command("ls"))
     .alias("list")
     .description("list the receivers, without their URLs")
     .option("--no-legend", "omit the heading")
     .action((_: unknown, command: Command) => list(context(command)));
-  tells(alert.command("rm <name>"))
+  withFormat(alert.command("rm <name>"))
     .alias("remove")
     .description("remove a receiver")
     .action(async (name: string, _: unknown, command: Command) => {
@@ -54,7 +54,7 @@ export function addAlerts(program: Command, context: ContextOf): void {
       await api.alerts.remove(name);
       await output.show({ name, result: "removed" }, () => `Removed ${name}\n`);
     });
-  tells(alert.command("test [names...]"))
+  withFormat(alert.command("test [names...]"))
     .description("send a test message to these receivers, or to all")
     .action((names: string[], _: unknown, command: Command) => test(context(command), names));
 }

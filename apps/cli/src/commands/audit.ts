@@ -2,7 +2,7 @@ import type { AuditEntry } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { CliError } from "../errors.js";
-import { tells } from "../output/format-option.js";
+import { withFormat } from "../output/format-option.js";
 import { type Columns, rowsText } from "../output/rows.js";
 import { shortTime } from "../output/times.js";
 import { timeOption } from "../span-option.js";
@@ -36,7 +36,7 @@ const WIDE_ONLY = ["address", "machine", "route"];
 
 /** Adds `flotilla audit`. */
 export function addAudit(program: Command, context: ContextOf): void {
-  tells(program.command("audit"))
+  withFormat(program.command("audit"))
     .description("show who changed, ran or exported what, and who was refused")
     .option("-p, --project <name>", "show only the entries of this project")
     .option("--caller <name>", "show only the entries of this token or certificate")

@@ -43,7 +43,7 @@ export function addContexts(
   const context = program
     .command("context")
     .description("manage contexts: named connections to clusters");
-  const tell = async (command: Command, name: string, text: string): Promise<void> => {
+  const report = async (command: Command, name: string, text: string): Promise<void> => {
     const info = infosOf(environment).find((each) => each.name === name);
     await outputOf(command).show(info ?? { name, result: "removed" }, () => text);
   };
@@ -75,7 +75,7 @@ export function addContexts(
       const changed = { ...contexts, [name]: { ...contexts[name], ...given } };
       writeContexts(environment, { current, contexts: changed });
       const inUse = current === name ? " and in use" : "";
-      await tell(command, name, `Context ${name} is set${inUse}\n`);
+      await report(command, name, `Context ${name} is set${inUse}\n`);
     });
   context
     .command("use <context>")
@@ -85,7 +85,7 @@ export function addContexts(
       const { contexts } = readContexts(environment);
       if (contexts[name] === undefined) throw unknown(name);
       writeContexts(environment, { current: name, contexts });
-      await tell(command, name, `Context ${name} is in use\n`);
+      await report(command, name, `Context ${name} is in use\n`);
     });
   context
     .command("remove <context>")
@@ -99,7 +99,7 @@ export function addContexts(
       const stays = current === undefined || current === name ? {} : { current };
       writeContexts(environment, { ...stays, contexts: rest });
       deleteStoredFiles(environment, contexts[name], rest);
-      await tell(command, name, `Removed context ${name}\n`);
+      await report(command, name, `Removed context ${name}\n`);
     });
   addCertificates(context, contextOf, outputOf, environment);
 }

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { numberOption } from "../number-option.js";
-import { formatOption, tells } from "../output/format-option.js";
+import { formatOption, withFormat } from "../output/format-option.js";
 import { machineLegends } from "../output/machine-names.js";
 import { table } from "../output/table.js";
 import { spanOption } from "../span-option.js";
@@ -43,7 +43,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
     .action((file: string, options: DeployOptions, command: Command) =>
       deploy(context(command), file, options),
     );
-  tells(waiting(program.command("rollout <unit>")))
+  withFormat(waiting(program.command("rollout <unit>")))
     .description("show the latest rollout's progress; --wait waits until it finishes")
     .action(async (unit: string, options: GivenWaitOptions, command: Command) => {
       const own = context(command);
@@ -156,18 +156,18 @@ async function follow(
   const { api, output } = context;
   const { name } = first;
   const began = Date.now();
-  let told = -1;
+  let reported = -1;
   const last = await poll(
     context,
     `the rollout of ${name}`,
     { attempts: 0, ...wait },
-    async (tell) => {
+    async (report) => {
       const now = await api.rollout(name);
       // Instances may be added meanwhile.
       const total = now.units.length;
       const updated = now.units.filter((unit) => unit.updated).length;
-      if (updated !== told) await tell(`${name}: ${updated} of ${total} updated\n`);
-      told = updated;
+      if (updated !== reported) await report(`${name}: ${updated} of ${total} updated\n`);
+      reported = updated;
       const goesOn = now.phase === "running" || now.phase === "reverting";
       if (!goesOn) return { value: now };
       const why = now.reason === "" ? "" : `: ${now.reason}`;

@@ -5,7 +5,7 @@ import { ClientError, type UnitDetail } from "@flotilla/client";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { contextOf } from "../../test/context.js";
 import type { UnitContext } from "../units/outcome.js";
-import { bringTo, takeTo } from "./desire.js";
+import { lowerState, raiseState } from "./desire.js";
 import { destroy } from "./destroy.js";
 
 /** A cluster with only web.service, and the captured output. */
@@ -34,8 +34,8 @@ const UNKNOWN = "WARNING: unit gone.service is not in the cluster";
 
 it("skips missing units when stopping or unloading", async () => {
   const { context, said } = cluster();
-  await takeTo(context, ["gone", "web"], "loaded", { block: false, verb: "stop" });
-  await takeTo(context, ["gone", "web"], "inactive", { block: false, verb: "unload" });
+  await lowerState(context, ["gone", "web"], "loaded", { block: false, verb: "stop" });
+  await lowerState(context, ["gone", "web"], "inactive", { block: false, verb: "unload" });
   await destroy(context, ["gone", "web"], { block: false });
   expect(said).toEqual([
     ...[UNKNOWN, "Triggered unit web.service stop"],
@@ -54,8 +54,8 @@ function unitFile(name: string, command: string): string {
 
 it("prints a summary after waiting for units to stop", async () => {
   const { context, said } = cluster();
-  await takeTo(context, ["web"], "loaded", { block: true, verb: "stop" });
-  await takeTo(context, ["web"], "inactive", { block: true, verb: "unload" });
+  await lowerState(context, ["web"], "loaded", { block: true, verb: "stop" });
+  await lowerState(context, ["web"], "inactive", { block: true, verb: "unload" });
   expect(said).toEqual([
     ...["Unit web.service inactive", "Successfully stopped units [web.service]."],
     ...["Unit web.service inactive", "Successfully unloaded units [web.service]."],
@@ -67,19 +67,19 @@ it("replaces a running unit's file only on start", async () => {
   const file = unitFile("web.service", "/bin/new");
   const put = vi.spyOn(context.api, "put");
   const options = { block: false, replace: true };
-  await bringTo(context, [file], "inactive", { ...options, verb: "submit" });
+  await raiseState(context, [file], "inactive", { ...options, verb: "submit" });
   expect(put).toHaveBeenLastCalledWith("web.service", { desired: "launched" });
   expect(said).toEqual([
     `WARNING: unit web.service in the cluster differs from ${file}; use start --replace to apply the file`,
   ]);
-  await bringTo(context, [file], "launched", { ...options, verb: "start" });
+  await raiseState(context, [file], "launched", { ...options, verb: "start" });
   expect(put.mock.lastCall?.[1].content).toContain("/bin/new");
 });
 
 it("says that there is nothing to replace", async () => {
   const { context, said } = cluster();
   const options = { block: false, replace: true, verb: "start" };
-  await bringTo(context, [unitFile("web.service", "/bin/old")], "launched", options);
+  await raiseState(context, [unitFile("web.service", "/bin/old")], "launched", options);
   expect(said[0]).toBe("Found same Unit(web.service) in Registry, nothing to do");
 });
 
@@ -87,13 +87,13 @@ it("names the requested command in its output", async () => {
   const { context, said } = cluster();
   const file = unitFile("new.service", "/bin/true");
   const options = { block: false, replace: false, verb: "submit" };
-  await bringTo(context, [file], "inactive", options);
+  await raiseState(context, [file], "inactive", options);
   expect(said).toEqual(["Triggered unit new.service submit"]);
 });
 
 it("hints at stopping the instances when given a template", async () => {
   const findUnit = async () => ({ name: "web@.service", desired: "inactive" });
   const { context } = contextOf({ findUnit });
-  await takeTo(context, ["web@"], "loaded", { block: false, verb: "stop" });
+  await lowerState(context, ["web@"], "loaded", { block: false, verb: "stop" });
   expect(context.failures).toMatchObject([{ hint: expect.stringContaining("stop 'web@*'") }]);
 });

@@ -49,7 +49,7 @@ export interface DesireOptions extends WaitOptions {
 }
 
 /** `submit`, `load` and `start`: creates units that are missing, and sets their desired state. */
-export async function bringTo(
+export async function raiseState(
   context: UnitContext,
   args: readonly string[],
   desired: DesiredState,
@@ -71,7 +71,7 @@ export async function bringTo(
  * `stop` and `unload`: sets the desired state of existing units. Like fleetctl, it skips unknown
  * ones.
  */
-export async function takeTo(
+export async function lowerState(
   context: UnitContext,
   args: readonly string[],
   desired: DesiredState,
@@ -93,7 +93,7 @@ async function take(
 ): Promise<UnitInfo | undefined> {
   const known = await context.api.findUnit(name);
   if (known === undefined) {
-    await tellUnknown(context, name);
+    await warnUnknown(context, name);
     return undefined;
   }
   // Stopping an inactive unit would load it on a machine.
@@ -116,7 +116,7 @@ function instancesHint(verb: string, name: string): string | undefined {
 }
 
 /** Warns about a unit that is not in the cluster, for commands where that is not an error. */
-export async function tellUnknown({ warn, outcomes }: UnitContext, name: string): Promise<void> {
+export async function warnUnknown({ warn, outcomes }: UnitContext, name: string): Promise<void> {
   warn(`WARNING: unit ${name} is not in the cluster`);
   await outcomes.add({ unit: name, result: "unknown" });
 }
@@ -128,7 +128,7 @@ async function put(
   options: { readonly replace: boolean },
 ): Promise<UnitInfo> {
   const { name } = unit.name;
-  const { body, known } = await wish(context, unit, desired, options);
+  const { body, known } = await putRequest(context, unit, desired, options);
   if (options.replace && known !== undefined && known.content === body.content) {
     await context.output.say(`Found same Unit(${name}) in Registry, nothing to do\n`);
   }
@@ -136,7 +136,7 @@ async function put(
   if (known?.current === "launched" && replaces && body.desired === "launched") {
     context.warn(`unit ${name} is running and will be restarted with the new content`);
   }
-  return tellWarnings(context, await context.api.put(name, body));
+  return printWarnings(context, await context.api.put(name, body));
 }
 
 /** `start web@.container` or `web@.pod` submits the template and starts its first instance. */
@@ -145,7 +145,7 @@ async function putFirstInstance(
   template: UnitArgument,
   options: { readonly replace: boolean },
 ): Promise<UnitInfo> {
-  const { body } = await wish(context, template, "inactive", options);
+  const { body } = await putRequest(context, template, "inactive", options);
   const { name, prefix } = template.name;
   await context.api.put(name, body);
   context.warn(
@@ -166,7 +166,7 @@ const STATES = Object.keys(VERBS);
  * If the cluster's file differs from the local one, it is replaced only with --replace, and only if
  * the unit's desired state is not higher than the requested one. So `submit` never restarts a unit.
  */
-export async function wish(
+export async function putRequest(
   { api, warn }: Context,
   unit: UnitArgument,
   desired: DesiredState,
@@ -212,7 +212,7 @@ function isSameFile(stored: string, local: string): boolean {
   return stored === local || splitPins(stored).source === local;
 }
 
-function tellWarnings(
+function printWarnings(
   { warn }: Context,
   { unit, warnings }: { readonly unit: UnitInfo; readonly warnings: readonly string[] },
 ): UnitInfo {
@@ -250,13 +250,13 @@ export async function report(
     if (reached === undefined) continue;
     done.push(name);
     if (desired === "launched") started.push(...reached);
-    else for (const now of reached) await tellReached(context, now, desired);
+    else for (const now of reached) await reportReached(context, now, desired);
   }
   await reportStarts(context, started, options);
   return done;
 }
 
-async function tellReached(
+async function reportReached(
   context: UnitContext,
   unit: UnitInfo,
   desired: DesiredState,

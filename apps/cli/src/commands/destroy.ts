@@ -3,7 +3,7 @@ import { attemptAll } from "../units/attempt-all.js";
 import { attempt, type UnitContext } from "../units/outcome.js";
 import { withoutPodContainers } from "../units/pod-arguments.js";
 import { poll, shareBefore, type WaitOptions } from "../units/wait.js";
-import { tellUnknown } from "./desire.js";
+import { warnUnknown } from "./desire.js";
 
 /**
  * `flotilla destroy`: removes units and waits until no machine has them. Unknown units are skipped.
@@ -44,7 +44,7 @@ async function remove(context: UnitContext, name: string): Promise<string | unde
     return name;
   } catch (error) {
     if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
-    await tellUnknown(context, name);
+    await warnUnknown(context, name);
     return undefined;
   }
 }

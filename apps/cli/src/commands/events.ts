@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
-import { machineId, nameText, type SayMachine } from "../output/machine-names.js";
+import { type MachineNamer, machineId, nameText } from "../output/machine-names.js";
 import { shortTime } from "../output/times.js";
 import { Selection } from "../units/selection.js";
 import { decisionText } from "./autoscale/text.js";
@@ -71,12 +71,12 @@ async function events(
 /** The placeholder for an unknown time, padded to the width of a timestamp. */
 const NO_TIME = "-".padEnd(shortTime(0).length);
 
-function eventText(event: ClusterEvent, nameOf: SayMachine): string {
+function eventText(event: ClusterEvent, nameOf: MachineNamer): string {
   const time = event.time === undefined ? NO_TIME : shortTime(event.time);
   return `${time} ${what(event, nameOf)}`;
 }
 
-function what(event: ClusterEvent, on: SayMachine): string {
+function what(event: ClusterEvent, on: MachineNamer): string {
   switch (event.type) {
     case "unit-created":
     case "unit-changed":

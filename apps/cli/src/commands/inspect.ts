@@ -4,13 +4,13 @@ import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { Exit } from "../errors.js";
 import { ignored } from "../global-options.js";
-import { formatOption, tells } from "../output/format-option.js";
+import { formatOption, withFormat } from "../output/format-option.js";
 import {
   hostNames,
+  type MachineNamer,
   machineLegend,
   machineNames,
   nameText,
-  type SayMachine,
 } from "../output/machine-names.js";
 import { ago, bytes, longTime } from "../output/times.js";
 import { withContainerArguments } from "../units/pod-arguments.js";
@@ -25,10 +25,10 @@ import { standbyLines } from "./volumes/standby-text.js";
 
 /** Adds `cat`, `status`, `journal`, `explain` and `cluster`. */
 export function addInspection(program: Command, context: ContextOf): void {
-  tells(program.command("cat <unit>"))
+  withFormat(program.command("cat <unit>"))
     .description("print a unit file exactly as it was submitted")
     .action((unit: string, _: unknown, command: Command) => cat(context(command), unit));
-  tells(program.command("status <units...>"))
+  withFormat(program.command("status <units...>"))
     .description(
       "show a unit's state, machine and recent log lines; exits with 3 if it is not running",
     )
@@ -51,10 +51,10 @@ export function addInspection(program: Command, context: ContextOf): void {
     .action((units: string[], options: JournalCommandOptions, command: Command) =>
       journal(context(command), units, options),
     );
-  tells(program.command("explain <unit>"))
+  withFormat(program.command("explain <unit>"))
     .description("explain a unit's placement, or why it has no machine")
     .action((unit: string, _: unknown, command: Command) => explain(context(command), unit));
-  tells(program.command("cluster"))
+  withFormat(program.command("cluster"))
     .description("show the cluster ID, the responding machine and the current leaders")
     .action((_: unknown, command: Command) => cluster(context(command)));
 }
@@ -175,7 +175,7 @@ async function explain(context: Context, arg: string): Promise<void> {
 
 function headline(
   { unit, global, target, reason, machines }: Explanation,
-  nameOf: SayMachine,
+  nameOf: MachineNamer,
 ): string {
   if (global) {
     const able = machines.filter(({ fits }) => fits).length;

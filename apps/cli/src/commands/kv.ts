@@ -2,7 +2,7 @@ import type { KeyValuePair } from "@flotilla/kv";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { CliError } from "../errors.js";
-import { tells } from "../output/format-option.js";
+import { withFormat } from "../output/format-option.js";
 import { fromAnyMember, openStore } from "./open-store.js";
 
 /** Adds `flotilla kv`, which accesses the cluster's key-value store. */
@@ -10,7 +10,7 @@ export function addKv(program: Command, context: ContextOf): void {
   const kv = program.command("kv").description("read and write the cluster's key-value store");
   const prefix = (command: Command): Command =>
     command.option("--prefix", "select all keys that start with KEY", false);
-  prefix(tells(kv.command("get <key>")))
+  prefix(withFormat(kv.command("get <key>")))
     .description("print keys and values")
     .option("--print-value-only", "print only values", false)
     .action(
@@ -20,23 +20,23 @@ export function addKv(program: Command, context: ContextOf): void {
           valueOnly: options.printValueOnly,
         }),
     );
-  tells(kv.command("put <key> <value>"))
+  withFormat(kv.command("put <key> <value>"))
     .description("write a key")
     .action((key: string, value: string, _: unknown, command: Command) =>
       kvPut(context(command), key, value),
     );
-  prefix(tells(kv.command("del <key>")))
+  prefix(withFormat(kv.command("del <key>")))
     .description("delete keys and print how many were deleted")
     .action((key: string, options: { prefix: boolean }, command: Command) =>
       kvDelete(context(command), key, options),
     );
-  prefix(tells(kv.command("watch <key>")))
+  prefix(withFormat(kv.command("watch <key>")))
     .description("print changes as they happen, until Ctrl-C")
     .option("--rev <revision>", "start at this revision")
     .action((key: string, options: { prefix: boolean; rev?: string }, command: Command) =>
       kvWatch(context(command), key, { prefix: options.prefix, revision: options.rev }),
     );
-  tells(kv.command("save <file>"))
+  withFormat(kv.command("save <file>"))
     .description("save a backup of the store, for flotillad --restore or etcd")
     .action((file: string, _: unknown, command: Command) => kvSave(context(command), file));
 }

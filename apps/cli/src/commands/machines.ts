@@ -8,7 +8,7 @@ import type { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { CliError } from "../errors.js";
 import { numberOption } from "../number-option.js";
-import { tells } from "../output/format-option.js";
+import { withFormat } from "../output/format-option.js";
 import { machineLegend, machineNames, nameText } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
 import { poll, type WaitOptions } from "../units/wait.js";
@@ -17,7 +17,7 @@ import { blocking, type GivenWaitOptions, waitOptions } from "./wait-options.js"
 /** Adds `cordon`, `uncordon` and `drain`. */
 export function addAvailability(parent: Command, context: ContextOf): void {
   for (const verb of ["cordon", "uncordon"] as const) {
-    tells(parent.command(`${verb} <machine...>`))
+    withFormat(parent.command(`${verb} <machine...>`))
       .description(
         verb === "cordon"
           ? "stop scheduling new units on a machine"
@@ -27,7 +27,7 @@ export function addAvailability(parent: Command, context: ContextOf): void {
         setCordon(context(command), names, verb === "cordon"),
       );
   }
-  tells(blocking(parent.command("drain <machine...>")))
+  withFormat(blocking(parent.command("drain <machine...>")))
     .description("cordon a machine and move its units to others; undo with uncordon")
     .option("--at-once <n>", "maximum number of units to move concurrently", "1")
     .option("--force", "also move units that leave data behind in anonymous volumes", false)
@@ -47,7 +47,7 @@ export function addAvailability(parent: Command, context: ContextOf): void {
 
 /** Adds `rebalance`. */
 export function addRebalance(program: Command, context: ContextOf): void {
-  tells(blocking(program.command("rebalance")))
+  withFormat(blocking(program.command("rebalance")))
     .description(
       "move healthy units to spread replicas and even out the load; units with local data stay",
     )
@@ -164,14 +164,14 @@ async function drainOne(
     return { availability, triggered: true, text };
   }
   let most = before.length;
-  await poll(context, `${machine.name} to be empty`, options, async (tell) => {
+  await poll(context, `${machine.name} to be empty`, options, async (report) => {
     // Read first: if a move fails in between, its units are back on the machine.
     const copying = await unitsWithMovingData(context, machine.id);
     const here = [...new Set([...copying, ...(await unitsOn(context, machine.id))])];
     const gone = before.filter((unit) => !here.includes(unit));
     const left = here.filter((unit) => !staying.has(unit));
     before = here;
-    for (const unit of gone) await tell(await whereTo(context, unit, machine));
+    for (const unit of gone) await report(await whereTo(context, unit, machine));
     const [first] = left;
     if (first === undefined) return { value: undefined };
     const number = left.length === 1 ? "" : `${left.length} units remain: `;

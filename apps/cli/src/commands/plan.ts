@@ -11,10 +11,10 @@ import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { numberOption } from "../number-option.js";
 import { formatOption } from "../output/format-option.js";
-import { machineNames, type SayMachine } from "../output/machine-names.js";
+import { type MachineNamer, machineNames } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
 import { readDeployedFile, unitArgument } from "../units/unit-source.js";
-import { wish } from "./desire.js";
+import { putRequest } from "./desire.js";
 import { instancesToScale } from "./scale.js";
 
 const UNIT_VERBS = ["submit", "load", "start", "stop", "unload"] as const;
@@ -110,7 +110,7 @@ async function requestOf(
       const units = await Promise.all(
         names.map(async (arg) => {
           const unit = unitArgument(arg);
-          const { body } = await wish(context, unit, desired[verb], options);
+          const { body } = await putRequest(context, unit, desired[verb], options);
           const { content } = body;
           const file = content === undefined ? {} : { content };
           return { name: unit.name.name, desired: body.desired, ...file };
@@ -186,7 +186,7 @@ function changeText({ change, before, after, restarts }: PlannedUnit): string {
   return parts.join(", ");
 }
 
-function moveText({ unit, from, to, reason }: PlannedMove, nameOf: SayMachine): string {
+function moveText({ unit, from, to, reason }: PlannedMove, nameOf: MachineNamer): string {
   const way =
     from === undefined
       ? `is placed on ${nameOf(to ?? "")}`

@@ -7,7 +7,7 @@ import { reportStarts } from "./report-starts.js";
 const UNIT = { name: "web.service", hash: "1", target: "113f16a7cafe" } as UnitInfo;
 
 /** Returns the start report for a unit in this state. */
-async function told(
+async function run(
   state: Partial<UnitStateInfo>,
   message = "Dependency failed: db.service (failed).",
 ): Promise<string[]> {
@@ -30,7 +30,7 @@ async function told(
 }
 
 it("does not report a unit as launched if it was not started", async () => {
-  await expect(told({ active: "inactive", notStarted: "dependency" })).rejects.toMatchObject({
+  await expect(run({ active: "inactive", notStarted: "dependency" })).rejects.toMatchObject({
     message: "web.service was not started on 113f16a7...: dependency",
     details: ["Dependency failed: db.service (failed)."],
     exitCode: 1,
@@ -38,19 +38,19 @@ it("does not report a unit as launched if it was not started", async () => {
 });
 
 it("tells why a machine refused to start a unit", async () => {
-  const refused = told({ active: "inactive", notStarted: "failed" }, "There is no autofs.");
+  const refused = run({ active: "inactive", notStarted: "failed" }, "There is no autofs.");
   await expect(refused).rejects.toMatchObject({ details: ["There is no autofs."] });
 });
 
 it("reports a unit as launched if it is running or exited successfully", async () => {
   const launched = ["Unit web.service launched on 113f16a7..."];
-  expect(await told({ active: "active", notStarted: "timeout" })).toEqual(launched);
-  expect(await told({ active: "inactive" })).toEqual(launched);
+  expect(await run({ active: "active", notStarted: "timeout" })).toEqual(launched);
+  expect(await run({ active: "inactive" })).toEqual(launched);
 });
 
 it("reports why a unit in a restart loop exits", async () => {
   const loop = { active: "activating", sub: "auto-restart", restarts: 4 };
-  const [launched, warning] = await told(loop);
+  const [launched, warning] = await run(loop);
   expect(launched).toBe("Unit web.service launched on 113f16a7...");
   expect(warning).toMatch(/restarted 4 times so far: exit-code, status 200\n {2}Dependency failed/);
 });

@@ -13,12 +13,12 @@ import {
 } from "../units/unit-source.js";
 import { poll, type WaitOptions } from "../units/wait.js";
 import { ifUnsupported } from "./autoscale/lookup.js";
-import { bringTo, report } from "./desire.js";
+import { raiseState, report } from "./desire.js";
 import { destroy, reportRemovals } from "./destroy.js";
 
 const INSTANCES_MAX = 99_999;
 /** After this many listings without progress, the remaining instances are awaited one by one. */
-const STILL_LOOKS = 20;
+const STALLED_POLLS = 20;
 
 type ScaleOptions = WaitOptions & { readonly block: boolean };
 
@@ -48,7 +48,7 @@ export async function scale(
       context.failures.push(...errors);
     };
     const starting = { ...options, replace: false, verb: "start" };
-    await bringTo({ ...context, failures: { push } }, missing, "launched", starting);
+    await raiseState({ ...context, failures: { push } }, missing, "launched", starting);
   }
   // The route would create an instance whose local file was refused from the template instead.
   if (!hasRoute || hasFailed) return destroy(context, surplus, options);
@@ -87,7 +87,7 @@ async function reportLaunches(
     const own = (await context.api.units()).filter(({ name }) => wanted.has(name));
     const left = own.filter((unit) => !isReached(unit) && !unit.global).length;
     [before, still] = [left, left === before ? still + 1 : 0];
-    const isOver = !block || attempts || still >= STILL_LOOKS || performance.now() >= deadline;
+    const isOver = !block || attempts || still >= STALLED_POLLS || performance.now() >= deadline;
     if (left === 0 || isOver) return { value: new Map(own.map((unit) => [unit.name, unit])) };
     return { waiting: `${left} of ${own.length} are not yet`, share: 1 - left / own.length };
   });

@@ -3,10 +3,10 @@ import type { Command } from "commander";
 import type { ContextOf } from "../context.js";
 import { CliError } from "../errors.js";
 import { ignored } from "../global-options.js";
-import { tells } from "../output/format-option.js";
+import { withFormat } from "../output/format-option.js";
 import { type UnitContext, withOutcomes } from "../units/outcome.js";
 import { withoutPatterns } from "../units/selection.js";
-import { bringTo, takeTo } from "./desire.js";
+import { lowerState, raiseState } from "./desire.js";
 import { destroy } from "./destroy.js";
 import { restart } from "./restart.js";
 import { scale } from "./scale.js";
@@ -22,7 +22,7 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
       .action((units: string[], options: Options, command: Command) => {
         const { replace } = options;
         const wait = { ...waitOptions(options), replace, verb };
-        return withOutcomes(context(command), (own) => bringTo(own, units, state, wait));
+        return withOutcomes(context(command), (own) => raiseState(own, units, state, wait));
       });
   };
   /**
@@ -43,7 +43,7 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
   const take = (verb: string, what: string, state: DesiredState): void =>
     change(
       blocking(ofUnits(program, verb).description(what)),
-      (own, units, options) => takeTo(own, units, state, { ...waitOptions(options), verb }),
+      (own, units, options) => lowerState(own, units, state, { ...waitOptions(options), verb }),
       ({ desired }) => desired !== "inactive",
     );
   bring("submit", "upload unit files to the cluster", "inactive");
@@ -74,13 +74,13 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
  * because scripts may pass one.
  */
 function ofUnits(program: Command, verb: string): Command {
-  return tells(program.command(`${verb} [units...]`)).hook("preAction", (_, command) => {
+  return withFormat(program.command(`${verb} [units...]`)).hook("preAction", (_, command) => {
     if (command.args.length === 0) process.stderr.write("No units given\n");
   });
 }
 
 export function addScale(program: Command, context: ContextOf): void {
-  tells(blocking(program.command("scale <template> <count>")))
+  withFormat(blocking(program.command("scale <template> <count>")))
     .description("set the number of instances of a template: scale web@ 5")
     .action((template: string, count: string, options: GivenWaitOptions, command: Command) =>
       withOutcomes(context(command), (own) => scale(own, template, count, waitOptions(options))),

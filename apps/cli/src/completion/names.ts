@@ -6,7 +6,7 @@ import type { Environment } from "../global-options.js";
  * The time limit for fetching names. After it they are omitted, so that the shell does not seem to
  * hang.
  */
-const PATIENCE_MS = 2_000;
+const TIMEOUT_MS = 2_000;
 
 /** Looks up resource names by the placeholder of an argument or option value, such as `unit`. */
 export interface Names {
@@ -18,7 +18,7 @@ export interface Names {
  * resources.
  */
 export function namesOf(api: () => Client, environment: Environment): Names {
-  const call = () => ({ signal: AbortSignal.timeout(PATIENCE_MS) });
+  const call = () => ({ signal: AbortSignal.timeout(TIMEOUT_MS) });
   const units = async () => (await api().units(call())).map(({ name }) => name);
   const machines = async () => (await api().machines(call())).flatMap(({ id, name }) => [name, id]);
   const contexts = async () => Object.keys(readContexts(environment).contexts);

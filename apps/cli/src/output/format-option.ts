@@ -26,6 +26,6 @@ export function formatOf(text: string | undefined): Format {
 }
 
 /** Adds `-o, --output` to a command. Use it for every command whose result is useful to scripts. */
-export function tells(command: Command): Command {
+export function withFormat(command: Command): Command {
   return command.addOption(formatOption());
 }

@@ -12,7 +12,7 @@ export function machineLegend(id: string, ip: string | undefined, full: boolean)
 }
 
 /** Returns the display name for a machine ID. */
-export type SayMachine = (id: string) => string;
+export type MachineNamer = (id: string) => string;
 
 interface NamingContext {
   readonly api: Client;
@@ -20,7 +20,7 @@ interface NamingContext {
 }
 
 /** Shows machines by name: `n2`, or `n2 (113f16a7…)` with `-o wide`. A removed machine shows its ID. */
-export async function machineNames({ api, output }: NamingContext): Promise<SayMachine> {
+export async function machineNames({ api, output }: NamingContext): Promise<MachineNamer> {
   const names = await namesById(api);
   return (id) => nameText(id, names.get(id), output);
 }

@@ -61,13 +61,13 @@ async function openTunnel(
     ],
     { stdio: ["ignore", "ignore", "pipe"] },
   );
-  let said = "";
+  let errorText = "";
   let over = false;
   ssh.stderr.setEncoding("utf8").on("data", (text: string) => {
-    said = (said + text).slice(-4_096);
+    errorText = (errorText + text).slice(-4_096);
   });
   ssh.once("error", (error) => {
-    said += error.message;
+    errorText += error.message;
     over = true;
   });
   ssh.once("exit", () => {
@@ -81,19 +81,19 @@ async function openTunnel(
     rmSync(folder, { recursive: true, force: true });
   });
   while (!existsSync(path)) {
-    if (over) throw noTunnel(options, said);
+    if (over) throw noTunnel(options, errorText);
     await sleep(LOOK_MS);
   }
   const tls = endpoint.type === "tcp" && endpoint.tls && { tlsHost: endpoint.host };
   return { type: "unix", path, ...tls, text: `${endpoint.text} through ${tunnel}` };
 }
 
-function noTunnel({ tunnel = "", username }: SshOptions, said: string): CliError {
+function noTunnel({ tunnel = "", username }: SshOptions, errorText: string): CliError {
   const { host, port } = sshHost(tunnel);
   const user = username === undefined ? "" : `${username}@`;
   return new CliError(`--tunnel: cannot connect through ${tunnel}`, {
     code: "unreachable",
-    details: said.trim().split("\n").filter(Boolean),
+    details: errorText.trim().split("\n").filter(Boolean),
     hint: `try: ${["ssh", ...port, `${user}${host}`].join(" ")}`,
   });
 }

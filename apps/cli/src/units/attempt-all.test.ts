@@ -63,12 +63,12 @@ it("waits for earlier attempts on the same unit or its template", async () => {
 it("starts no more attempts if no node answers, and reports those in progress", async () => {
   const { context } = contextOf({}, "json");
   const { run, ends, order } = heldAttempts();
-  const told: string[] = [];
+  const seen: string[] = [];
   const own = {
     ...context,
     outcomes: {
       add: async ({ unit, result }: { unit: string; result: string }) =>
-        void told.push(`${unit} ${result}`),
+        void seen.push(`${unit} ${result}`),
     },
   };
   const all = attemptAll(own, NAMES, async (each, { name: { name } }) => {
@@ -82,5 +82,5 @@ it("starts no more attempts if no node answers, and reports those in progress", 
   for (const end of ends.values()) end();
   await expect(all).rejects.toBe(error);
   expect(order).toEqual(begun);
-  expect(told).toEqual(begun.map((name, i) => `${name} ${i === 0 ? "failed" : "triggered"}`));
+  expect(seen).toEqual(begun.map((name, i) => `${name} ${i === 0 ? "failed" : "triggered"}`));
 });

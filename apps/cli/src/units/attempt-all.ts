@@ -11,7 +11,7 @@ const AT_ONCE = 32;
 interface Turn<T> {
   readonly arg: string;
   readonly result: Promise<PromiseSettledResult<T | undefined>>;
-  readonly tell: () => Promise<void>;
+  readonly flush: () => Promise<void>;
 }
 
 /**
@@ -24,7 +24,7 @@ export async function attemptAll<T>(
   run: (context: UnitContext, argument: UnitArgument) => Promise<T | undefined>,
 ): Promise<T[]> {
   using progress = new Progress(process.stderr);
-  const begin = beginner(context, run);
+  const begin = starter(context, run);
   const turns: Turn<T>[] = [];
   const all: T[] = [];
   let next = 0;
@@ -35,7 +35,7 @@ export async function attemptAll<T>(
     if (turn === undefined) break;
     if (args.length > 1) progress.show(turn.arg, (next - turns.length - 1) / args.length);
     const result = await turn.result;
-    await turn.tell();
+    await turn.flush();
     // Keep going: attempts in flight may still take effect, and must be reported.
     if (result.status === "rejected") end ??= result;
     else if (result.value !== undefined) all.push(result.value);
@@ -48,13 +48,13 @@ export async function attemptAll<T>(
  * Returns a function that starts an attempt. It waits for any earlier attempt on the same unit or
  * its template.
  */
-function beginner<T>(
+function starter<T>(
   context: UnitContext,
   run: (context: UnitContext, argument: UnitArgument) => Promise<T | undefined>,
 ): (arg: string) => Turn<T> {
   const begun = new Map<string, Promise<unknown>>();
   return (arg) => {
-    const { own, tell } = withHeldWords(context);
+    const { own, flush } = withHeldOutput(context);
     const given = attempt(own, arg, (argument) => {
       const { name, template = name } = argument.name;
       const earlier = Promise.allSettled([begun.get(name), begun.get(template)]);
@@ -62,14 +62,14 @@ function beginner<T>(
       begun.set(name, work);
       return work;
     });
-    return { arg, result: Promise.allSettled([given]).then(([only]) => only), tell };
+    return { arg, result: Promise.allSettled([given]).then(([only]) => only), flush };
   };
 }
 
 /** Returns a context that buffers output, outcomes and failures until `tell` is called. */
-function withHeldWords(context: UnitContext): {
+function withHeldOutput(context: UnitContext): {
   readonly own: UnitContext;
-  readonly tell: () => Promise<void>;
+  readonly flush: () => Promise<void>;
 } {
   const words: (() => unknown)[] = [];
   const hold = async (word: () => unknown): Promise<void> => void words.push(word);
@@ -80,8 +80,8 @@ function withHeldWords(context: UnitContext): {
     outcomes: { add: (outcome, text) => hold(() => context.outcomes.add(outcome, text)) },
     failures: { push: (...errors) => void hold(() => context.failures.push(...errors)) },
   };
-  const tell = async (): Promise<void> => {
+  const flush = async (): Promise<void> => {
     for (const word of words) await word();
   };
-  return { own, tell };
+  return { own, flush };
 }

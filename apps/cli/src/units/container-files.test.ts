@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { type UnitInfo, withPins } from "@flotilla/client";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
-import { wish } from "../commands/desire.js";
+import { putRequest } from "../commands/desire.js";
 import { reportStarts } from "../commands/report-starts.js";
 import { supervise } from "../commands/supervise/run.js";
 import { withOutcomes } from "./outcome.js";
@@ -44,7 +44,7 @@ it("matches instances by .container, but never every service", () => {
 it("keeps the pins of a unit whose file is unchanged", async () => {
   const { context, said } = cluster({ "web.service": PINNED });
   const unit = unitArgument(join(folder({ "web.container": TEXT }), "web"));
-  const { body } = await wish(context, unit, "launched", { replace: true });
+  const { body } = await putRequest(context, unit, "launched", { replace: true });
   expect([body.content, said]).toEqual([PINNED, []]);
 });
 
@@ -54,7 +54,7 @@ it.each([
   ["no instance of another file", { "web@1.service": `# older\n${PINNED}` }, TEXT],
 ])("gives a new instance the pins of %s", async (_, stored, expected) => {
   const unit = unitArgument(join(folder({ "web@.container": TEXT }), "web@2.container"));
-  const { body } = await wish(cluster(stored).context, unit, "launched", { replace: false });
+  const { body } = await putRequest(cluster(stored).context, unit, "launched", { replace: false });
   expect(body.content).toBe(expected);
 });
 

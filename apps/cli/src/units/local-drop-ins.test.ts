@@ -5,7 +5,7 @@ import { withPins } from "@flotilla/client";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
-import { wish } from "../commands/desire.js";
+import { putRequest } from "../commands/desire.js";
 import { readDeployedFile, readUnitFile, type UnitArgument, unitArgument } from "./unit-source.js";
 
 const modelOf = (name: string, text: string) =>
@@ -32,7 +32,7 @@ async function submitted(unit: UnitArgument, stored: Record<string, string> = {}
     findUnit: async (name: string) =>
       name in stored ? { name, content: stored[name], desired: "launched" } : undefined,
   });
-  const { content = "" } = (await wish(context, unit, "launched", { replace: true })).body;
+  const { content = "" } = (await putRequest(context, unit, "launched", { replace: true })).body;
   return { content, said, model: () => modelOf(unit.name.name, content) };
 }
 

@@ -4,7 +4,7 @@ import type { Context } from "../context.js";
 
 const LOOK_MS = 100;
 /** How long a unit must stay up before its start counts as successful. */
-const CALM_MS = 500;
+const QUIET_MS = 500;
 /** A start may last as long as TimeoutStartSec=; it is not watched for longer than this. */
 const LIMIT_MS = 2_000;
 /** The number of journal lines shown with a failure. */
@@ -19,14 +19,14 @@ export async function watchStarts(
   units: readonly UnitInfo[],
 ): Promise<ReadonlyMap<UnitInfo, UnitStateInfo>> {
   const begin = performance.now();
-  let calmSince = begin;
+  let quietSince = begin;
   for (;;) {
     const states = newest(await api.states(), units);
     const now = performance.now();
     const all = units.map((unit) => states.get(unit));
-    if (all.some((state) => state === undefined || state.active === "activating")) calmSince = now;
-    const calm = now - calmSince >= CALM_MS || all.every((state) => state && hasFailed(state));
-    if (calm || now - begin >= LIMIT_MS) return states;
+    if (all.some((state) => state === undefined || state.active === "activating")) quietSince = now;
+    const quiet = now - quietSince >= QUIET_MS || all.every((state) => state && hasFailed(state));
+    if (quiet || now - begin >= LIMIT_MS) return states;
     await sleep(LOOK_MS);
   }
 }
@@ -59,11 +59,11 @@ export function howItFailed({ result, exitCode, exitSignal }: UnitStatusReport):
 /** Returns a unit's last output lines and start errors, or else the supervisor's last message. */
 export function lastLines({ active, journal }: UnitStatusReport): string[] {
   const own = journal.filter(({ source }) => source !== "supervisor");
-  const telling = journal.filter(({ message }) =>
+  const relevant = journal.filter(({ message }) =>
     /^Failed (at|to)|^No start job|^Dependency failed/.test(message),
   );
   // A unit in a restart loop repeats its messages.
-  const messages = new Set([...telling, ...own].map(({ message }) => message));
+  const messages = new Set([...relevant, ...own].map(({ message }) => message));
   // The supervisor's last message says why it refused to start the unit.
   if (messages.size === 0 && active === "inactive") {
     return journal.slice(-1).map(({ message }) => message);

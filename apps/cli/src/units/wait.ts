@@ -9,25 +9,25 @@ import { Progress } from "../output/terminal.js";
 const POLL_MS = 500;
 /** The interval of the first polls. Most units reach their state quickly. */
 const QUICK_MS = 100;
-const QUICK_LOOKS = 20;
+const QUICK_POLLS = 20;
 /** After this many polls, the user is told what the command is waiting for. */
-const TELL_AFTER = 25;
+const REPORT_AFTER = 25;
 /**
  * The limit of polls without progress: two minutes, longer than the default start and stop
  * timeouts.
  */
-const STILL_LOOKS = 240;
+const STALLED_POLLS = 240;
 
 /**
  * A required unit may be missing for this many polls (4 s), because it may have only just been
  * started.
  */
-const MISSING_LOOKS = 24;
+const MISSING_POLLS = 24;
 
 /** The exit code of timeout(1). The requested change may still complete. */
 const TIMED_OUT = 124;
 /** The shell's exit code for SIGINT. */
-const BROKEN_OFF = 130;
+const SIGINT_EXIT = 130;
 
 /**
  * The limits of a wait. Without `attempts` or `deadline`, it continues as long as there is
@@ -54,40 +54,40 @@ interface Waiting {
 }
 
 /** Prints a message above the progress line. */
-type Tell = (text: string) => Promise<void>;
+type Report = (text: string) => Promise<void>;
 
 /** Polls until `done` returns a value. The timeout error includes the last reason for waiting. */
 export async function poll<T>(
   { output, warn }: Context,
   what: string,
   { attempts, deadline, share }: WaitOptions,
-  done: (tell: Tell) => Promise<{ readonly value: T } | Waiting>,
+  done: (report: Report) => Promise<{ readonly value: T } | Waiting>,
 ): Promise<T> {
   using progress = new Progress(process.stderr);
   using interrupt = new Interrupt();
-  const tell: Tell = (text) => output.say(text);
+  const report: Report = (text) => output.say(text);
   let reason = "";
-  let told = "";
+  let reported = "";
   let still = 0;
   /** Returns the exit code if a limit has been reached, and otherwise undefined. */
   const codeAfter = (looks: number): number | undefined => {
     if (deadline !== undefined && performance.now() >= deadline) return TIMED_OUT;
     // Scripts written for fleetctl expect 1.
     if (attempts !== undefined) return attempts > 0 && looks >= attempts ? 1 : undefined;
-    return deadline === undefined && still >= STILL_LOOKS ? TIMED_OUT : undefined;
+    return deadline === undefined && still >= STALLED_POLLS ? TIMED_OUT : undefined;
   };
   for (let look = 1; ; look++) {
-    const answer = await interrupt.orElse(done(tell), () => brokenOff(what, reason));
+    const answer = await interrupt.orElse(done(report), () => interrupted(what, reason));
     if ("value" in answer) return answer.value;
     progress.show(`waiting for ${what}: ${answer.waiting}`, answer.share ?? share);
     still = answer.waiting === reason ? still + 1 : 0;
     reason = answer.waiting;
-    if (look >= TELL_AFTER && reason !== told && !process.stderr.isTTY) {
-      told = reason;
+    if (look >= REPORT_AFTER && reason !== reported && !process.stderr.isTTY) {
+      reported = reason;
       warn(`waiting for ${what}: ${reason}`);
     }
-    const pause = look <= QUICK_LOOKS ? QUICK_MS : POLL_MS;
-    await interrupt.orElse(sleep(pause), () => brokenOff(what, reason));
+    const pause = look <= QUICK_POLLS ? QUICK_MS : POLL_MS;
+    await interrupt.orElse(sleep(pause), () => interrupted(what, reason));
     const exitCode = codeAfter(look);
     if (exitCode !== undefined) throw timedOut(what, reason, exitCode);
   }
@@ -98,14 +98,14 @@ export async function poll<T>(
  */
 class Interrupt implements Disposable {
   readonly #over = new AbortController();
-  readonly #came = once(process, "SIGINT", { signal: this.#over.signal }).then(
+  readonly #received = once(process, "SIGINT", { signal: this.#over.signal }).then(
     () => true,
     () => false,
   );
 
   async orElse<T>(work: Promise<T>, error: () => CliError): Promise<T> {
-    const broken = this.#came.then((came) => {
-      if (came) throw error();
+    const broken = this.#received.then((received) => {
+      if (received) throw error();
       return work;
     });
     return Promise.race([work, broken]);
@@ -116,11 +116,11 @@ class Interrupt implements Disposable {
   }
 }
 
-function brokenOff(what: string, reason: string): CliError {
+function interrupted(what: string, reason: string): CliError {
   return new CliError(`no longer waiting for ${what}${reason && `: ${reason}`}`, {
     code: INTERRUPTED,
     hint: "the cluster keeps trying; see flotilla explain and flotilla status",
-    exitCode: BROKEN_OFF,
+    exitCode: SIGINT_EXIT,
   });
 }
 
@@ -153,7 +153,7 @@ export function untilReached(
       ({ hash, notStarted }) => hash === unit.hash && notStarted === "missing",
     );
     missing = isMissing && desired === "launched" ? missing + 1 : 0;
-    if (missing >= MISSING_LOOKS) return { value: unit };
+    if (missing >= MISSING_POLLS) return { value: unit };
     return { waiting: unit.unplaced ?? unit.awaits ?? `it is ${unit.current}` };
   });
 }

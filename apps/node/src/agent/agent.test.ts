@@ -102,7 +102,7 @@ async function startMachine(
     /** Names of units whose files were asked for. */
     lookedAt,
     /** Publishes a unit state from another machine. */
-    async tell(name: string, active: string): Promise<void> {
+    async report(name: string, active: string): Promise<void> {
       const { hash } = view.units.get(name)!.value;
       const state = { load: "loaded", active, sub: "", mainPid: 1, restarts: 0, changedAt: 0 };
       const record = encodeRecord("state", { ...state, hash, launched: true });
@@ -141,21 +141,21 @@ it("starts a unit when those that it needs, or comes after, are up on other mach
     "web.service": "[Unit]\nRequires=db.service\nAfter=cache.service",
   };
   // Without periodic passes, the changes on the other machine have to wake the agent.
-  const { put, tell, active, loaded } = await startMachine(units, { intervalMs: 3_600_000 });
+  const { put, report, active, loaded } = await startMachine(units, { intervalMs: 3_600_000 });
   await expect.poll(active).toEqual(["alone.service"]);
   for (const name of ["db.service", "cache.service"]) await put(name, "", "other");
   await put("late.service", "[Unit]\nAfter=cache.service");
   await expect.poll(loaded).toHaveLength(3);
-  await tell("db.service", "active");
-  await tell("cache.service", "activating");
+  await report("db.service", "active");
+  await report("cache.service", "activating");
   await new Promise((resolve) => setTimeout(resolve, 300));
   expect(active()).toEqual(["alone.service"]);
   // A failed unit no longer blocks units that are only ordered after it.
-  await tell("cache.service", "failed");
+  await report("cache.service", "failed");
   await expect.poll(active).toHaveLength(3);
   await put("report.service", "[Unit]\nBindsTo=cache.service");
   await expect.poll(loaded).toHaveLength(4);
-  await tell("cache.service", "active");
+  await report("cache.service", "active");
   await expect.poll(active).toHaveLength(4);
 });
 
@@ -180,7 +180,7 @@ it("does not start a unit that would pull in one not yet claimed for this machin
 });
 
 it("restarts a unit when its dependency is replaced or moves", async () => {
-  const { put, tell, active, pid } = await startMachine({
+  const { put, report, active, pid } = await startMachine({
     "db.service": "",
     "web.service": "[Unit]\nRequires=db.service\nAfter=db.service",
   });
@@ -190,12 +190,12 @@ it("restarts a unit when its dependency is replaced or moves", async () => {
   await expect.poll(() => [active().length, pid("web.service") === before]).toEqual([2, false]);
   await put("db.service", "# new", "other");
   await expect.poll(active).toEqual([]);
-  await tell("db.service", "active");
+  await report("db.service", "active");
   await expect.poll(active).toEqual(["web.service"]);
 });
 
 it("starts a unit with a failed dependency once that is active on another machine", async () => {
-  const { put, tell, active, pid, state } = await startMachine({
+  const { put, report, active, pid, state } = await startMachine({
     "cache.service": "",
     "db.service": "[Service]\nExecStartPre=/bin/false",
     "page.service": "[Unit]\nBindsTo=cache.service\nAfter=cache.service",
@@ -207,7 +207,7 @@ it("starts a unit with a failed dependency once that is active on another machin
   await expect.poll(active).toEqual([]);
   for (const name of ["cache.service", "db.service"]) {
     await put(name, "", "other");
-    await tell(name, "active");
+    await report(name, "active");
   }
   await expect.poll(() => active().sort()).toEqual(["page.service", "web.service"]);
 });
@@ -252,7 +252,7 @@ it.skipIf(process.getuid?.() !== 0)("reopens a socket whose file is replaced", a
 });
 
 it("examines only local units when another machine's state changes", async () => {
-  const { put, tell, active, lookedAt } = await startMachine({
+  const { put, report, active, lookedAt } = await startMachine({
     "exporter.service": "[X-Fleet]\nGlobal=yes",
     "web.service": "",
   });
@@ -260,8 +260,8 @@ it("examines only local units when another machine's state changes", async () =>
   for (const name of others) await put(name, "", "other");
   await put("late.service", "");
   await expect.poll(active).toHaveLength(3);
-  await tell("other-1.service", "active");
-  await tell("web.service", "inactive");
+  await report("other-1.service", "active");
+  await report("web.service", "inactive");
   await expect.poll(() => new Set(lookedAt)).toContain("web.service");
   expect(lookedAt.filter((name) => others.includes(name))).toEqual([]);
 });

@@ -47,8 +47,8 @@ export class MachinePresence {
   #problem: string | undefined;
   #record: MachineRecord;
   /** The record as last stored. If it is stale, it is rewritten with the next heartbeat. */
-  #told: MachineRecord | undefined;
-  #telling: Promise<void> | undefined;
+  #published: MachineRecord | undefined;
+  #publishing: Promise<void> | undefined;
   #reject: (error: Error) => void = () => undefined;
   /** Rejects if another live machine has this one's ID. The process must then exit. */
   readonly failed: Promise<never>;
@@ -97,7 +97,7 @@ export class MachinePresence {
 
   /** Registers; rejects with `duplicate-machine` when another living machine has this ID. */
   async start(signal: AbortSignal): Promise<void> {
-    await this.#registerPatiently(signal);
+    await this.#registerWithRetry(signal);
     this.#running = this.#beat();
   }
 
@@ -107,16 +107,16 @@ export class MachinePresence {
    */
   async update(changes: MachineChanges, signal: AbortSignal): Promise<void> {
     this.#record = { ...this.#record, ...changes };
-    await this.#tell(signal);
+    await this.#publish(signal);
   }
 
-  async #tell(signal: AbortSignal): Promise<void> {
+  async #publish(signal: AbortSignal): Promise<void> {
     const lease = this.#lease;
     const record = this.#record;
-    if (lease === undefined || record === this.#told) return;
+    if (lease === undefined || record === this.#published) return;
     const { store, keys } = this.#options;
     await store.put(keys.machine(record.id), encodeRecord("machine", record), { lease, signal });
-    this.#told = record;
+    this.#published = record;
   }
 
   /**
@@ -197,14 +197,14 @@ export class MachinePresence {
           await store.leaseKeepAlive(lease, { signal: attempt });
           this.#contact(sent);
         });
-        if (this.#record === this.#told) continue;
+        if (this.#record === this.#published) continue;
         // Not awaited, so that it cannot delay the next heartbeat.
-        this.#telling ??= this.#tell(limited(signal, ttlSeconds * 1_000))
+        this.#publishing ??= this.#publish(limited(signal, ttlSeconds * 1_000))
           .catch((error: unknown) =>
             log.debug({ reason: messageOf(error) }, "cannot update the machine record; retrying"),
           )
           .finally(() => {
-            this.#telling = undefined;
+            this.#publishing = undefined;
           });
       } catch (error) {
         if (signal.aborted) return;
@@ -226,7 +226,7 @@ export class MachinePresence {
   /**
    * Retries while the store is unavailable. A duplicate ID is retried for two TTLs, then rejected.
    */
-  async #registerPatiently(signal: AbortSignal): Promise<void> {
+  async #registerWithRetry(signal: AbortSignal): Promise<void> {
     const giveUpOnDuplicate = performance.now() + this.#options.ttlSeconds * 2_000;
     for (;;) {
       try {
@@ -291,7 +291,7 @@ export class MachinePresence {
     // When registering again, this process knows its units. On the first time it has yet to adopt
     // them.
     if (which === "again") await this.forgetPredecessor();
-    this.#told = record;
+    this.#published = record;
     this.#registeredAt = result.revision;
     this.#lease = id;
     this.#contact(sent);

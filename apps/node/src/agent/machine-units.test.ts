@@ -91,8 +91,8 @@ it("never starts a unit that was rescheduled before this machine claimed it", as
     local = store;
     let isFirst = true;
     return withTxn(store, async (request, options) => {
-      const tells = request.success.some(({ type }) => type === "txn");
-      if (tells && isFirst) {
+      const publishes = request.success.some(({ type }) => type === "txn");
+      if (publishes && isFirst) {
         isFirst = false;
         await give(store, "other");
       }
@@ -110,11 +110,11 @@ it("never starts a unit that was rescheduled before this machine claimed it", as
 
 it("also delays a unit started by another unit until it is claimed", async () => {
   let local: KeyValue | undefined;
-  let tellsOf: Promise<void> | undefined;
+  let publishGate: Promise<void> | undefined;
   const { units, id } = await startMachine((store) => {
     local = store;
     return withTxn(store, async (request, options) => {
-      await tellsOf;
+      await publishGate;
       return store.txn(request, options);
     });
   });
@@ -124,7 +124,7 @@ it("also delays a unit started by another unit until it is claimed", async () =>
   await put(local!, "db.service", `[Unit]\nOnFailure=rescue.service\n${service}`, id);
   await expect.poll(() => state("db.service")).toBe("active");
   let goOn = () => {};
-  tellsOf = new Promise((resolve) => {
+  publishGate = new Promise((resolve) => {
     goOn = resolve;
   });
   onTestFinished(() => goOn());

@@ -76,7 +76,7 @@ export interface MachineUnits {
   /** Makes every unit stop with this process, including those that cannot run elsewhere. */
   abandon(): void;
   /** Resolves once the state of every adopted unit is published. */
-  told(): Promise<void>;
+  published(): Promise<void>;
   /** Stop the units and withdraw their published state. They are closed in reverse order. */
   readonly closers: readonly Closer[];
   /**
@@ -118,7 +118,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     host: config["public-ip"],
     pipes: directory.commands,
     settingsOf: (name, status) => healthSettings(parsed(name)?.health, status.healthCheck),
-    wasWell: (name) => view.states.get(name)?.get(machineId)?.value.health === "healthy",
+    wasHealthy: (name) => view.states.get(name)?.get(machineId)?.value.health === "healthy",
     onChange(name) {
       publisher.changed(name);
       refresh(name);
@@ -209,7 +209,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       if (model || !loaded) host.setSurvivor(name, !!model && survivesDaemon(model, view, models));
       sidekicks.refresh(name);
       if (loaded === undefined) health.forget(name);
-      else if (loaded.launch === undefined) health.forgive(name);
+      else if (loaded.launch === undefined) health.resetRestarts(name);
       publisher.changed(name);
       refresh(name);
       pods.changed(name);
@@ -300,11 +300,11 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
         pods.changed(name);
       }
     },
-    async told() {
+    async published() {
       await Promise.all([publisher.settled(), registrar.settled()]);
     },
     closers: [
-      { what: "discovery", close: () => registrar[Symbol.asyncDispose](), farewell: true },
+      { what: "discovery", close: () => registrar[Symbol.asyncDispose](), needsStore: true },
       { what: "serving", close: async () => serving[Symbol.dispose]() },
       { what: "states", close: () => publisher[Symbol.asyncDispose]() },
       { what: "units", close: () => host.shutdown() },

@@ -6,7 +6,7 @@ import type { MachinePresence } from "./machine-presence.js";
 /** How long a node waits for the engine to take its units away, before it stops them itself. */
 const MOVE_MS = 5_000;
 /** Timeout for marking the machine as unschedulable, in milliseconds. */
-const TELL_MS = 1_000;
+const CORDON_MS = 1_000;
 
 /**
  * Lets the engine reschedule every unit as soon as it has stopped here, without waiting for the
@@ -22,7 +22,7 @@ export async function moveUnitsAway(options: {
   const { presence, view, supervisor, machineId, storeAnswers } = options;
   if (supervisor.list().length === 0 || !(await storeAnswers())) return;
   await presence
-    .update({ schedulable: false }, AbortSignal.timeout(TELL_MS))
+    .update({ schedulable: false }, AbortSignal.timeout(CORDON_MS))
     .catch(() => undefined);
   const start = performance.now();
   const isScheduledHere = (): boolean => view.scheduledOn(machineId).size > 0;

@@ -59,7 +59,7 @@ const PROGRESS_MS = 2_000;
 const PROGRESS_LENGTH_MAX = 200;
 
 /** A pending write of a unit's state. `record` is undefined if the unit is no longer here. */
-interface Telling extends GuardedWrite {
+interface StateWrite extends GuardedWrite {
   readonly name: string;
   readonly record: string | undefined;
 }
@@ -89,8 +89,8 @@ export class StatePublisher implements AsyncDisposable {
       // Per-connection instances matter only locally, and may appear a thousand times a second.
       if (ofTemplate === undefined) this.changed(name);
     });
-    options.presence.onRegistered(() => this.#tellAll());
-    this.#tellAll();
+    options.presence.onRegistered(() => this.#publishAll());
+    this.#publishAll();
   }
 
   /**
@@ -115,7 +115,7 @@ export class StatePublisher implements AsyncDisposable {
   }
 
   /** Republishes every state, because the old ones expired with the previous lease. */
-  #tellAll(): void {
+  #publishAll(): void {
     const names = [...this.#published.keys()];
     this.#published.clear();
     for (const name of names) this.changed(name);
@@ -198,7 +198,7 @@ export class StatePublisher implements AsyncDisposable {
       this.#dirty.delete(name);
       const status = unitStatus(supervisor, name);
       if (status?.sub === "preparing") this.#followProgress();
-      view.assume(keys.state(name, machineId), this.#telling(name, status, 0n)?.record);
+      view.assume(keys.state(name, machineId), this.#writeFor(name, status, 0n)?.record);
     }
   }
 
@@ -207,16 +207,16 @@ export class StatePublisher implements AsyncDisposable {
     const { store, supervisor, presence, onClaimed } = this.#options;
     const statuses = new Map(names.map((name) => [name, unitStatus(supervisor, name)]));
     if (names.some((name) => statuses.get(name)?.sub === "preparing")) this.#followProgress();
-    const told = names.flatMap((name) => this.#telling(name, statuses.get(name), lease) ?? []);
-    if (told.length === 0) return [];
+    const sent = names.flatMap((name) => this.#writeFor(name, statuses.get(name), lease) ?? []);
+    if (sent.length === 0) return [];
     // Drop the claim before sending the delete, because the response may be lost.
-    for (const { name, record } of told) if (record === undefined) this.#published.delete(name);
+    for (const { name, record } of sent) if (record === undefined) this.#published.delete(name);
     const result = await withLimit(signal, 5_000, (attempt) =>
-      store.txn({ compare: [], success: nested(told) }, { signal: attempt }),
+      store.txn({ compare: [], success: nested(sent) }, { signal: attempt }),
     );
-    const written = outcomes(told.length, result);
+    const written = outcomes(sent.length, result);
     let claimed = false;
-    for (const { name, record } of told.filter((_, i) => written[i])) {
+    for (const { name, record } of sent.filter((_, i) => written[i])) {
       this.#stale.delete(name);
       // If the lease was lost before the response arrived, the key expired with it.
       if (record === undefined || presence.lease !== lease) continue;
@@ -224,7 +224,7 @@ export class StatePublisher implements AsyncDisposable {
       this.#published.set(name, record);
     }
     if (claimed) onClaimed();
-    return told.flatMap(({ name }, i) => (written[i] ? [] : name));
+    return sent.flatMap(({ name }, i) => (written[i] ? [] : name));
   }
 
   /** The supervisor does not announce progress, as it is no change of state. */
@@ -238,7 +238,7 @@ export class StatePublisher implements AsyncDisposable {
   }
 
   /** Builds the write for a unit, or returns undefined if the stored state is current. */
-  #telling(name: string, status: UnitStatus | undefined, lease: bigint): Telling | undefined {
+  #writeFor(name: string, status: UnitStatus | undefined, lease: bigint): StateWrite | undefined {
     const { keys, machineId, loadedUnit, healthOf, gaveUp, isDone } = this.#options;
     const { completionOf, placeOf } = this.#options;
     const key = keys.state(name, machineId);

@@ -46,10 +46,10 @@ it("reports a missing required unit until the launch is withdrawn", async () => 
     "ExecStart=/bin/true\n[Unit]\nRequires=b.service",
     "1",
   );
-  const told = (): unknown => worker.loaded && state() && whyNotStarted(state()!, worker.loaded);
-  await expect.poll(told).toBe("missing");
+  const reason = (): unknown => worker.loaded && state() && whyNotStarted(state()!, worker.loaded);
+  await expect.poll(reason).toBe("missing");
   worker.launch({ ...target, launch: undefined }, 1);
-  expect(told()).toBeUndefined();
+  expect(reason()).toBeUndefined();
 });
 
 describe("on a partitioned machine", () => {

@@ -3,7 +3,7 @@ import { NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { isClusterTimer } from "../state/launch.js";
 import type { UnitModels } from "../state/unit-models.js";
-import { situationOf } from "./situation.js";
+import { explainState } from "./explain-state.js";
 import type { UnitReader } from "./unit-info.js";
 
 export interface ClusterTimerOptions {
@@ -28,7 +28,7 @@ export function clusterTimerStatus(
     ip: view.machines.get(state.machine)?.value.ip ?? "",
     description: reader.info(name)?.description ?? "",
     result: "success",
-    statusText: situationOf(name, view, models) ?? "",
+    statusText: explainState(name, view, models) ?? "",
     journal: [],
   };
 }

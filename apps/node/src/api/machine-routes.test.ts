@@ -10,29 +10,29 @@ import { type MachineRoutesOptions, machineRoutes } from "./machine-routes.js";
 import { Router } from "./router.js";
 
 /** The journal stream from each machine that has the unit. */
-let told: Map<string, PassThrough>;
-let tellChange: () => void;
+let journals: Map<string, PassThrough>;
+let emitChange: () => void;
 let api: ApiServer;
 /** Warnings that the API logged. */
 let warnings: string[];
 
 beforeEach(async () => {
-  told = new Map(["a", "b"].map((machine) => [machine, new PassThrough()]));
+  journals = new Map(["a", "b"].map((machine) => [machine, new PassThrough()]));
   const router = new Router();
   machineRoutes(router, {
     view: {
       units: new Map([["x.service", {}]]),
-      machines: told,
+      machines: journals,
       records: { departure: new Map() },
       onChange(listener: () => void) {
-        tellChange = listener;
+        emitChange = listener;
         return () => undefined;
       },
     },
-    reader: { machinesOf: () => [...told.keys()], timer: () => undefined },
+    reader: { machinesOf: () => [...journals.keys()], timer: () => undefined },
     peers: {
       async open(machine: string, { signal }: { signal: AbortSignal }) {
-        const body = told.get(machine) as unknown as IncomingMessage;
+        const body = journals.get(machine) as unknown as IncomingMessage;
         if (body.destroyed) throw new NodeError("machine-unreachable", machine);
         return addAbortSignal(signal, body);
       },
@@ -55,45 +55,45 @@ const line = (timestamp: number): string => JSON.stringify({ timestamp });
 
 it("a followed journal ends when one of its machines disconnects, so that the client reconnects", async () => {
   const lines = await journal("follow=true");
-  told.get("a")?.write(`${line(2)}\n`);
+  journals.get("a")?.write(`${line(2)}\n`);
   expect((await lines.next()).value).toBe(line(2));
-  told.get("b")?.write(`${line(1)}\n`);
+  journals.get("b")?.write(`${line(1)}\n`);
   expect((await lines.next()).value).toBe(line(1));
-  told.get("a")?.destroy(new Error("read ECONNRESET"));
+  journals.get("a")?.destroy(new Error("read ECONNRESET"));
   expect(await lines.next()).toEqual({ done: true, value: undefined });
 });
 
 it("a followed journal ends when another machine gets the unit", async () => {
   const lines = await journal("follow=true");
-  told.set("d", new PassThrough());
-  tellChange();
+  journals.set("d", new PassThrough());
+  emitChange();
   expect(await lines.next()).toEqual({ done: true, value: undefined });
 });
 
 it("a followed journal ends soon if a machine is unreachable, since it may return", async () => {
-  told.get("b")?.destroy();
+  journals.get("b")?.destroy();
   const lines = await journal("follow=true");
-  told.get("a")?.write(`${line(1)}\n`);
+  journals.get("a")?.write(`${line(1)}\n`);
   expect((await lines.next()).value).toBe(line(1));
   expect(await lines.next()).toEqual({ done: true, value: undefined });
 });
 
 it("writes no lines from other machines after the journal has ended", async () => {
   const lines = await journal("follow=true");
-  told.get("b")?.write(`${line(1)}\n`.repeat(1_000));
-  told.get("a")?.end();
+  journals.get("b")?.write(`${line(1)}\n`.repeat(1_000));
+  journals.get("a")?.end();
   for await (const each of lines) expect(each).toBe(line(1));
   expect(warnings).toEqual([]);
 });
 
 it("merges past lines from several machines by time, even if one disconnects", async () => {
   const lines = await journal("lines=10");
-  told.get("a")?.write(`${line(1)}\n${line(4)}\n`);
-  told.get("b")?.end(`${line(2)}\n${line(3)}\n${line(5)}\n`);
+  journals.get("a")?.write(`${line(1)}\n${line(4)}\n`);
+  journals.get("b")?.end(`${line(2)}\n${line(3)}\n${line(5)}\n`);
   const seen: string[] = [];
   for await (const each of lines) {
     seen.push(each);
-    if (seen.length === 4) told.get("a")?.destroy(new Error("read ECONNRESET"));
+    if (seen.length === 4) journals.get("a")?.destroy(new Error("read ECONNRESET"));
   }
   expect(seen).toEqual([1, 2, 3, 4, 5].map(line));
 });

@@ -17,12 +17,12 @@ import { notLaunched } from "../state/registry.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { earlierMachines, lastLines } from "./earlier-journal.js";
+import { awaitedBy } from "./explain-state.js";
 import { sendJson } from "./http-errors.js";
 import { type MachinesOfUnit, machinesOf } from "./machines-of.js";
 import type { Peers } from "./peers.js";
 import { numberOption } from "./query.js";
 import type { Call, CallOf, PeerRoute, Router } from "./router.js";
-import { awaitedBy } from "./situation.js";
 import { unitName } from "./unit-routes.js";
 
 export interface MachineRoutesOptions extends MachinesOfUnit {

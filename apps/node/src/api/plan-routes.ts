@@ -55,7 +55,7 @@ export interface PlanRoutesOptions {
 }
 
 /** A unit's requested content and desired state. */
-interface Wish {
+interface Goal {
   readonly name: string;
   readonly content?: string | undefined;
   readonly desired?: Desired | undefined;
@@ -70,9 +70,9 @@ export function planRoutes(router: Router, options: PlanRoutesOptions): void {
   router.on("POST /flotilla/v1/plan", async ({ request, response, caller }) => {
     const body = checked(PlanSchema, await readJson(request));
     const { units, deploy, destroy, restart, machines, rebalance } = body;
-    const wishes: Wish[] = [...units, ...(deploy === undefined ? [] : deployed(deploy, view))];
+    const goals: Goal[] = [...units, ...(deploy === undefined ? [] : deployed(deploy, view))];
     const jobs = new Map<string, UnitJob | undefined>();
-    const planned = wishes.map((wish) => planUnit(wish, view, jobs, caller));
+    const planned = goals.map((goal) => planUnit(goal, view, jobs, caller));
     planned.push(...restart.map((name) => planRestart(name, view)));
     for (const name of destroy) {
       planned.push(planRemoval(name, view));
@@ -108,7 +108,7 @@ export function planRoutes(router: Router, options: PlanRoutesOptions): void {
 }
 
 /** A rolling update gives a template's file to all its instances. */
-function deployed({ name, content }: { name: string; content: string }, view: ClusterView): Wish[] {
+function deployed({ name, content }: { name: string; content: string }, view: ClusterView): Goal[] {
   const instances = unitName({ name }).isTemplate ? instancesOf(name, view) : [];
   const known = view.units.has(name) ? [name] : [];
   if (known.length + instances.length === 0) throw unknownUnit(name);
@@ -116,26 +116,26 @@ function deployed({ name, content }: { name: string; content: string }, view: Cl
 }
 
 function planUnit(
-  wish: Wish,
+  goal: Goal,
   view: ClusterView,
   jobs: Map<string, UnitJob | undefined>,
   caller: Caller,
 ): PlannedUnit {
-  const unit = unitName({ name: wish.name });
+  const unit = unitName({ name: goal.name });
   const { name, template } = unit;
-  const before = standing(name, view);
+  const before = currentOf(name, view);
   const known = view.units.get(name)?.value.content;
   // A plan resolves no references: an unchanged file keeps its pins.
-  const isSame = known !== undefined && splitPins(known).source === wish.content;
+  const isSame = known !== undefined && splitPins(known).source === goal.content;
   const content =
-    (isSame ? known : wish.content) ??
+    (isSame ? known : goal.content) ??
     known ??
     (template && view.units.get(template)?.value.content);
   if (content === undefined) throw unknownUnit(name);
-  const desired = wish.desired ?? before?.desired ?? "inactive";
+  const desired = goal.desired ?? before?.desired ?? "inactive";
   refuseRunningTemplate(unit, desired);
   // Warnings and errors about a stored template can quote parts of its lines.
-  const checkable = wish.content ?? visibleContent(content, caller);
+  const checkable = goal.content ?? visibleContent(content, caller);
   const found = content === known ? [] : checkUnit(unit, checkable);
   // A redacted value causes warnings that the real one does not.
   const warnings = checkable === content ? found : [];
@@ -143,7 +143,7 @@ function planUnit(
   if (!parseUnitName(name).isTemplate) {
     jobs.set(name, jobFrom(name, desired, parseUnit(name, content), view));
   }
-  const again = wish.desired === "launched" && isDown(view, name);
+  const again = goal.desired === "launched" && isDown(view, name);
   const same = before?.hash === after.hash && before.desired === desired && !again;
   const runs = before?.desired === "launched" && desired === "launched";
   return {
@@ -157,19 +157,19 @@ function planUnit(
 }
 
 function planRemoval(name: string, view: ClusterView): PlannedUnit {
-  const before = standing(name, view);
+  const before = currentOf(name, view);
   if (before === undefined) throw unknownUnit(name);
   return { name, change: "removed", before, restarts: false, warnings: [] };
 }
 
 function planRestart(name: string, view: ClusterView): PlannedUnit {
-  const now = standing(name, view);
+  const now = currentOf(name, view);
   if (now === undefined) throw unknownUnit(name);
   if (now.desired !== "launched") throw notLaunched(name);
   return { name, change: "none", before: now, after: now, restarts: true, warnings: [] };
 }
 
-function standing(name: string, view: ClusterView): PlannedUnit["before"] {
+function currentOf(name: string, view: ClusterView): PlannedUnit["before"] {
   const hash = view.units.get(name)?.value.hash;
   if (hash === undefined) return undefined;
   return { hash, desired: view.desired.get(name)?.value.state ?? "inactive" };

@@ -10,7 +10,7 @@ import {
   type UnitUsage,
 } from "@flotilla/client";
 import type { Supervisor } from "@flotilla/supervisor";
-import { openDoors } from "../config/api-access.js";
+import { exposedListeners } from "../config/api-access.js";
 import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
 import { messageOf } from "../errors.js";
@@ -135,11 +135,11 @@ async function ownReport(options: ReportRoutesOptions): Promise<Omit<OwnReport, 
     store: health().store,
     unreachable: urls.filter((_, i) => !reached[i]),
     units: units.flat(),
-    exposedListeners: openDoors(config).map(({ port, isOpen, what, mend }) => ({
+    exposedListeners: exposedListeners(config).map(({ port, isOpen, what, hint }) => ({
       option: port,
       open: isOpen,
       problem: what,
-      hint: mend,
+      hint,
     })),
     unknownVariables: options.misspelt,
     began,

@@ -23,9 +23,9 @@ import { staysPut, whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
+import { awaitedBy, explainState } from "./explain-state.js";
 import { sendJson } from "./http-errors.js";
 import { type CallOf, type Router, readJson } from "./router.js";
-import { awaitedBy, situationOf } from "./situation.js";
 import type { UnitExtension } from "./unit-extension.js";
 import type { UnitReader } from "./unit-info.js";
 
@@ -233,7 +233,7 @@ function explainUnit(
     global: info.global,
     ...(info.target === undefined ? {} : { target: info.target }),
     reason:
-      situationOf(name, options.view, options.models) ??
+      explainState(name, options.view, options.models) ??
       info.unplaced ??
       placement?.reason ??
       `desired state is ${info.desired}`,

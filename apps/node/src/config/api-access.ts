@@ -54,40 +54,41 @@ function read(
 }
 
 /** A listener on the network that lacks authentication or encryption, and how to fix that. */
-export interface OpenDoor {
+export interface ExposedListener {
   readonly port: "listen-api" | "listen-client" | "listen-peer";
   /** It accepts callers without authentication. */
   readonly isOpen: boolean;
   readonly what: string;
-  readonly mend: string;
+  readonly hint: string;
 }
 
 /** Returns the listeners that the configuration exposes to other hosts. */
-export function openDoors(config: Config): OpenDoor[] {
-  const doors = [...apiDoors(config), ...(config.store === "embedded" ? storeDoors(config) : [])];
-  return doors.filter(({ port }) => !isLoopback(parseAddress(config[port]).host));
+export function exposedListeners(config: Config): ExposedListener[] {
+  const ofStore = config.store === "embedded" ? storeListeners(config) : [];
+  const all = [...apiListeners(config), ...ofStore];
+  return all.filter(({ port }) => !isLoopback(parseAddress(config[port]).host));
 }
 
-function apiDoors(config: Config): OpenDoor[] {
+function apiListeners(config: Config): ExposedListener[] {
   if (config["api-cert-file"] !== "") return [];
   const what = "API tokens cross the network unencrypted";
-  return [{ port: "listen-api", isOpen: false, what, mend: "--api-cert-file and --api-key-file" }];
+  return [{ port: "listen-api", isOpen: false, what, hint: "--api-cert-file and --api-key-file" }];
 }
 
-function storeDoors(config: Config): OpenDoor[] {
-  const door = (port: OpenDoor["port"], options: string): OpenDoor => ({
+function storeListeners(config: Config): ExposedListener[] {
+  const listener = (port: ExposedListener["port"], options: string): ExposedListener => ({
     port,
     isOpen: true,
     what: `the store at ${config[port]} is open to the network without authentication`,
-    mend: `set ${options}, or listen on a loopback address`,
+    hint: `set ${options}, or listen on a loopback address`,
   });
   // Without a CA of its own, --client-cert-auth accepts certificates of every public authority.
   return [
     ...(config["trusted-ca-file"] !== ""
       ? []
-      : [door("listen-client", "--cert-file, --key-file and --trusted-ca-file")]),
+      : [listener("listen-client", "--cert-file, --key-file and --trusted-ca-file")]),
     ...(config["peer-cert-file"] !== ""
       ? []
-      : [door("listen-peer", "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file")]),
+      : [listener("listen-peer", "--peer-cert-file, --peer-key-file and --peer-trusted-ca-file")]),
   ];
 }

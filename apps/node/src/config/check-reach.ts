@@ -13,9 +13,9 @@ export function checkReach(config: Config): void {
   // A discovery service implies peers, just as --initial-cluster does.
   const service = config.discovery === "" ? [] : [config.discovery];
   const peers = [...Object.values(config["initial-cluster"]).flat(), ...service];
-  const abroad = peers.find((url) => !isLoopback(new URL(url).hostname));
-  if (abroad !== undefined && isLoopback(publicIp)) {
-    throw new NodeError("bad-option", `--public-ip: ${publicIp} is not reachable from ${abroad}`, {
+  const remote = peers.find((url) => !isLoopback(new URL(url).hostname));
+  if (remote !== undefined && isLoopback(publicIp)) {
+    throw new NodeError("bad-option", `--public-ip: ${publicIp} is not reachable from ${remote}`, {
       hint: "give the address at which other machines reach this one",
     });
   }
@@ -29,14 +29,14 @@ export function checkReach(config: Config): void {
 
 function requireReachable(what: "api" | "client" | "peer", config: Config, port: string): void {
   const other = what === "peer" ? undefined : (`advertise-${what}` as const);
-  const told: Address = advertised(
+  const addr: Address = advertised(
     other === undefined ? "" : config[other],
     parseAddress(config[`listen-${what}`]),
     config["public-ip"],
   );
-  if (!isLoopback(told.host)) return;
+  if (!isLoopback(addr.host)) return;
   const orOther = other === undefined ? "" : `, or --${other}`;
-  throw new NodeError("bad-option", `--listen-${what}: other machines cannot reach ${told.host}`, {
+  throw new NodeError("bad-option", `--listen-${what}: other machines cannot reach ${addr.host}`, {
     hint: `give --listen-${what} ${config["public-ip"]}:${port}${orOther}`,
   });
 }

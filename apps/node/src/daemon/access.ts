@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import { SnapshotWatch } from "../api/auth/snapshot-watch.js";
 import type { PolicyContext } from "../api/auth/store/policy-context.js";
 import { StoreAuthorizer } from "../api/auth/store/store-authorizer.js";
-import { openDoors } from "../config/api-access.js";
+import { exposedListeners } from "../config/api-access.js";
 import {
   type MisspeltVariable,
   missesClientTls,
@@ -37,7 +37,7 @@ export function machineAccess(
       `${name} is not a setting and has no effect`,
     );
   }
-  for (const { what, mend } of openDoors(config)) log.warn({ hint: mend, mend }, what);
+  for (const { what, hint } of exposedListeners(config)) log.warn({ hint, mend: hint }, what);
   const trustsNetwork = !missesClientTls(config, misspelt);
   const isRemote = config.store !== "embedded";
   const isForeign = isRemote && machineRoleOf(config["store-cert-file"]) === undefined;

@@ -76,7 +76,7 @@ async function start(
     return 0;
   }
   if (invocation.restore !== undefined) return await restore(config, source, invocation.restore);
-  const options = { unknown: unknownVariables(environment), onUp: invocation.dev ? tellDev : onUp };
+  const options = { unknown: unknownVariables(environment), onUp: invocation.dev ? showDev : onUp };
   if (config["data-dir"] !== DEV_DEFAULTS["data-dir"]) return await run(config, source, options);
   // Only the temporary directory created here is removed, never one that the user gave.
   const temporary = mkdtempSync(join(tmpdir(), "flotilla-dev-"));
@@ -194,7 +194,7 @@ async function reloadNode(
   }
 }
 
-function tellDev({ apiUrl, dns, socket }: FlotillaNode): void {
+function showDev({ apiUrl, dns, socket }: FlotillaNode): void {
   process.stdout.write(
     "flotillad --dev is up: a temporary single-machine cluster. Ctrl-C stops and deletes " +
       `it.\n\n  export FLOTILLA_ENDPOINT=unix://${socket}\n  printf ` +

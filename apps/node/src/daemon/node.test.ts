@@ -39,8 +39,8 @@ it("a reload changes every logger's level and reports options that need a restar
   part.info("before");
   await node.reload({ ...config, "log-level": "info", domain: "other.example" });
   part.info("after");
-  const told = lines.map(({ msg }) => msg);
-  expect(told).not.toContain("before");
-  expect(told).toContain("after");
+  const messages = lines.map(({ msg }) => msg);
+  expect(messages).not.toContain("before");
+  expect(messages).toContain("after");
   expect(lines).toContainEqual(expect.objectContaining({ level: 40, options: ["domain"] }));
 });

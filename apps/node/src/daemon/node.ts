@@ -59,7 +59,7 @@ export interface NodeOptions {
 }
 
 /** Timeout of the store probe during shutdown, in milliseconds. */
-const FAREWELL_MS = 1_000;
+const SHUTDOWN_PROBE_MS = 1_000;
 const RETRY_MS = 1_000;
 
 /**
@@ -220,15 +220,15 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const ending = new AbortController();
   const joinSignal = AbortSignal.any([signal, ending.signal]);
   closers.push({ what: "join", close: async () => ending.abort() });
-  joined.push({ what: "presence", close: () => presence.leave(), farewell: true });
-  const patience = { log, signal: joinSignal, whySilent: () => store.whySilent() };
+  joined.push({ what: "presence", close: () => presence.leave(), needsStore: true });
+  const retry = { log, signal: joinSignal, whySilent: () => store.whySilent() };
   const contact = adapted
     .prepare(joinSignal)
-    .then(() => claimCluster(keyValue, keys, config["cluster-id"], patience));
+    .then(() => claimCluster(keyValue, keys, config["cluster-id"], retry));
   const registered = contact.then(async () => {
     directory.keepCluster();
     if (!isWorker) {
-      const peerKey = await firstValue(keyValue, keys.peerKey, newPeerKey(), patience);
+      const peerKey = await firstValue(keyValue, keys.peerKey, newPeerKey(), retry);
       authenticator.peerKey = new PeerKey(peerKey);
     }
     view.start();
@@ -255,7 +255,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   };
   const leads = { ...known, requestBytes, presence, intervalMs, gates, beforePlan, brake };
   const engine = mayLead ? startEngine(leads) : undefined;
-  if (engine) joined.push({ what: "engine", close: () => engine.resign(), farewell: true });
+  if (engine) joined.push({ what: "engine", close: () => engine.resign(), needsStore: true });
   joined.push(...units.closers);
   closers.push({ what: "saved state", close: () => lastState.close() });
   const diagnose = routes.diagnose.bind(routes);
@@ -297,7 +297,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   }
 
   function finish(): void {
-    void units.told().then(() => presence.forgetPredecessor());
+    void units.published().then(() => presence.forgetPredecessor());
     log.info({ machine: machineId, api: api.url, host: hostname() }, "node is up");
   }
 
@@ -323,7 +323,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
 
   async function storeAnswers(): Promise<boolean> {
     try {
-      await keyValue.get(keys.cluster, { signal: AbortSignal.timeout(FAREWELL_MS) });
+      await keyValue.get(keys.cluster, { signal: AbortSignal.timeout(SHUTDOWN_PROBE_MS) });
       return true;
     } catch {
       return false;

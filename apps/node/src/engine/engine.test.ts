@@ -305,13 +305,13 @@ describe("Engine", () => {
     const { engine } = await startEngine("m1");
     let failed = 0;
     let done = 0;
-    engine.addDuty("broken", {
+    engine.addController("broken", {
       run: async () => {
         failed++;
         throw new Error("too many operations");
       },
     });
-    engine.addDuty("sound", { run: async () => void done++ });
+    engine.addController("sound", { run: async () => void done++ });
     await expect.poll(() => done).toBeGreaterThan(10);
     // The backoff is one second, then two, then four.
     expect(failed).toBeLessThan(5);

@@ -33,7 +33,7 @@ export interface EngineOptions {
 }
 
 /** A controller that runs only on the engine leader, after each of its passes. */
-export interface LeaderDuty {
+export interface Controller {
   /**
    * `leadership` fences the writes: see `sameCreation` of the engine's key. Resolves to the
    * milliseconds until it must run again even if nothing changes.
@@ -45,7 +45,7 @@ export interface LeaderDuty {
  * Consecutive plans without effect before the engine pauses. Each may merely have lost to a
  * concurrent change.
  */
-const IN_VAIN_MAX = 3;
+const EMPTY_PLANS_MAX = 3;
 
 /** Plans are not split further than this, in bytes. */
 const REQUEST_BYTES_MIN = 4_096;
@@ -65,10 +65,10 @@ export class Engine implements AsyncDisposable {
   readonly #loop: PassLoop;
   #decisions = 0;
   /** The number of consecutive plans that wrote nothing. */
-  #inVain = 0;
+  #emptyPlans = 0;
   /** No plan is written before this time, from `performance.now()`. */
   #pausedUntil = 0;
-  readonly #duties = new Map<string, LeaderDuty>();
+  readonly #controllers = new Map<string, Controller>();
   readonly #attempts: Attempts;
   #alarm: NodeJS.Timeout | undefined;
   /** Lowered if the store has a smaller --max-request-bytes. */
@@ -87,8 +87,8 @@ export class Engine implements AsyncDisposable {
   }
 
   /** Adds a controller. Its failures are logged under `name`, and do not block the others. */
-  addDuty(name: string, duty: LeaderDuty): void {
-    this.#duties.set(name, duty);
+  addController(name: string, controller: Controller): void {
+    this.#controllers.set(name, controller);
     this.#loop.wake();
   }
 
@@ -108,8 +108,8 @@ export class Engine implements AsyncDisposable {
     return isPaused ? "the store rejects every decision as outdated" : undefined;
   }
 
-  /** The duties that keep failing. */
-  get failingDuties(): Attempts["failing"] {
+  /** The controllers that keep failing. */
+  get failingControllers(): Attempts["failing"] {
     return this.#attempts.failing;
   }
 
@@ -143,8 +143,8 @@ export class Engine implements AsyncDisposable {
     await this.#options.beforePlan?.(leadership);
     const reassess = await this.#options.brake?.assess();
     await this.#place(leadership);
-    const wait = await this.#attempts.each(this.#duties.keys(), async (name) =>
-      this.#duties.get(name)?.run(leadership),
+    const wait = await this.#attempts.each(this.#controllers.keys(), async (name) =>
+      this.#controllers.get(name)?.run(leadership),
     );
     clearTimeout(this.#alarm);
     const ms = Math.min(wait ?? Infinity, reassess ?? Infinity, WAKE_MS_MAX);
@@ -210,8 +210,8 @@ export class Engine implements AsyncDisposable {
     }
     // Each plan rewrites the engine's key, which triggers the next. A plan whose conditions always
     // fail would loop forever.
-    this.#inVain = this.#decisions > before ? 0 : this.#inVain + 1;
-    if (this.#inVain >= IN_VAIN_MAX) this.#pausedUntil = performance.now() + intervalMs;
+    this.#emptyPlans = this.#decisions > before ? 0 : this.#emptyPlans + 1;
+    if (this.#emptyPlans >= EMPTY_PLANS_MAX) this.#pausedUntil = performance.now() + intervalMs;
     await view.reaches(revision);
   }
 

@@ -1,12 +1,12 @@
 import type { UnitModels } from "../state/unit-models.js";
-import { DrainDuty } from "./drains/drain-duty.js";
+import { DrainController } from "./drains/drain-controller.js";
 import { Engine, type EngineOptions } from "./engine.js";
-import { ExitDuty } from "./exits/exit-duty.js";
-import { RetryDuty } from "./retries/retry-duty.js";
+import { ExitController } from "./exits/exit-controller.js";
+import { RetryController } from "./retries/retry-controller.js";
 import type { RolloutGate } from "./rollouts/gate.js";
-import { RolloutDuty } from "./rollouts/rollout-duty.js";
-import { RosterDuty } from "./roster/roster-duty.js";
-import { TimerDuty } from "./timers/timer-duty.js";
+import { RolloutController } from "./rollouts/rollout-controller.js";
+import { RosterController } from "./roster/roster-controller.js";
+import { TimerController } from "./timers/timer-controller.js";
 
 /** The options of {@link startEngine}. */
 export interface StartEngineOptions extends EngineOptions {
@@ -20,14 +20,13 @@ export function startEngine(options: StartEngineOptions): Engine {
   const engine = new Engine({ ...options, log: log.child({ part: "engine" }) });
   const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
   const known = { store, keys, view, models, planner };
-  engine.addDuty("drains", new DrainDuty({ view, planner, models, carryOut }));
-  engine.addDuty(
-    "rollouts",
-    new RolloutDuty({ ...known, gates, log: log.child({ part: "rollout" }) }),
-  );
-  engine.addDuty("retries", new RetryDuty({ ...known, log: log.child({ part: "retries" }) }));
-  engine.addDuty("exits", new ExitDuty({ ...known, log: log.child({ part: "exits" }) }));
-  engine.addDuty("timers", new TimerDuty({ ...known, log: log.child({ part: "timers" }) }));
-  engine.addDuty("roster", new RosterDuty(known));
+  const logOf = (part: string) => log.child({ part });
+  engine.addController("drains", new DrainController({ view, planner, models, carryOut }));
+  const rollouts = new RolloutController({ ...known, gates, log: logOf("rollout") });
+  engine.addController("rollouts", rollouts);
+  engine.addController("retries", new RetryController({ ...known, log: logOf("retries") }));
+  engine.addController("exits", new ExitController({ ...known, log: logOf("exits") }));
+  engine.addController("timers", new TimerController({ ...known, log: logOf("timers") }));
+  engine.addController("roster", new RosterController(known));
   return engine;
 }

@@ -21,9 +21,9 @@ async function named(name: string): Promise<Server & { readonly address: string 
 async function ask(address: string): Promise<string> {
   const [host, port] = address.split(":");
   const socket = connect(Number(port), host);
-  let said = "";
-  for await (const chunk of socket) said += String(chunk);
-  return said;
+  let received = "";
+  for await (const chunk of socket) received += String(chunk);
+  return received;
 }
 
 test("connections go to the endpoints in turn, past one that is gone", async () => {
@@ -34,17 +34,17 @@ test("connections go to the endpoints in turn, past one that is gone", async () 
     parseGateway([`--endpoints=${endpoints}`, "start", "--listen-addr", "127.0.0.1:0"]),
   );
   open.push({ close: () => gateway.stop() });
-  const said: string[] = [];
-  for (let i = 0; i < 4; i++) said.push(await ask(gateway.address));
-  expect(said).toEqual(["a", "b", "b", "a"]);
+  const received: string[] = [];
+  for (let i = 0; i < 4; i++) received.push(await ask(gateway.address));
+  expect(received).toEqual(["a", "b", "b", "a"]);
   a.close();
   b.close();
   expect(await ask(gateway.address)).toBe("");
 });
 
 test("a client that reads slowly gets all, though the endpoint has hung up", async () => {
-  const said = "a".repeat(4_000_000);
-  const { address } = await named(said);
+  const received = "a".repeat(4_000_000);
+  const { address } = await named(received);
   const gateway = await startGateway(
     parseGateway([`--endpoints=${address}`, "start", "--listen-addr", "127.0.0.1:0"]),
   );
@@ -56,7 +56,7 @@ test("a client that reads slowly gets all, though the endpoint has hung up", asy
     length += (chunk as Buffer).length;
     await new Promise((resolve) => setTimeout(resolve, 2));
   }
-  expect(length).toBe(said.length);
+  expect(length).toBe(received.length);
 });
 
 test("endpoints are found by DNS, without TLS only where that is allowed", async () => {

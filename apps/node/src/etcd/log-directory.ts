@@ -50,8 +50,8 @@ function placeLog(dataDirectory: string, logDirectory: string): void {
   const target = holdsEtcdLog(given) ? beside : given;
   if (found !== undefined) {
     if (readdirSync(place).length > 0) {
-      const mend = `stop the member, and move ${place} to ${target}`;
-      throw new UsageError(`-wal-dir: ${dataDirectory} already contains a log; ${mend}`);
+      const hint = `stop the member, and move ${place} to ${target}`;
+      throw new UsageError(`-wal-dir: ${dataDirectory} already contains a log; ${hint}`);
     }
     rmdirSync(place);
   }

@@ -34,7 +34,7 @@ export function loggerOf(flags: Flags): Logger {
   ) {
     throw new UsageError("-enable-log-rotation needs one file in -log-outputs");
   }
-  return createLogger(level, outputs, { isForPeople: format === "console", rotation });
+  return createLogger(level, outputs, { isConsole: format === "console", rotation });
 }
 
 /** Whether stderr is one of the log's outputs. */
@@ -71,7 +71,7 @@ function rotationOf(flags: Flags): Rotation | null {
 
 export interface LogShape {
   /** Use etcd's `console` format instead of JSON. */
-  readonly isForPeople?: boolean;
+  readonly isConsole?: boolean;
   /** Applies to the outputs that are files. */
   readonly rotation?: Rotation | null;
 }
@@ -102,21 +102,21 @@ export function createLogger(
 
 function destination(
   dest: number | string,
-  { isForPeople = false, rotation = null }: LogShape,
+  { isConsole = false, rotation = null }: LogShape,
 ): DestinationStream {
   try {
     const stream =
       typeof dest === "string" && rotation !== null
         ? new RotatedFile(dest, rotation)
         : pino.destination({ dest, sync: true, append: true });
-    return isForPeople ? { write: (line) => void stream.write(forPeople(line)) } : stream;
+    return isConsole ? { write: (line) => void stream.write(consoleLine(line)) } : stream;
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     throw new UsageError(`-log-outputs: cannot write to ${dest}: ${why}`, { cause: error });
   }
 }
 
-function forPeople(line: string): string {
+function consoleLine(line: string): string {
   const { ts, level, msg, ...fields } = JSON.parse(line) as Readonly<Record<string, unknown>>;
   const more = Object.keys(fields).length === 0 ? [] : [JSON.stringify(fields)];
   return `${[ts, level, msg, ...more].join("\t")}\n`;

@@ -64,13 +64,13 @@ export async function main(
 }
 
 function report(error: unknown): number {
-  process.stderr.write(`etcd: ${told(error)}\n`);
+  process.stderr.write(`etcd: ${errorText(error)}\n`);
   const usage = error instanceof UsageError;
   return usage || (KvError.is(error) && error.code === "invalid-options") ? 2 : 1;
 }
 
 /** Returns an error's message, or its stack trace if the error is unexpected. */
-function told(error: unknown): string {
+function errorText(error: unknown): string {
   const known = error instanceof UsageError || error instanceof BootstrapError || KvError.is(error);
   if (known) return error.message;
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -156,7 +156,7 @@ async function run(given: Flags, unknown: readonly string[]): Promise<number> {
     return await runMember(flags, log);
   } catch (error) {
     // The error is printed to stderr anyway. Log it too, for readers of the log file.
-    if (!logsToStderr(flags)) log.fatal({ error: told(error) }, "fatal error; exiting");
+    if (!logsToStderr(flags)) log.fatal({ error: errorText(error) }, "fatal error; exiting");
     throw error;
   }
 }

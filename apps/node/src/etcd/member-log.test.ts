@@ -30,31 +30,31 @@ test("logs each leader and membership change once", () => {
     diskFull: false,
   };
   const stop = logChanges({ status: () => status }, log);
-  const told = (change: Partial<StoreStatus>): readonly object[] => {
+  const logs = (change: Partial<StoreStatus>): readonly object[] => {
     status = { ...status, ...change };
     vi.advanceTimersByTime(5_000);
     return lines.splice(0).map((line) => JSON.parse(line));
   };
   const [info, warn] = [30, 40];
-  expect(told({})).toMatchObject([{ level: info, msg: "elected leader", leader: "a", term: 2 }]);
-  expect(told({ leader: 0n })).toMatchObject([
+  expect(logs({})).toMatchObject([{ level: info, msg: "elected leader", leader: "a", term: 2 }]);
+  expect(logs({ leader: 0n })).toMatchObject([
     { level: warn, leader: "a", msg: expect.stringMatching(/^lost leader/) },
   ]);
-  expect(told({ leader: 11n, raftTerm: 3 })).toMatchObject([{ leader: "b", term: 3 }]);
-  expect(told({ leader: 10n })).toMatchObject([{ from: "b", to: "a", msg: "changed leader" }]);
-  expect(told({ members: [member(10n), member(12n, true)] })).toMatchObject([
+  expect(logs({ leader: 11n, raftTerm: 3 })).toMatchObject([{ leader: "b", term: 3 }]);
+  expect(logs({ leader: 10n })).toMatchObject([{ from: "b", to: "a", msg: "changed leader" }]);
+  expect(logs({ members: [member(10n), member(12n, true)] })).toMatchObject([
     { level: info, msg: "added member", "member-id": "c", learner: true },
     { level: warn, msg: "removed member", "member-id": "b", name: "m11" },
   ]);
-  expect(told({ members: [member(10n), member(12n)] })).toMatchObject([{ msg: "promoted member" }]);
+  expect(logs({ members: [member(10n), member(12n)] })).toMatchObject([{ msg: "promoted member" }]);
   const alarms = [{ member: 10n, type: "no-space" }] as const;
   const raised = { level: 50, msg: "alarm raised", member: "a", type: "no-space" };
-  expect(told({ alarms })).toMatchObject([raised]);
-  expect(told({ alarms: [] })).toMatchObject([{ level: info, msg: "alarm disarmed" }]);
-  expect(told({ diskFull: true })).toMatchObject([
+  expect(logs({ alarms })).toMatchObject([raised]);
+  expect(logs({ alarms: [] })).toMatchObject([{ level: info, msg: "alarm disarmed" }]);
+  expect(logs({ diskFull: true })).toMatchObject([
     { level: 50, msg: expect.stringContaining("is full") },
   ]);
-  expect(told({ diskFull: false })).toMatchObject([{ level: info }]);
+  expect(logs({ diskFull: false })).toMatchObject([{ level: info }]);
   stop();
-  expect(told({ leader: 0n })).toEqual([]);
+  expect(logs({ leader: 0n })).toEqual([]);
 });

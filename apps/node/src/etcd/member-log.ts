@@ -34,14 +34,14 @@ function logLeader(before: StoreStatus, now: StoreStatus, log: Logger): void {
 }
 
 function logAlarms(before: StoreStatus, now: StoreStatus, log: Logger): void {
-  const told = ({ alarms }: StoreStatus): Map<string, object> =>
+  const alarmsOf = ({ alarms }: StoreStatus): Map<string, object> =>
     new Map(
       alarms.map(({ member, type }) => [
         `${member} ${type}`,
         { member: member.toString(16), type },
       ]),
     );
-  const [old, present] = [told(before), told(now)];
+  const [old, present] = [alarmsOf(before), alarmsOf(now)];
   for (const [key, alarm] of present) if (!old.has(key)) log.error(alarm, "alarm raised");
   for (const [key, alarm] of old) if (!present.has(key)) log.info(alarm, "alarm disarmed");
 }

@@ -6,7 +6,7 @@ import { sleep } from "../sleep.js";
 import type { RegistryKeys } from "./keys.js";
 import { putOp, unchanged } from "./registry.js";
 
-interface Patience {
+interface RetryOptions {
   readonly log: Logger;
   readonly signal: AbortSignal;
   /** Returns why the store does not answer, if known. */
@@ -21,9 +21,9 @@ export async function claimCluster(
   store: KeyValue,
   keys: RegistryKeys,
   clusterId: string,
-  patience: Patience,
+  retry: RetryOptions,
 ): Promise<void> {
-  const owner = await firstValue(store, keys.cluster, clusterId, patience);
+  const owner = await firstValue(store, keys.cluster, clusterId, retry);
   if (owner === clusterId) return;
   throw new NodeError(
     "wrong-cluster",
@@ -37,7 +37,7 @@ export async function firstValue(
   store: KeyValue,
   key: string,
   value: string,
-  { log, signal, whySilent }: Patience,
+  { log, signal, whySilent }: RetryOptions,
 ): Promise<string> {
   for (;;) {
     try {

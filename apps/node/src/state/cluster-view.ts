@@ -1,26 +1,17 @@
-import type { KeyValue, KeyValuePair } from "@flotilla/kv";
+import type { KeyValue } from "@flotilla/kv";
 import { sleep } from "../sleep.js";
 import { ConcernedMachines } from "./concerned-machines.js";
-import { type RegistryKeys, splitKey } from "./keys.js";
+import type { RegistryKeys } from "./keys.js";
 import type { PlacementConstraint } from "./placement-constraint.js";
-import { RecordDecoder } from "./record-decoder.js";
+import { type Entry, RecordCache, type Versioned } from "./record-cache.js";
 import type { FeedBatch, RecordFeed } from "./record-feed.js";
-import { type Records, textOf } from "./records.js";
-import { ViewChanges } from "./view-changes.js";
 
-/** A record with the revisions that guard writes based on it. */
-export interface Versioned<T> {
-  readonly value: T;
-  readonly createRevision: number;
-  readonly modRevision: number;
-}
+export type { Versioned };
 
 /** A record as a machine saves it on its disk. */
 export interface SavedRecord extends Versioned<unknown> {
   readonly key: string;
 }
-
-type Entry = Pick<KeyValuePair, "key" | "value" | "createRevision" | "modRevision">;
 
 export interface ClusterViewOptions {
   readonly store: KeyValue;
@@ -37,8 +28,6 @@ export interface ClusterViewOptions {
 
 type Listener = (concerned: Pick<ConcernedMachines, "has">) => void;
 
-const NONE: ReadonlySet<string> = new Set();
-
 /** Timeout for the watch to catch up with a write, in milliseconds. */
 const REACH_MS = 5_000;
 
@@ -52,32 +41,9 @@ const FEED_SILENT_MS = 20;
  * While the store is unavailable, the last known state remains and `connected` is false. Decisions
  * that need the newest state call {@link ClusterView.refresh}.
  */
-export class ClusterView implements AsyncDisposable {
-  /** Records by kind, then by the rest of their key. For machines and states use the fields below. */
-  readonly records: RecordMaps;
-  readonly units: Map<string, Versioned<Records["unit"]>>;
-  readonly desired: Map<string, Versioned<Records["desired"]>>;
-  readonly schedule: Map<string, Versioned<Records["schedule"]>>;
-  /**
-   * Machine records with their overrides applied. The revisions are those of the machine's own
-   * record.
-   */
-  readonly machines: Map<string, Versioned<Records["machine"]>> = new Map();
-  readonly overrides: Map<string, Versioned<Records["override"]>>;
-  readonly rollouts: Map<string, Versioned<Records["rollout"]>>;
-  readonly finished: Map<string, Versioned<Records["finished"]>>;
-  readonly failures: Map<string, Versioned<Records["failure"]>>;
-  readonly timers: Map<string, Versioned<Records["timer"]>>;
-  readonly tokens: Map<string, Versioned<Records["token"]>>;
+export class ClusterView extends RecordCache implements AsyncDisposable {
   /** The rules that features derive from their records, for every planner of this view. */
   readonly constraints: readonly PlacementConstraint[];
-  /** Unit name → machine ID → state. */
-  readonly states: Map<string, Map<string, Versioned<Records["state"]>>> = new Map();
-  /** Keys below the prefix whose value is damaged or has a newer format, such as `desired/web.service`. */
-  readonly unreadable: Set<string> = new Set();
-  /** The text of those records, for workers that may be able to read them. */
-  readonly unreadableValues: Map<string, Versioned<string>> = new Map();
-  engine: Versioned<string> | undefined;
   revision = 0;
   /** The newest revision that is known to have changed something here. */
   lastChange = 0;
@@ -99,40 +65,20 @@ export class ClusterView implements AsyncDisposable {
 
   readonly #options: ClusterViewOptions;
   readonly #listeners = new Set<Listener>();
-  readonly #followers: ViewChanges[] = [];
   readonly #abort = new AbortController();
   #running: Promise<void> | undefined;
   #listedRevision = 0;
   /** The number of keys below the prefix, readable or not. */
   #keyCount = 0;
-  /** Machine ID → the names of the units that are scheduled to it. */
-  readonly #scheduledOn = new Map<string, Set<string>>();
-  readonly #changeCounts = new Map<keyof Records, number>();
-  readonly #decoder: RecordDecoder;
-  #listings = 0;
-  #asking: Promise<void> | undefined;
+  #refreshing: Promise<void> | undefined;
   /** The feed, unless the view follows the store. */
   #feed: RecordFeed | undefined;
-  #onRecord: ((key: string | undefined) => void) | undefined;
 
   constructor(options: ClusterViewOptions) {
-    const { kinds } = options.keys;
+    super(options.keys);
     this.#options = options;
     this.#feed = options.feed;
-    this.#decoder = new RecordDecoder(kinds);
     this.constraints = options.constraints ?? [];
-    this.records = Object.fromEntries(
-      Object.keys(kinds).map((kind) => [kind, new Map()]),
-    ) as RecordMaps;
-    this.units = this.records.unit;
-    this.desired = this.records.desired;
-    this.schedule = this.records.schedule;
-    this.overrides = this.records.override;
-    this.rollouts = this.records.rollout;
-    this.finished = this.records.finished;
-    this.failures = this.records.failure;
-    this.timers = this.records.timer;
-    this.tokens = this.records.token;
   }
 
   start(): void {
@@ -142,7 +88,7 @@ export class ClusterView implements AsyncDisposable {
   /** Shows saved records until the first listing replaces them. */
   showSaved(records: readonly SavedRecord[]): void {
     if (this.listed) return;
-    this.#replace(
+    this.replaceAll(
       records.map(({ key, value, ...revisions }) => ({
         key: Buffer.from(key),
         value: Buffer.from(JSON.stringify(value)),
@@ -150,7 +96,7 @@ export class ClusterView implements AsyncDisposable {
       })),
     );
     this.isSaved = true;
-    this.#tell();
+    this.#notify();
   }
 
   /** While the view shows saved records, sets or deletes one of this machine's own. The store is not written. */
@@ -159,8 +105,8 @@ export class ClusterView implements AsyncDisposable {
     const concerned = new ConcernedMachines();
     const entry = { key: Buffer.from(key), createRevision: 0, modRevision: 0 };
     const kv = value === undefined ? undefined : { ...entry, value: Buffer.from(value) };
-    this.#set(entry.key, kv, concerned);
-    this.#tell(concerned);
+    this.setRecord(entry.key, kv, concerned);
+    this.#notify(concerned);
   }
 
   /** Resolves once the view shows records, whether listed or saved. */
@@ -184,49 +130,12 @@ export class ClusterView implements AsyncDisposable {
   }
 
   /**
-   * Sets the one listener that gets the key, below the prefix, of each record that changes. It gets
-   * undefined before a listing replaces all records.
-   */
-  onRecord(listener: (key: string | undefined) => void): void {
-    this.#onRecord = listener;
-  }
-
-  /** Yields the keys of all records, below the prefix. */
-  *keys(): Generator<string> {
-    const { kinds } = this.#options.keys;
-    for (const kind of Object.keys(kinds) as (keyof Records)[]) {
-      for (const name of this.records[kind].keys()) yield `${kinds[kind].folder}/${name}`;
-    }
-    for (const [unit, states] of this.states) {
-      for (const machine of states.keys()) yield `${kinds.state.folder}/${unit}/${machine}`;
-    }
-    yield* this.unreadable;
-  }
-
-  /**
    * Makes a worker follow further topics, instead of those that `owner` gave before. Returns whether
    * the view has their records yet. A worker must not delete anything for lack of a record until then.
    */
   include(owner: string, topics: readonly string[]): boolean {
     const isCovered = this.#options.feed?.include(owner, topics) ?? true;
     return isCovered || (this.listed && !this.isPartial);
-  }
-
-  /** Returns a tracker of which records have changed. It cannot be unsubscribed. */
-  follow(): ViewChanges {
-    const changes = new ViewChanges();
-    this.#followers.push(changes);
-    return changes;
-  }
-
-  /** Returns the names of the units that are scheduled to a machine. The set changes with the view. */
-  scheduledOn(machine: string): ReadonlySet<string> {
-    return this.#scheduledOn.get(machine) ?? NONE;
-  }
-
-  /** Returns a number that grows whenever a record of one of these kinds may have changed. */
-  versionOf(...kinds: readonly (keyof Records)[]): number {
-    return kinds.reduce((sum, kind) => sum + (this.#changeCounts.get(kind) ?? 0), this.#listings);
   }
 
   /** Asks the store, so that the view holds everything written before this call. */
@@ -261,7 +170,7 @@ export class ClusterView implements AsyncDisposable {
       const listen = (ms: number, heard: number): void => {
         silence = setTimeout(() => {
           if (this.#feed !== undefined) this.#feed.sync(revision);
-          else if (this.revision === heard) this.#ask();
+          else if (this.revision === heard) this.#refreshOnce();
           listen(Math.min(2 * ms, SILENT_MS), this.revision);
         }, ms);
       };
@@ -303,13 +212,13 @@ export class ClusterView implements AsyncDisposable {
     if (listing.count !== this.#keyCount + created) return false;
     const concerned = new ConcernedMachines();
     for (const kv of newer) {
-      this.#set(kv.key, kv, concerned);
+      this.setRecord(kv.key, kv, concerned);
       this.lastChange = Math.max(this.lastChange, kv.modRevision);
     }
     this.#keyCount = listing.count;
     this.#listedRevision = listing.revision;
     this.revision = listing.revision;
-    this.#tell(concerned);
+    this.#notify(concerned);
     return true;
   }
 
@@ -322,18 +231,18 @@ export class ClusterView implements AsyncDisposable {
    * Refreshes the view, because the watch never reports a revision that changed nothing under the
    * prefix, such as that of a refused write.
    */
-  #ask(): void {
+  #refreshOnce(): void {
     if (!this.connected) return;
-    this.#asking ??= this.refresh({ signal: this.#abort.signal })
+    this.#refreshing ??= this.refresh({ signal: this.#abort.signal })
       .catch(() => undefined)
       .finally(() => {
-        this.#asking = undefined;
+        this.#refreshing = undefined;
       });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#abort.abort();
-    await Promise.all([this.#running, this.#asking]);
+    await Promise.all([this.#running, this.#refreshing]);
   }
 
   async #run(): Promise<void> {
@@ -349,7 +258,7 @@ export class ClusterView implements AsyncDisposable {
         this.#options.onError?.(error);
       }
       this.connected = false;
-      this.#tell();
+      this.#notify();
       await sleep(pause, this.#abort.signal);
       pause = Math.min(pause * 2, max);
     }
@@ -393,10 +302,10 @@ export class ClusterView implements AsyncDisposable {
       return;
     }
     const concerned = new ConcernedMachines();
-    for (const { key, kv } of entries) this.#set(key, kv, concerned);
+    for (const { key, kv } of entries) this.setRecord(key, kv, concerned);
     if (entries.length > 0) this.lastChange = revision;
     this.revision = revision;
-    this.#tell(concerned);
+    this.#notify(concerned);
   }
 
   /** Lists, then watches until the watch ends or fails. */
@@ -423,35 +332,20 @@ export class ClusterView implements AsyncDisposable {
       for (const event of batch.events) {
         // Skip events that a refresh has already applied.
         if (event.kv.modRevision <= this.#listedRevision) continue;
-        this.#set(event.kv.key, event.type === "put" ? event.kv : undefined, concerned);
+        this.setRecord(event.kv.key, event.type === "put" ? event.kv : undefined, concerned);
         if (event.type !== "put") this.#keyCount--;
         else if (event.kv.version === 1) this.#keyCount++;
         this.lastChange = event.kv.modRevision;
       }
       this.revision = Math.max(this.revision, batch.revision);
       this.connected = true;
-      this.#tell(concerned);
+      this.#notify(concerned);
     }
-  }
-
-  #replace(kvs: readonly Entry[]): void {
-    for (const map of Object.values(this.records)) map.clear();
-    this.#onRecord?.(undefined);
-    this.unreadable.clear();
-    this.unreadableValues.clear();
-    this.machines.clear();
-    this.states.clear();
-    this.engine = undefined;
-    this.#scheduledOn.clear();
-    for (const follower of this.#followers) follower.reset();
-    const concerned = ConcernedMachines.all();
-    for (const kv of kvs) this.#set(kv.key, kv, concerned);
-    this.#listings++;
   }
 
   #reset(kvs: readonly Entry[], revision: number, isPartial = false): void {
     this.isPartial = isPartial;
-    this.#replace(kvs);
+    this.replaceAll(kvs);
     this.#keyCount = kvs.length;
     this.isSaved = false;
     this.lastChange = kvs.reduce((newest, kv) => Math.max(newest, kv.modRevision), 0);
@@ -459,79 +353,10 @@ export class ClusterView implements AsyncDisposable {
     this.revision = revision;
     this.connected = true;
     this.listed = true;
-    this.#tell();
+    this.#notify();
   }
 
-  #set(key: Uint8Array, kv: Entry | undefined, concerned: ConcernedMachines): void {
-    const [folder = "", ...rest] = this.#split(key);
-    const versioned = <T>(value: T | undefined): Versioned<T> | undefined =>
-      kv === undefined || value === undefined
-        ? undefined
-        : { value, createRevision: kv.createRevision, modRevision: kv.modRevision };
-    if (folder === "engine") this.engine = versioned(kv && Buffer.from(kv.value).toString("utf8"));
-    if (folder === "engine") this.#onRecord?.(folder);
-    const [name, machine] = rest;
-    const kind = this.#options.keys.kindIn(folder);
-    if (name === undefined || kind === undefined) return;
-    for (const follower of this.#followers) follower.changed(this.#options.keys.kinds[kind], name);
-    this.#changeCounts.set(kind, (this.#changeCounts.get(kind) ?? 0) + 1);
-    concerned.note(this, kind, name, machine);
-    const record = versioned(kv && this.#decoder.decode(kind, kv.value));
-    const id = rest.join("/");
-    const path = `${folder}/${id}`;
-    const unreadable = record === undefined ? versioned(kv && textOf(kv.value)) : undefined;
-    if (unreadable !== undefined) this.unreadable.add(path);
-    else this.unreadable.delete(path);
-    remember(this.unreadableValues, path, unreadable);
-    this.#onRecord?.(path);
-    if (kind !== "state") {
-      if (kind === "schedule") this.#index(id, false);
-      remember<unknown>(this.records[kind], id, record);
-      if (kind === "schedule") this.#index(id, true);
-      if (kind === "machine" || kind === "override") this.#combine(id);
-    } else if (machine !== undefined) {
-      const byMachine = this.states.get(name) ?? new Map();
-      remember(byMachine, machine, record);
-      remember(this.states, name, byMachine.size === 0 ? undefined : byMachine);
-    }
-    concerned.note(this, kind, name, machine);
-  }
-
-  /** Adds a unit to the set of the machine that it is scheduled to, or removes it. */
-  #index(unit: string, isThere: boolean): void {
-    const machine = this.schedule.get(unit)?.value.machine;
-    if (machine === undefined) return;
-    const units = this.#scheduledOn.get(machine) ?? new Set();
-    if (isThere) units.add(unit);
-    else units.delete(unit);
-    remember(this.#scheduledOn, machine, units.size === 0 ? undefined : units);
-  }
-
-  #combine(machine: string): void {
-    const own = this.records.machine.get(machine);
-    const override = this.overrides.get(machine)?.value;
-    if (own === undefined) this.machines.delete(machine);
-    else if (override === undefined) this.machines.set(machine, own);
-    else {
-      const { metadata: changed, ...rest } = override;
-      const all = Object.entries({ ...own.value.metadata, ...changed });
-      const metadata = Object.fromEntries(all.filter(([, value]) => value !== ""));
-      this.machines.set(machine, { ...own, value: { ...own.value, ...rest, metadata } });
-    }
-  }
-
-  #split(key: Uint8Array): readonly string[] {
-    return splitKey(this.#options.keys, textOf(key));
-  }
-
-  #tell(concerned = ConcernedMachines.all()): void {
+  #notify(concerned = ConcernedMachines.all()): void {
     for (const listener of this.#listeners) listener(concerned);
   }
-}
-
-type RecordMaps = { readonly [K in keyof Records]: Map<string, Versioned<Records[K]>> };
-
-function remember<T>(map: Map<string, T>, name: string, value: T | undefined): void {
-  if (value === undefined) map.delete(name);
-  else map.set(name, value);
 }

@@ -1,4 +1,4 @@
-import type { ClusterView } from "./cluster-view.js";
+import type { RecordCache } from "./record-cache.js";
 import type { Records, UnitRecord } from "./records.js";
 
 /** The frequent records that no agent reads to decide which units it runs. */
@@ -44,7 +44,7 @@ export class ConcernedMachines {
   }
 
   /** Call this before and after the view changes a record. `machine` is that of a state. */
-  note(view: ClusterView, kind: keyof Records, name: string, machine = ""): void {
+  note(view: RecordCache, kind: keyof Records, name: string, machine = ""): void {
     if (this.#isAll || IRRELEVANT.has(kind)) return;
     if (kind === "state") this.#ids.add(machine);
     else if (kind === "machine" || kind === "override") this.#ids.add(name);
@@ -54,7 +54,7 @@ export class ConcernedMachines {
 }
 
 /** Global units, and the templates of sockets with Accept=yes, have no schedule record. */
-function mayRunAnywhere({ units, unreadable }: ClusterView, name: string): boolean {
+function mayRunAnywhere({ units, unreadable }: RecordCache, name: string): boolean {
   if (name.includes("@.") || mayBeGlobal(units.get(name)?.value)) return true;
   return unreadable.size > 0;
 }

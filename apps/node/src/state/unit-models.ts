@@ -69,12 +69,12 @@ const recent: { readonly name: string; readonly content: string; readonly parsed
 export function parseUnit(name: string, content: string): ParsedUnit {
   const known = recent.find((one) => one.name === name && one.content === content);
   if (known !== undefined) return known.parsed;
-  const parsed = parseAnew(name, content);
+  const parsed = parseUncached(name, content);
   if (recent.push({ name, content, parsed }) > RECENT_MAX) recent.shift();
   return parsed;
 }
 
-function parseAnew(name: string, content: string): ParsedUnit {
+function parseUncached(name: string, content: string): ParsedUnit {
   const file = parseUnitFile(content, { file: name });
   const read = isValidUnitName(name) ? readPlacement(parseUnitName(name), file) : NOTHING_READ;
   const checks = isValidUnitName(name) ? readHealth(parseUnitName(name), file) : NO_CHECKS;

@@ -4,8 +4,8 @@ import { expect, it } from "vitest";
 import { FullDisk } from "./full-disk.js";
 
 it("tolerates a full disk while the member keeps up, and logs when it fills and recovers", async () => {
-  const told: string[] = [];
-  const log = pino({ base: null }, { write: (line) => void told.push(JSON.parse(line).msg) });
+  const logged: string[] = [];
+  const log = pino({ base: null }, { write: (line) => void logged.push(JSON.parse(line).msg) });
   let [diskFull, isStuck] = [false, true];
   const get = async (): Promise<null> => {
     if (isStuck) throw new Error("timed out");
@@ -21,7 +21,7 @@ it("tolerates a full disk while the member keeps up, and logs when it fills and 
   for (let beat = 0; beat < 2; beat++) await follows();
   diskFull = false;
   await follows();
-  expect(told).toEqual([
+  expect(logged).toEqual([
     expect.stringContaining("the disk is full"),
     expect.stringContaining("has free space"),
   ]);

@@ -9,7 +9,7 @@ import { isOfCertificate, RefusedPeers } from "./refused-peers.js";
  * A member that peers refuse and that has no leader after this many milliseconds is in the wrong
  * cluster.
  */
-const STRANGER_MS = 5_000;
+const WRONG_CLUSTER_MS = 5_000;
 
 /**
  * Opens the store that the configuration names. The signal ends a start that still waits: when the
@@ -24,11 +24,11 @@ export async function openStore(
   let opened: NodeStore | undefined;
   const refused = new RefusedPeers(log);
   const store = await open(options, (error) => {
-    refused.tell(error);
+    refused.report(error);
     if (isOfCertificate(error)) return;
     // A healthy member finds a leader soon. One foreign peer must not keep it from starting.
     const alone = opened?.describe().leader === undefined;
-    if (!alone || performance.now() - started < STRANGER_MS) return;
+    if (!alone || performance.now() - started < WRONG_CLUSTER_MS) return;
     ending.abort(
       new NodeError("wrong-cluster", messageOf(error), {
         hint: "all members of a cluster must have the same --cluster-id and --initial-cluster",

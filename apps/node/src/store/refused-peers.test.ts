@@ -11,10 +11,10 @@ it("logs each reason once across attempts, with a hint", () => {
     "the member at 10.0.0.3:2380 is refused: unable to verify the first certificate",
     'member 2 is of cluster "theirs", member 1 of cluster "ours"',
   ];
-  for (const reason of [...reasons, ...reasons]) refused.tell(new Error(reason));
-  const told = lines.map((line) => JSON.parse(line) as { reason: string; mend?: string });
-  expect(told.map(({ reason }) => reason)).toEqual(reasons);
-  expect(told.map(({ mend }) => mend)).toEqual([
+  for (const reason of [...reasons, ...reasons]) refused.report(new Error(reason));
+  const logged = lines.map((line) => JSON.parse(line) as { reason: string; mend?: string });
+  expect(logged.map(({ reason }) => reason)).toEqual(reasons);
+  expect(logged.map(({ mend }) => mend)).toEqual([
     expect.stringContaining("renew"),
     expect.stringContaining("--peer-trusted-ca-file"),
     undefined,

@@ -12,7 +12,7 @@ const AGAIN_MS = 60_000;
 const KNOWN_MAX = 100;
 
 /** Patterns of certificate errors, each with a hint. */
-const MENDS: readonly (readonly [what: RegExp, mend: string])[] = [
+const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
   [/expired/, "renew that member's certificate, or correct the machines' clocks"],
   [/not yet valid/, "correct the machines' clocks"],
   [/altnames/, "its certificate must include its advertised address (subjectAltName)"],
@@ -22,20 +22,20 @@ const MENDS: readonly (readonly [what: RegExp, mend: string])[] = [
 /** Logs why peer connections are refused, with a hint. */
 export class RefusedPeers {
   readonly #log: Logger;
-  readonly #told = new Map<string, number>();
+  readonly #loggedAt = new Map<string, number>();
 
   constructor(log: Logger) {
     this.#log = log;
   }
 
-  tell(error: Error): void {
+  report(error: Error): void {
     const reason = messageOf(error);
     const now = performance.now();
-    if (now - (this.#told.get(reason) ?? Number.NEGATIVE_INFINITY) < AGAIN_MS) return;
-    if (this.#told.size === KNOWN_MAX) this.#told.clear();
-    this.#told.set(reason, now);
-    const mend = MENDS.find(([what]) => what.test(reason))?.[1];
-    this.#log.error({ reason, ...(mend && { hint: mend, mend }) }, "a peer connection was refused");
+    if (now - (this.#loggedAt.get(reason) ?? Number.NEGATIVE_INFINITY) < AGAIN_MS) return;
+    if (this.#loggedAt.size === KNOWN_MAX) this.#loggedAt.clear();
+    this.#loggedAt.set(reason, now);
+    const hint = HINTS.find(([what]) => what.test(reason))?.[1];
+    this.#log.error({ reason, ...(hint && { hint, mend: hint }) }, "a peer connection was refused");
   }
 }
 

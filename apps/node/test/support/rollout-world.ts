@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { parseUnitName } from "@flotilla/units";
 import { pino } from "pino";
-import { RolloutDuty } from "../../src/engine/rollouts/rollout-duty.js";
+import { RolloutController } from "../../src/engine/rollouts/rollout-controller.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
@@ -47,7 +47,7 @@ export class RolloutWorld {
   readonly #machines = ["m1", "m2", "m3"];
   readonly #store = { txn: async (request) => this.#txn(request) };
   readonly #view = new ClusterView({ store: this.#store, keys });
-  #duty;
+  #controller;
   #nowMs = 0;
 
   static async start(faults: readonly Fault[]): Promise<RolloutWorld> {
@@ -123,7 +123,8 @@ export class RolloutWorld {
     const [view, models] = [this.#view, new UnitModels()];
     const planner = new ClusterPlanner(view, models);
     const now = () => this.#nowMs;
-    this.#duty = new RolloutDuty({ store: this.#store, keys, view, models, planner, log, now });
+    const store = this.#store;
+    this.#controller = new RolloutController({ store, keys, view, models, planner, log, now });
   }
 
   async finish(): Promise<string> {
@@ -144,7 +145,7 @@ export class RolloutWorld {
     this.#nowMs += TICK_MS;
     for (const unit of this.instances()) this.#runAgent(unit);
     const [record, before] = [this.record(), this.#serving()];
-    await this.#duty.run(1);
+    await this.#controller.run(1);
     const after = this.#serving();
     this.fewestServing = Math.min(this.fewestServing, after.length);
     const taken = before.filter((unit) => !after.includes(unit) && unit !== record?.surge?.unit);

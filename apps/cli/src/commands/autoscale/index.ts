@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import type { PolicyOptions } from "./actions.js";
 
 const actions = (): Promise<typeof import("./actions.js")> => import("./actions.js");
@@ -10,7 +10,7 @@ export function addAutoscale(program: Command, context: ContextOf): void {
   const autoscale = program
     .command("autoscale")
     .description("scale a template by its load: autoscale web@ --min 2 --max 20 --cpu 60");
-  tells(autoscale.command("set <template>", { isDefault: true }))
+  withFormat(autoscale.command("set <template>", { isDefault: true }))
     .description("set or change a policy; the word set is optional")
     .option("--min <count>", "smallest number of instances (default: 1)")
     .option("--max <count>", "largest number of instances")
@@ -22,12 +22,12 @@ export function addAutoscale(program: Command, context: ContextOf): void {
     .action(async (template: string, options: PolicyOptions, command: Command) =>
       (await actions()).setPolicy(context(command), template, options),
     );
-  tells(autoscale.command("ls"))
+  withFormat(autoscale.command("ls"))
     .alias("list")
     .description("list autoscaled templates with their load")
     .option("--no-legend", "omit the heading")
     .action(async (_: unknown, command: Command) => (await actions()).list(context(command)));
-  tells(autoscale.command("rm <template>"))
+  withFormat(autoscale.command("rm <template>"))
     .alias("remove")
     .description("remove a policy; the instances keep running")
     .action(async (template: string, _: unknown, command: Command) =>

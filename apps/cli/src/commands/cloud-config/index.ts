@@ -3,7 +3,7 @@ import type { ContextOf } from "../../context.js";
 import { createOutput } from "../../create-context.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import type { ApplyFlags, GenerateFlags } from "./actions.js";
 
 type Actions = typeof import("./actions.js");
@@ -17,13 +17,13 @@ export function addCloudConfig(
   const group = program
     .command("cloud-config")
     .description("validate, generate and apply the user data of cloud machines");
-  tells(group.command("validate <file>"))
+  withFormat(group.command("validate <file>"))
     .description("check a cloud-config, and report problems with line and column; - reads stdin")
     .option("--strict", "also fail on warnings")
     .action((file: string, flags: { strict?: boolean }, command: Command) =>
       run(({ validate }) => validate(file, flags.strict === true, createOutput(command))),
     );
-  tells(group.command("generate"))
+  withFormat(group.command("generate"))
     .description("print user data that makes a new machine join this cluster")
     .addOption(
       new Option(
@@ -52,7 +52,7 @@ export function addCloudConfig(
     .action((flags: GenerateFlags, command: Command) =>
       run(({ generate }) => generate(flags, createOutput(command), () => context(command).api)),
     );
-  tells(group.command("apply [file]"))
+  withFormat(group.command("apply [file]"))
     .description("configure this machine from a cloud-config, then join its cluster")
     .option("--config-drive <directory>", "read from a mounted OpenStack or NoCloud drive")
     .option("--metadata-url <url>", "read from the OpenStack metadata service at this URL")

@@ -1,5 +1,5 @@
 import { type Command, Option } from "commander";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { collect } from "../images/shared.js";
 import type { VerbAction } from "./verb-action.js";
 
@@ -67,7 +67,7 @@ function withProcessOptions(command: Command): Command {
 }
 
 function addStateChanges(compose: Command, action: VerbAction): void {
-  tells(compose.command("create [services...]"))
+  withFormat(compose.command("create [services...]"))
     .description("create or replace containers without starting them")
     .option("--dry-run", "print the plan and change nothing")
     .option("--build", "build images even if the cluster has them")
@@ -141,7 +141,7 @@ function addImages(compose: Command, action: VerbAction): void {
 }
 
 function addQueries(compose: Command, action: VerbAction): void {
-  tells(compose.command("ps [services...]"))
+  withFormat(compose.command("ps [services...]"))
     .description("list the project's containers; -o wide adds their labels")
     .option("-a, --all", "include stopped and one-off containers")
     .option("--format <format>", "table, json, or a template such as '{{.Name}} {{.State}}'")

@@ -1,11 +1,11 @@
 import { type Command, Option } from "commander";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { collect } from "../images/shared.js";
 import type { VerbAction } from "./verb-action.js";
 
 /** Adds the verbs that deploy and remove a project. Their code is loaded when they run. */
 export function addLifecycleCommands(compose: Command, action: VerbAction): void {
-  tells(compose.command("up [services...]"))
+  withFormat(compose.command("up [services...]"))
     .description("build, create and update services, and wait until they are healthy")
     .option("-d, --detach", "accepted for compatibility: up always waits and then exits")
     .addOption(new Option("--wait").hideHelp())
@@ -22,28 +22,28 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--remove-orphans", "remove services that the Compose file no longer defines")
     .option("--scale <service=count>", "number of replicas; may be repeated", collect)
     .action(action(async () => (await import("./up/index.js")).up));
-  tells(compose.command("down [services...]"))
+  withFormat(compose.command("down [services...]"))
     .description("stop and remove services; volumes are kept")
     .option("-v, --volumes", "also delete the project's volumes and their data")
     .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")
     .option("--dry-run", "print what would be removed and change nothing")
     .addOption(new Option("--remove-orphans").hideHelp())
     .action(action(async () => (await import("./down.js")).down));
-  tells(compose.command("history"))
+  withFormat(compose.command("history"))
     .description("list the project's revisions with their authors, times and images")
     .action(action(async () => (await import("./history.js")).history));
-  tells(compose.command("rollback [revision]"))
+  withFormat(compose.command("rollback [revision]"))
     .description(
       "restore all services of a revision (default: the previous one); volumes stay as they are",
     )
     .option("-d, --detach", "do not wait until the services are healthy")
     .action(action(async () => (await import("./rollback.js")).rollback));
-  tells(compose.command("restart [services...]"))
+  withFormat(compose.command("restart [services...]"))
     .description("restart containers, one replica after another, and wait for health in between")
     .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")
     .option("--no-deps", "do not restart the services that depend on them with restart: true")
     .action(action(async () => (await import("./restart.js")).restart));
-  tells(compose.command("logs [services...]"))
+  withFormat(compose.command("logs [services...]"))
     .description("print the output of services from all machines")
     .option("-f, --follow", "keep printing new lines")
     .option("-n, --tail <lines>", "number of lines per container, or all", "all")
@@ -51,7 +51,7 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("-t, --timestamps", "print timestamps")
     .option("--no-log-prefix", "do not print the container's name")
     .action(action(async () => (await import("./logs.js")).logs));
-  tells(compose.command("convert [services...]"))
+  withFormat(compose.command("convert [services...]"))
     .description("print the units that up would submit; needs no cluster")
     .action(action(async () => (await import("./convert.js")).convert));
 }

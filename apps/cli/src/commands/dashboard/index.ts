@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 
 interface Options {
   readonly port: string;
@@ -12,7 +12,7 @@ interface Options {
 
 /** `flotilla dashboard`: opens the web dashboard, logged in with the CLI's credentials. */
 export function addDashboard(program: Command, context: ContextOf, environment: Environment): void {
-  tells(program.command("dashboard"))
+  withFormat(program.command("dashboard"))
     .description("open the web dashboard in a browser; runs until you press Ctrl-C")
     .option("--port <port>", "local port to listen on; 0 chooses a free one", "0")
     .option("--no-open", "print the link without opening a browser")

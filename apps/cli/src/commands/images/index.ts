@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
 import { build, buildSettings } from "./build.js";
 import { commit, diff } from "./containers.js";
@@ -45,7 +45,7 @@ export function addImages(program: Command, contextOf: ContextOf, environment: E
 }
 
 function addTransfers(image: Command, act: Act, environment: Environment): void {
-  tells(image.command("build <context>"))
+  withFormat(image.command("build <context>"))
     .description("build an image from a directory, or from a tar on standard input (-)")
     .option("-t, --tag <name>", "name of the image; may be repeated", collect)
     .option("-f, --file <path>", "the Dockerfile, or - for standard input")
@@ -72,13 +72,13 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
     .action(
       act((context, path: string, options: never) => build(context, environment, path, options)),
     );
-  tells(image.command("build-settings"))
+  withFormat(image.command("build-settings"))
     .description("show or change the cluster's defaults for builds")
     .addOption(
       networkOption("network of RUN instructions; private reaches only DNS and the outside"),
     )
     .action(act(buildSettings));
-  tells(image.command("pull <name>"))
+  withFormat(image.command("pull <name>"))
     .description("copy an image from a registry, or aci://NAME[:VERSION], to the cluster")
     .option("--platform <os/arch>", "pull only this platform")
     .option(...SKIP_VERIFY)
@@ -88,7 +88,7 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
         transfer(context, environment, "pull", name, options),
       ),
     );
-  tells(image.command("push <name>"))
+  withFormat(image.command("push <name>"))
     .description("copy an image from the cluster to a registry")
     .option(...QUIET)
     .action(
@@ -96,7 +96,7 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
         transfer(context, environment, "push", name, options),
       ),
     );
-  tells(image.command("load [file]"))
+  withFormat(image.command("load [file]"))
     .description("import an OCI or Docker archive, or an App Container image (ACI)")
     .option("-i, --input <file>", "the archive (default: standard input)")
     .addOption(formatOption())
@@ -114,20 +114,20 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
     .addOption(formatOption())
     .option(...QUIET)
     .action(act(saveImages));
-  tells(image.command("login [registry]"))
+  withFormat(image.command("login [registry]"))
     .description("store a registry login in the cluster, encrypted (default: docker.io)")
     .option("-u, --username <name>", "user name")
     .option("-p, --password <password>", "password or token")
     .option("--password-stdin", "read the password from standard input")
     .option("--registry-ca <file>", "PEM file with the registry's CA; alone, it stores no login")
     .action(act(login));
-  tells(image.command("logout [registry]"))
+  withFormat(image.command("logout [registry]"))
     .description("remove a registry's login and CA from the cluster")
     .action(act(logout));
 }
 
 function addManagement(image: Command, act: Act): void {
-  tells(image.command("ls [name]"))
+  withFormat(image.command("ls [name]"))
     .alias("list")
     .description("list the cluster's images")
     .option("-q, --quiet", "print only digests")
@@ -135,26 +135,26 @@ function addManagement(image: Command, act: Act): void {
     .option("--fields <names>", "columns", "image,digest,platform,size,created,copies,units")
     .option("--no-legend", "omit the heading")
     .action(act(listImages));
-  tells(image.command("inspect <images...>"))
+  withFormat(image.command("inspect <images...>"))
     .description("print the configuration and layers of images")
     .action(act(inspectImages));
-  tells(image.command("history <image>"))
+  withFormat(image.command("history <image>"))
     .description("list the build steps of an image")
     .option("-l, --full", "do not shorten commands")
     .option("--no-legend", "omit the heading")
     .action(act(showHistory));
-  tells(image.command("tag <source> <target>"))
+  withFormat(image.command("tag <source> <target>"))
     .description("give an image another name")
     .action(
       act(async ({ api, output }, source: string, target: string) =>
         output.show(await api.images.tag({ source, target }), () => ""),
       ),
     );
-  tells(image.command("rm <images...>"))
+  withFormat(image.command("rm <images...>"))
     .alias("remove")
     .description("remove tags, and images that have no other; images in use are refused")
     .action(act(removeImages));
-  tells(image.command("prune"))
+  withFormat(image.command("prune"))
     .description("remove images that have no tag and that no unit uses")
     .option("-a, --all", "also remove unused images that have tags, and the build cache")
     .option("-f, --force", "accepted for Docker compatibility; prune never asks")
@@ -193,11 +193,11 @@ function addContainerVerbs(
     );
   refuseDockerOptions(runCommand, RUN_REPLACEMENTS);
   for (const parent of [image, program]) {
-    tells(parent.command("diff <unit>"))
+    withFormat(parent.command("diff <unit>"))
       .description("list the paths that a container has added (A), changed (C) or deleted (D)")
       .option(...MACHINE)
       .action(act(diff));
-    tells(parent.command("commit <unit> <name>"))
+    withFormat(parent.command("commit <unit> <name>"))
       .description("create an image from a container's changes")
       .option("-m, --message <text>", "comment in the image's history")
       .option("-a, --author <name>", "author of the image")

@@ -3,7 +3,7 @@ import type { IngressAddress, IngressAddressSettings } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { CliError } from "../../errors.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 
 const POLL_MS = 200;
@@ -17,7 +17,7 @@ export function addAddresses(ingress: Command, context: ContextOf): void {
   const address = ingress
     .command("address")
     .description("manage floating addresses, which move to a healthy ingress machine");
-  tells(address.command("add <address>"))
+  withFormat(address.command("add <address>"))
     .description("add a floating IPv4 address or DNS name, or replace its settings")
     .option("--interface <name>", "network interface (default: the one in the address's subnet)")
     .option("--command <text>", "shell command that each new holder runs as root")
@@ -25,12 +25,12 @@ export function addAddresses(ingress: Command, context: ContextOf): void {
     .action((name: string, flags: AddFlags, command: Command) =>
       add(context(command), name, flags),
     );
-  tells(address.command("ls"))
+  withFormat(address.command("ls"))
     .alias("list")
     .description("list the floating addresses with their holders")
     .option("--no-legend", "omit the heading")
     .action((_: unknown, command: Command) => list(context(command)));
-  tells(address.command("rm <address>"))
+  withFormat(address.command("rm <address>"))
     .alias("remove")
     .description("remove a floating address from the cluster and from its holder")
     .action(async (name: string, _: unknown, command: Command) => {

@@ -13,7 +13,7 @@ import { readContexts, writeContexts } from "../../contexts/contexts-file.js";
 import { isRenewable, renewFiles } from "../../contexts/renewal.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import type { Output } from "../../output/output.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { spanOption } from "../../span-option.js";
@@ -41,7 +41,7 @@ export function addCertificates(
   outputOf: (command: Command) => Output,
   environment: Environment,
 ): void {
-  tells(parent.command("create <name>"))
+  withFormat(parent.command("create <name>"))
     .description(
       "issue a certificate, and print the command that imports it on a laptop or in a CI job",
     )
@@ -55,7 +55,7 @@ export function addCertificates(
     .action((name: string, options: CreateOptions, command: Command) =>
       create(contextOf(command), name, options),
     );
-  tells(parent.command("import [bundle]"))
+  withFormat(parent.command("import [bundle]"))
     .description(
       "save and use a context from flotilla context create; reads standard input by default",
     )
@@ -65,7 +65,7 @@ export function addCertificates(
       const result = importBundle(environment, text, options.name);
       await outputOf(command).show(result, ({ name }) => `Context ${name} is set and in use\n`);
     });
-  tells(parent.command("renew"))
+  withFormat(parent.command("renew"))
     .description("update this context's CA and certificate while the cluster rotates its CA")
     .action(async (_: unknown, command: Command) => {
       const { api, files, output } = contextOf(command);
@@ -77,7 +77,7 @@ export function addCertificates(
       await renewFiles(api, files);
       await output.show({ result: "renewed" }, () => "This context has the cluster's current CA\n");
     });
-  tells(parent.command("issued"))
+  withFormat(parent.command("issued"))
     .description("list the valid certificates that the cluster has issued for contexts")
     .option("--no-legend", "omit the heading")
     .action(async (_: unknown, command: Command) => {
@@ -87,7 +87,7 @@ export function addCertificates(
       const fields = Object.keys(COLUMNS).filter((name) => name !== "project" || isLimited);
       await output.show(all, () => rowsText(all, COLUMNS, fields, output));
     });
-  tells(parent.command("revoke <certificate...>"))
+  withFormat(parent.command("revoke <certificate...>"))
     .description("revoke certificates by ID, or all that have a name")
     .action((names: string[], _: unknown, command: Command) => revoke(contextOf(command), names));
 }

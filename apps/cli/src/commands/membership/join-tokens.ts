@@ -1,7 +1,7 @@
 import type { JoinRole, JoinTokenInfo } from "@flotilla/client";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../context.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { spanOption } from "../../span-option.js";
 
@@ -17,7 +17,7 @@ export function addJoinTokens(machine: Command, context: ContextOf): void {
   const token = machine
     .command("token")
     .description("print a join command; list and revoke join tokens");
-  tells(token.command("create", { isDefault: true }))
+  withFormat(token.command("create", { isDefault: true }))
     .description("print the command that adds a machine (the default)")
     .addOption(
       new Option(
@@ -34,7 +34,7 @@ export function addJoinTokens(machine: Command, context: ContextOf): void {
       const created = await api.membership.createJoinToken({ role: options.role, ttlMs });
       await output.show(created, () => `flotillad join ${created.token}\n`);
     });
-  tells(token.command("ls").alias("list"))
+  withFormat(token.command("ls").alias("list"))
     .description("list the valid join tokens")
     .option("--no-legend", "omit the heading")
     .action(async (_: unknown, command: Command) => {
@@ -42,7 +42,7 @@ export function addJoinTokens(machine: Command, context: ContextOf): void {
       const tokens = await api.membership.joinTokens();
       await output.show(tokens, () => rowsText(tokens, COLUMNS, Object.keys(COLUMNS), output));
     });
-  tells(token.command("revoke <token...>"))
+  withFormat(token.command("revoke <token...>"))
     .description("revoke join tokens, given whole or by ID")
     .action((tokens: string[], _: unknown, command: Command) => revoke(context(command), tokens));
 }

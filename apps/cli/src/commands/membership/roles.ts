@@ -2,7 +2,7 @@ import { ClientError, type MachineRole, type MemberInfo } from "@flotilla/client
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { CliError, messageOf } from "../../errors.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { machineId } from "../../output/machine-names.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { poll } from "../../units/wait.js";
@@ -36,7 +36,7 @@ const VERBS: readonly (readonly [verb: string, goal: Goal, description: string])
 
 /** `flotilla machine ls`, `promote`, `demote` and `remove`. */
 export function addRoles(machine: Command, context: ContextOf): void {
-  tells(machine.command("ls").alias("list"))
+  withFormat(machine.command("ls").alias("list"))
     .description("list the machines with their roles, including those that are down")
     .option("--all", "include removed machines", false)
     .option("--no-legend", "omit the heading")
@@ -49,7 +49,7 @@ export function addRoles(machine: Command, context: ContextOf): void {
       await output.show(shown, () => rowsText(shown, columns, Object.keys(columns), output));
     });
   for (const [verb, goal, description] of VERBS) {
-    const added = tells(blocking(machine.command(`${verb} <machine...>`)))
+    const added = withFormat(blocking(machine.command(`${verb} <machine...>`)))
       .description(description)
       .action(
         (names: string[], options: GivenWaitOptions & { force?: boolean }, command: Command) =>

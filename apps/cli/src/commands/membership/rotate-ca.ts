@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { isRenewable, renewFiles } from "../../contexts/renewal.js";
 import { CliError } from "../../errors.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { poll } from "../../units/wait.js";
 import { stepText } from "../rotation-text.js";
 import { type GivenWaitOptions, waitOptions } from "../wait-options.js";
@@ -21,7 +21,7 @@ type Options = GivenWaitOptions & { readonly force: boolean };
 /** Adds `flotilla machine ca rotate`. */
 export function addCaRotation(machine: Command, contextOf: ContextOf): void {
   const ca = machine.command("ca").description("manage the cluster's certificate authority");
-  tells(ca.command("rotate"))
+  withFormat(ca.command("rotate"))
     .description("replace the CA and all certificates, or resume that; no unit restarts")
     .option("--force", "wait neither for machines that are down nor for other contexts", false)
     .option("--timeout <span>", "time limit, then exit with 124 (default: two minutes per step)")

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import type { ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
-import { formatOption, tells } from "../../output/format-option.js";
+import { formatOption, withFormat } from "../../output/format-option.js";
 import type { RemoveFlags, SizeFlags } from "./actions.js";
 import type { CreateFlags } from "./create.js";
 import { PROVIDERS } from "./providers.js";
@@ -9,7 +9,7 @@ import { PROVIDERS } from "./providers.js";
 /** Adds `flotilla pool`. */
 export function addPools(program: Command, context: ContextOf, environment: Environment): void {
   const pool = program.command("pool").description("manage pools of machines that scale on demand");
-  const create = tells(pool.command("create <name>"))
+  const create = withFormat(pool.command("create <name>"))
     .description("create a pool, which adds machines for waiting units and removes idle ones")
     .addOption(
       new Option("--provider <name>", "where the machines run")
@@ -46,7 +46,7 @@ export function addPools(program: Command, context: ContextOf, environment: Envi
       const { listPools } = await import("./actions.js");
       await listPools(context(command), name);
     });
-  tells(pool.command("scale <name> [count]"))
+  withFormat(pool.command("scale <name> [count]"))
     .description("set a pool to a fixed number of machines, or change its limits")
     .option("--min <n>", "fewest machines")
     .option("--max <n>", "most machines")
@@ -54,7 +54,7 @@ export function addPools(program: Command, context: ContextOf, environment: Envi
       const { scalePool } = await import("./actions.js");
       await scalePool(context(command), name, count, flags);
     });
-  tells(pool.command("rm <name>"))
+  withFormat(pool.command("rm <name>"))
     .alias("remove")
     .description("drain a pool's machines, delete their servers, and remove the pool")
     .option("--keep-servers", "delete no server; the machines stay in the cluster")

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import type { GrantOptions } from "./actions.js";
 
 const actions = (): Promise<typeof import("./actions.js")> => import("./actions.js");
@@ -11,18 +11,18 @@ export function addProjects(program: Command, context: ContextOf): void {
     .command("project")
     .description("list Compose projects, and grant them host names, ports and resources");
   const named = (usage: string, description: string, verb: "show" | "create" | "remove"): Command =>
-    tells(project.command(usage))
+    withFormat(project.command(usage))
       .description(description)
       .action(async (name: string, _: unknown, command: Command) =>
         (await actions())[verb](context(command), name),
       );
   const changing = (verb: "grant" | "revoke", description: string): Command =>
-    withResources(tells(project.command(`${verb} <project>`)))
+    withResources(withFormat(project.command(`${verb} <project>`)))
       .description(description)
       .action(async (name: string, options: GrantOptions, command: Command) =>
         (await actions()).changeGrants(context(command), verb, name, options),
       );
-  tells(project.command("ls"))
+  withFormat(project.command("ls"))
     .alias("list")
     .description("list the projects")
     .option("--no-legend", "omit the heading")

@@ -1,6 +1,6 @@
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { raftInspect } from "./inspect.js";
 import { raftVerify } from "./verify.js";
 
@@ -9,7 +9,7 @@ export function addRaft(program: Command, context: ContextOf): void {
   const raft = program
     .command("raft")
     .description("inspect a store member's log and snapshots offline");
-  const machine = (command: Command): Command => tells(command).option("--json", "as -o json");
+  const machine = (command: Command): Command => withFormat(command).option("--json", "as -o json");
   machine(raft.command("inspect <dir>"))
     .description("show the contents of a data directory without changing it")
     .option("--entries <from-to>", "entries to show: 120-140, 120- or 120 (default: the last ten)")

@@ -22,8 +22,8 @@ export function addKeyCommands(secret: Command, context: ContextOf): void {
           hint: "name a file that does not exist yet",
         });
       });
-      const said = `Wrote the cluster key to ${file}. Keep it apart from your backups.\n`;
-      await output.show({ file }, () => said);
+      const message = `Wrote the cluster key to ${file}. Keep it apart from your backups.\n`;
+      await output.show({ file }, () => message);
     });
   key
     .command("import <file>")

@@ -1,7 +1,7 @@
 import { ClientError, type KeyRotation } from "@flotilla/client";
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { poll } from "../../units/wait.js";
 import { stepText } from "../rotation-text.js";
 import { type GivenWaitOptions, waitOptions } from "../wait-options.js";
@@ -13,7 +13,7 @@ const STEPS = {
 
 /** Adds `flotilla secret key rotate`. */
 export function addKeyRotation(key: Command, contextOf: ContextOf): void {
-  tells(key.command("rotate"))
+  withFormat(key.command("rotate"))
     .description("replace the cluster key, or resume that; no unit restarts")
     .option("--timeout <span>", "time limit, then exit with 124 (default: two minutes per step)")
     .action(async (options: GivenWaitOptions, command: Command) => {

@@ -13,7 +13,7 @@ import { spanOption } from "../../span-option.js";
 import { DEFAULT_TARGET } from "./boot-targets.js";
 import { refuseClusterValues } from "./cluster-values.js";
 import { readUnitFolder, type UnitFolder } from "./folder.js";
-import { refuseMachinesOwn } from "./machines-own.js";
+import { refuseHostUnits } from "./host-units.js";
 import { OrderedLines } from "./ordered-lines.js";
 import { pulledIn } from "./pulled-in.js";
 
@@ -48,7 +48,7 @@ export async function supervise(
   print: Print,
 ): Promise<void> {
   const begun = Date.now();
-  if (named.length === 0) refuseMachinesOwn(directory);
+  if (named.length === 0) refuseHostUnits(directory);
   const roots = named.length === 0 ? [DEFAULT_TARGET] : named.map((name) => mangleUnitName(name));
   const folder = await readUnitFolder(directory, roots);
   const [container] = folder.containers.filter(
@@ -92,7 +92,7 @@ export async function supervise(
 }
 
 /** How long to wait for another process to release the state directory before printing a notice. */
-const TELL_MS = 1_000;
+const NOTICE_MS = 1_000;
 
 async function openState(
   { state, keep }: SuperviseOptions,
@@ -100,10 +100,10 @@ async function openState(
   emergency: Emergency,
 ): Promise<{ runtime: LocalRuntime; supervisor: LocalSupervisor }> {
   const adoptMs = spanOption("--keep", keep);
-  let isLossTold = false;
-  const tell = setTimeout(
+  let isLossLogged = false;
+  const notice = setTimeout(
     () => print(`flotilla: waiting for another process to release ${state}`),
-    TELL_MS,
+    NOTICE_MS,
   );
   try {
     const runtime = await createRuntime({ directory: join(state, "runtime"), adoptMs });
@@ -115,11 +115,11 @@ async function openState(
       onJournalLoss: (_, error) => {
         // The cause affects all units, so print it once. Each journal records its loss when it is
         // writable again.
-        if (!isLossTold)
+        if (!isLossLogged)
           print(
             `flotilla: cannot write unit output to the journal in ${state}: ${messageOf(error)}`,
           );
-        isLossTold = true;
+        isLossLogged = true;
       },
     }).catch(async (error: unknown) => {
       await runtime.detach();
@@ -136,7 +136,7 @@ async function openState(
       { cause, hint: "choose another directory with --state DIR" },
     );
   } finally {
-    clearTimeout(tell);
+    clearTimeout(notice);
   }
 }
 
@@ -305,7 +305,7 @@ class FolderRun {
       }
       this.#follow(name, Date.now());
     } catch (error) {
-      this.#tell(name, error);
+      this.#logFailure(name, error);
     }
   }
 
@@ -314,7 +314,7 @@ class FolderRun {
     try {
       await this.#supervisor.unload(name);
     } catch (error) {
-      this.#tell(name, error);
+      this.#logFailure(name, error);
     }
   }
 
@@ -323,7 +323,7 @@ class FolderRun {
       const result = await this.#supervisor.start(name);
       if (result !== "done") this.#print(`${name}: start failed with result "${result}"`);
     } catch (error) {
-      this.#tell(name, error);
+      this.#logFailure(name, error);
     }
   }
 
@@ -331,7 +331,7 @@ class FolderRun {
    * Prints the error of an operation on a unit. Rethrows if the supervisor has stopped, because all
    * further operations would fail.
    */
-  #tell(name: string, error: unknown): void {
+  #logFailure(name: string, error: unknown): void {
     if (SupervisorError.is(error) && error.code === "stopped") throw error;
     this.#print(`${name}: ${messageOf(error)}`);
   }

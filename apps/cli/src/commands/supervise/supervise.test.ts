@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { readUnitFolder } from "./folder.js";
-import { refuseMachinesOwn } from "./machines-own.js";
+import { refuseHostUnits } from "./host-units.js";
 import { type SuperviseOptions, supervise } from "./run.js";
 
 const INIT = join(import.meta.dirname, "../../../bin/flotilla-init");
@@ -258,9 +258,9 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
       hint: expect.stringContaining("flotilla supervise /etc/systemd/system/none UNIT..."),
     });
     const directory = await folderOf({ etc: "->/etc", "systemd/system/a.service": "[Service]\n" });
-    expect(() => refuseMachinesOwn(join(directory, "systemd/system"))).not.toThrow();
+    expect(() => refuseHostUnits(join(directory, "systemd/system"))).not.toThrow();
     if (existsSync("/etc/systemd")) {
-      expect(() => refuseMachinesOwn(join(directory, "etc/systemd/"))).toThrow("system units");
+      expect(() => refuseHostUnits(join(directory, "etc/systemd/"))).toThrow("system units");
     }
   });
 

@@ -3,7 +3,7 @@ import type { Context, ContextOf } from "../../context.js";
 import { createOutput } from "../../create-context.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { escapingErrors } from "../images/shared.js";
 import type { DiscoverOptions } from "./discover.js";
 
@@ -17,7 +17,7 @@ export function addTrust(program: Command, contextOf: ContextOf, environment: En
   const signing = () => import("./sign.js");
 
   const trust = program.command("trust").description("manage the keys that must sign images");
-  tells(trust.command("add [key]"))
+  withFormat(trust.command("add [key]"))
     .description("require images under a prefix to be signed; [key] is a public key file, or -")
     .requiredOption("--prefix <prefix>", "start of the image names, such as example.com/team")
     .option("--discover", "find the OpenPGP keys of ACIs by appc discovery, and ask to trust each")
@@ -41,13 +41,13 @@ export function addTrust(program: Command, contextOf: ContextOf, environment: En
         },
       ),
     );
-  tells(trust.command("ls"))
+  withFormat(trust.command("ls"))
     .alias("list")
     .description("list the trusted keys")
     .option("-l, --full", "do not shorten fingerprints")
     .option("--no-legend", "omit the heading")
     .action(act(async (context) => (await policy()).listKeys(context)));
-  tells(trust.command("rm [fingerprint]"))
+  withFormat(trust.command("rm [fingerprint]"))
     .alias("remove")
     .description("stop trusting a key, or all keys of a prefix")
     .option("--prefix <prefix>", "remove only from this prefix")
@@ -56,18 +56,18 @@ export function addTrust(program: Command, contextOf: ContextOf, environment: En
         (await policy()).removeKeys(context, prefix, fingerprint),
       ),
     );
-  tells(trust.command("require"))
+  withFormat(trust.command("require"))
     .description("require signatures for all images, or only under trusted prefixes (the default)")
     .addArgument(new Argument("<scope>", "the images that need one").choices(["all", "prefixes"]))
     .action(act(async (context, scope: string) => (await policy()).setScope(context, scope)));
-  tells(trust.command("keygen [name]"))
+  withFormat(trust.command("keygen [name]"))
     .description("create NAME.key and NAME.pub (default: cosign); reads COSIGN_PASSWORD or asks")
     .action(async (name = "cosign", _: unknown, command: Command) =>
       escapingErrors((await signing()).keygen(createOutput(command), environment, name)),
     );
 
   const image = program.commands.find((command) => command.name() === "image")!;
-  tells(image.command("sign <name>"))
+  withFormat(image.command("sign <name>"))
     .description("sign an image in the cluster and in its registry, in cosign's formats")
     .requiredOption("--key <file>", "private key, or -; reads COSIGN_PASSWORD or asks")
     .option("--no-upload", "store the signature only in the cluster")

@@ -5,7 +5,7 @@ import { main } from "../../main.js";
 const installed = spawnSync("systemd-analyze", ["--version"]).error === undefined;
 if (!installed) console.warn("skipped: needs systemd-analyze (Debian package systemd)");
 
-interface Said {
+interface Result {
   readonly stdout: string;
   readonly stderr: string;
   readonly exitCode: number | null;
@@ -27,14 +27,14 @@ function catching(stream: NodeJS.WriteStream): Buffer[] {
   return chunks;
 }
 
-async function ours(args: readonly string[], zone: string): Promise<Said> {
+async function ours(args: readonly string[], zone: string): Promise<Result> {
   const [out, err] = [catching(process.stdout), catching(process.stderr)];
   const exitCode = await main(["units", ...args], { TZ: zone });
   const text = (chunks: Buffer[]): string => Buffer.concat(chunks).toString("latin1");
   return { stdout: text(out), stderr: text(err), exitCode };
 }
 
-function theirs(args: readonly string[], zone: string): Said {
+function theirs(args: readonly string[], zone: string): Result {
   const [verb = "", ...rest] = args;
   const [tool, all] = verb === "escape" ? ["systemd-escape", rest] : ["systemd-analyze", args];
   const { stdout, stderr, status } = spawnSync(tool, all, {
@@ -45,7 +45,7 @@ function theirs(args: readonly string[], zone: string): Said {
 }
 
 /** Each program reads the clock itself, so "From now" differs. */
-function withoutClock({ stdout, ...rest }: Said): Said {
+function withoutClock({ stdout, ...rest }: Result): Result {
   return { stdout: stdout.replace(/^( *From now:).*$/gm, "$1"), ...rest };
 }
 

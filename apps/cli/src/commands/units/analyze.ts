@@ -20,13 +20,13 @@ export interface CalendarOptions extends AnalyzeOptions {
   readonly baseTime?: string;
 }
 
-interface Said {
+interface Result {
   readonly stdout: string | Uint8Array;
   readonly stderr: string;
   readonly exitCode: 0 | 1;
 }
 
-async function say({ stdout, stderr, exitCode }: Said): Promise<void> {
+async function say({ stdout, stderr, exitCode }: Result): Promise<void> {
   // Errors come first, as with systemd-escape, whose standard output is buffered.
   await printError(stderr);
   await printOut(stdout);
@@ -39,8 +39,8 @@ async function say({ stdout, stderr, exitCode }: Said): Promise<void> {
  */
 async function sayEach(
   texts: readonly string[],
-  analyze: (text: string) => Said,
-  { isBrave }: { readonly isBrave: boolean },
+  analyze: (text: string) => Result,
+  { keepGoing }: { readonly keepGoing: boolean },
 ): Promise<void> {
   let waiting = "";
   let failed = false;
@@ -52,7 +52,7 @@ async function sayEach(
       waiting = "";
     }
     failed ||= exitCode !== 0;
-    if (failed && !isBrave) break;
+    if (failed && !keepGoing) break;
     if (index < texts.length - 1) waiting += "\n";
   }
   await printOut(waiting);
@@ -100,7 +100,7 @@ export async function calendar(
   }
   const from = base === undefined ? {} : { baseTime: base };
   const options = { ...from, iterations: Number(iterations), zones };
-  return sayEach(expressions, (one) => analyzeCalendar([one], options), { isBrave: true });
+  return sayEach(expressions, (one) => analyzeCalendar([one], options), { keepGoing: true });
 }
 
 function readBase(text: string, zones: TimeZones): number | null {
@@ -120,7 +120,7 @@ export function timespan(
 ): Promise<void> {
   if (isDataFormat(output)) return sayData(output, "span", spans, answerTimeSpan);
   const options = { zones: zonesOf(timeZone) };
-  return sayEach(spans, (one) => analyzeTimeSpan([one], options), { isBrave: false });
+  return sayEach(spans, (one) => analyzeTimeSpan([one], options), { keepGoing: false });
 }
 
 /** `units escape`: the equivalent of `systemd-escape`. */

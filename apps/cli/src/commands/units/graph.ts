@@ -2,7 +2,7 @@ import { type DependencyGraph, dependencyGraph, formatDot, withNames } from "@fl
 import { Exit } from "../../errors.js";
 import { isDataFormat, showData } from "../../output/output.js";
 import { findCycles, loadWithNamed } from "./order.js";
-import { loadNamed, openStore, type StoreOptions, tellMissing } from "./stored.js";
+import { loadNamed, openStore, reportMissing, type StoreOptions } from "./stored.js";
 import { printError, printOut } from "./terminal.js";
 
 export interface GraphOptions extends StoreOptions {
@@ -18,7 +18,7 @@ export async function graph(names: readonly string[], options: GraphOptions): Pr
   const store = openStore(options);
   const named = loadNamed(store, names);
   const missing = named.filter(({ state }) => state === "not-found");
-  for (const unit of missing) await tellMissing(unit);
+  for (const unit of missing) await reportMissing(unit);
   const all =
     names.length === 0
       ? store.names.filter((name) => !name.includes("@."))

@@ -29,7 +29,7 @@ export async function readSources(paths: readonly string[], stdinName: string): 
   for (const path of paths) {
     if (path === "-") {
       const location = `${NO_FOLDER}/${stdinName}`;
-      sources.push(belonging({ path, location, name: stdinName, text: await readStdin() }));
+      sources.push(withOwner({ path, location, name: stdinName, text: await readStdin() }));
       continue;
     }
     const files = (await isFolder(path)) ? await filesBelow(path) : [path];
@@ -41,14 +41,14 @@ export async function readSources(paths: readonly string[], stdinName: string): 
     for (const file of files) {
       const location = resolve(file);
       const text = read(file);
-      sources.push(belonging({ path: file, location, name: basename(file), text }));
+      sources.push(withOwner({ path: file, location, name: basename(file), text }));
     }
   }
   return sources;
 }
 
 /** Sets `dropInOf` if the source is a drop-in. */
-function belonging(source: Source): Source {
+function withOwner(source: Source): Source {
   const owner = ownerOf(source.location);
   return owner === undefined ? source : { ...source, dropInOf: owner };
 }

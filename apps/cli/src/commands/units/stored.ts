@@ -81,7 +81,7 @@ function refusePath(text: string): void {
 }
 
 /** Reports a missing unit in systemctl's words. */
-export function tellMissing({ name }: StoredUnit): Promise<void> {
+export function reportMissing({ name }: StoredUnit): Promise<void> {
   return printError(`No files found for ${name}.\n`);
 }
 
@@ -115,7 +115,7 @@ function isShown({ path, state }: StoredUnit): boolean {
 }
 
 async function catOne(unit: StoredUnit, isFirst: boolean): Promise<void> {
-  if (unit.path === undefined) return tellMissing(unit);
+  if (unit.path === undefined) return reportMissing(unit);
   if (unit.state === "masked") return printOut(`# Unit ${unit.name} is masked.\n`);
   const text = filesOf(unit).map((part) => `# ${part.path}\n${lineEnded(part.text)}`);
   await printOut(`${isFirst ? "" : "\n"}${text.join("\n")}`);

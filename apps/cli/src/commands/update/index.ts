@@ -4,7 +4,7 @@ import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { createOutput } from "../../create-context.js";
 import { CliError, messageOf } from "../../errors.js";
-import { tells } from "../../output/format-option.js";
+import { withFormat } from "../../output/format-option.js";
 import { table } from "../../output/table.js";
 import { bytes, longTime } from "../../output/times.js";
 import { spanOption } from "../../span-option.js";
@@ -20,7 +20,7 @@ interface Blocking {
 export function addUpdate(program: Command, context: ContextOf): void {
   const update = program.command("update").description("update Flotilla on the cluster's machines");
   const add = (usage: string, description: string): Command =>
-    tells(update.command(usage)).description(description);
+    withFormat(update.command(usage)).description(description);
   addRollout(add, context);
   addReleases(add, context);
   addChannels(add, context);

@@ -36,7 +36,7 @@ async function startWeb() {
 }
 
 /** Monitors the active web.service and records its restarts. */
-function watch(settings: Partial<HealthSettings>, wasWell = false) {
+function watch(settings: Partial<HealthSettings>, wasHealthy = false) {
   const restarts: string[] = [];
   const changes: boolean[] = [];
   const reasons: string[] = [];
@@ -62,9 +62,9 @@ function watch(settings: Partial<HealthSettings>, wasWell = false) {
       startMs: 0,
       ...settings,
     }),
-    wasWell: () => wasWell,
+    wasHealthy: () => wasHealthy,
     onChange: (unit) => changes.push(monitor.gaveUp(unit)),
-    wellMs: 100,
+    stableMs: 100,
     log: pino({ enabled: false }),
   });
   onTestFinished(() => monitor[Symbol.dispose]());
@@ -123,14 +123,14 @@ test("runs only the startup check until it passes or times out", async () => {
     startup: [{ type: "http", port, path: "/started" }],
     liveness: [{ type: "http", port, path: "/" }],
   };
-  const patient = watch({ ...settings, startMs: 3_600_000 });
+  const slow = watch({ ...settings, startMs: 3_600_000 });
   const late = watch({ ...settings, startMs: 100 });
   await expect.poll(() => late.restarts.length).toBeGreaterThan(0);
-  expect(patient.restarts).toEqual([]);
-  expect(patient.state()).toBe("starting");
+  expect(slow.restarts).toEqual([]);
+  expect(slow.state()).toBe("starting");
   // After startup, the liveness check applies.
   statuses["/started"] = 200;
-  await expect.poll(() => patient.restarts.length).toBeGreaterThan(0);
+  await expect.poll(() => slow.restarts.length).toBeGreaterThan(0);
 });
 
 test("gives up on a service that stays unhealthy across restarts, until it recovers", async () => {

@@ -4,8 +4,8 @@ import type { Logger } from "pino";
 import { messageOf } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { sleep } from "../../sleep.js";
-import { ask, describeCheck, type RunBeside } from "./ask.js";
 import { withOutput } from "./check-output.js";
+import { describeCheck, probe, type RunInSandbox } from "./probe.js";
 import type { MonitoredHealth } from "./settings.js";
 
 /**
@@ -27,14 +27,14 @@ export interface HealthMonitorOptions {
   /**
    * Whether an adopted unit was healthy under the previous flotillad. If so, it starts out healthy.
    */
-  readonly wasWell: (unit: string) => boolean;
+  readonly wasHealthy: (unit: string) => boolean;
   /** Called when a unit's health changes. */
   readonly onChange: (unit: string) => void;
   /**
    * Milliseconds that a unit must stay healthy before its restart count resets. Default: one
    * minute.
    */
-  readonly wellMs?: number;
+  readonly stableMs?: number;
   readonly log: Logger;
 }
 
@@ -47,12 +47,12 @@ interface Watched {
   isLive: boolean;
   isReady: boolean;
   /** Whether the unit has ever been live and ready at the same time. */
-  wasWell: boolean;
+  wasHealthy: boolean;
 }
 
 /** Restarts after which this machine gives the unit up, so that another machine can try. */
 const RESTARTS_MAX = 3;
-const WELL_MS = 60_000;
+const STABLE_MS = 60_000;
 
 /** Maximum probe interval until a check first succeeds, in milliseconds. */
 const SOON_MS = 500;
@@ -88,7 +88,7 @@ export class HealthMonitor implements Disposable {
     this.#options = options;
     this.#stopListening = options.supervisor.onChange((status) => this.#follow(status));
     for (const status of options.supervisor.list()) {
-      this.#follow(status, options.wasWell(status.name));
+      this.#follow(status, options.wasHealthy(status.name));
     }
   }
 
@@ -105,7 +105,7 @@ export class HealthMonitor implements Disposable {
   /**
    * Resets the restart count, after a long healthy period or a stop that the monitor did not cause.
    */
-  forgive(unit: string): void {
+  resetRestarts(unit: string): void {
     const gaveUp = this.gaveUp(unit);
     this.#restarts.delete(unit);
     if (gaveUp) this.#options.onChange(unit);
@@ -124,7 +124,7 @@ export class HealthMonitor implements Disposable {
     for (const watch of this.#watched.values()) watch.abort();
   }
 
-  #follow(status: UnitStatus, isWell = false): void {
+  #follow(status: UnitStatus, isHealthy = false): void {
     const { name, active } = status;
     const up = active === "active" || active === "reloading";
     const watch = this.#watched.get(name);
@@ -142,10 +142,10 @@ export class HealthMonitor implements Disposable {
     }
     const abort = new AbortController();
     this.#watched.set(name, abort);
-    if (isWell) this.#states.set(name, "healthy");
+    if (isHealthy) this.#states.set(name, "healthy");
     else if (this.#states.get(name) !== "unhealthy") this.#states.set(name, "starting");
     const { signal } = abort;
-    const known = { isLive: isWell, isReady: isWell, wasWell: isWell };
+    const known = { isLive: isHealthy, isReady: isHealthy, wasHealthy: isHealthy };
     const host = status.address ?? this.#options.host;
     void this.#watch({ unit: name, host, settings, signal, ...known });
   }
@@ -153,7 +153,7 @@ export class HealthMonitor implements Disposable {
   async #watch(watched: Watched): Promise<void> {
     const { startup, startMs } = watched.settings;
     const countsFrom = performance.now() + startMs;
-    const isAdopted = watched.wasWell;
+    const isAdopted = watched.wasHealthy;
     if (!isAdopted) await this.#untilStarted(watched);
     if (watched.signal.aborted) return;
     // A startup check has already used the grace period, so every failure counts from now on.
@@ -165,11 +165,11 @@ export class HealthMonitor implements Disposable {
     const { startup, startMs, intervalMs } = watched.settings;
     let endsAt = performance.now() + startMs;
     while (startup.length > 0 && !watched.signal.aborted) {
-      const reason = await this.#ask(startup, watched, performance.now() + SOON_MS >= endsAt);
+      const reason = await this.#probe(startup, watched, performance.now() + SOON_MS >= endsAt);
       if (reason === undefined || watched.signal.aborted) return;
       if (performance.now() >= endsAt) {
         endsAt = performance.now() + startMs;
-        this.#startAnew(watched, `startup check ${reason}`);
+        this.#restart(watched, `startup check ${reason}`);
       }
       await sleep(Math.min(intervalMs, SOON_MS), watched.signal);
     }
@@ -177,39 +177,39 @@ export class HealthMonitor implements Disposable {
 
   async #watchLiveness(watched: Watched, from: number): Promise<void> {
     const { liveness, intervalMs, ...settings } = watched.settings;
-    const { wellMs = WELL_MS } = this.#options;
+    const { stableMs = STABLE_MS } = this.#options;
     let countsFrom = from;
     let failures = 0;
-    let wellFrom: number | undefined;
+    let healthyFrom: number | undefined;
     const began = performance.now();
     while (!watched.signal.aborted) {
-      const askedAt = performance.now();
-      const isLast = askedAt >= countsFrom && failures + 1 >= settings.failures;
-      const reason = await this.#ask(liveness, watched, isLast);
+      const probedAt = performance.now();
+      const isLast = probedAt >= countsFrom && failures + 1 >= settings.failures;
+      const reason = await this.#probe(liveness, watched, isLast);
       if (watched.signal.aborted) return;
       if (reason === undefined) {
         failures = 0;
         countsFrom = 0;
         watched.isLive = true;
-        this.#tell(watched);
-        wellFrom ??= performance.now();
+        this.#publish(watched);
+        healthyFrom ??= performance.now();
         // Without a liveness check, the unit stays healthy permanently.
-        if (liveness.length === 0 || performance.now() - wellFrom >= wellMs) {
-          this.forgive(watched.unit);
+        if (liveness.length === 0 || performance.now() - healthyFrom >= stableMs) {
+          this.resetRestarts(watched.unit);
         }
         if (liveness.length === 0) return;
       } else if (performance.now() >= countsFrom && ++failures >= settings.failures) {
         failures = 0;
-        wellFrom = undefined;
+        healthyFrom = undefined;
         if (settings.restarts === false) this.#report(watched, `liveness check ${reason}`);
-        else this.#startAnew(watched, `liveness check ${reason}`);
+        else this.#restart(watched, `liveness check ${reason}`);
       }
       // Probe a starting unit often, so that it is ready early. A unit that stays unhealthy is
       // probed at the normal interval.
-      const isCalm = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
+      const settled = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
       const now = performance.now();
-      const soonMs = startingIntervalMs(now - began, countsFrom - began, now - askedAt);
-      await sleep(isCalm ? intervalMs : Math.min(intervalMs, soonMs), watched.signal);
+      const soonMs = startingIntervalMs(now - began, countsFrom - began, now - probedAt);
+      await sleep(settled ? intervalMs : Math.min(intervalMs, soonMs), watched.signal);
     }
   }
 
@@ -217,7 +217,7 @@ export class HealthMonitor implements Disposable {
     const { readiness, intervalMs, ...settings } = watched.settings;
     let failures = 0;
     while (!watched.signal.aborted) {
-      const reason = await this.#ask(readiness, watched, failures + 1 === settings.failures);
+      const reason = await this.#probe(readiness, watched, failures + 1 === settings.failures);
       if (watched.signal.aborted) return;
       failures = reason === undefined ? 0 : failures + 1;
       const isReady = reason === undefined || (watched.isReady && failures < settings.failures);
@@ -229,7 +229,7 @@ export class HealthMonitor implements Disposable {
             "readiness check failed; removing the unit from service",
           );
         watched.isReady = isReady;
-        this.#tell(watched);
+        this.#publish(watched);
       }
       if (readiness.length === 0) return;
       await sleep(isReady ? intervalMs : Math.min(intervalMs, SOON_MS), watched.signal);
@@ -240,7 +240,7 @@ export class HealthMonitor implements Disposable {
    * Runs the checks concurrently. Returns the reason for one failure, or undefined. Capturing
    * output costs a process, so only a probe whose failure would be reported has `capture`.
    */
-  async #ask(
+  async #probe(
     checks: readonly HealthCheck[],
     watched: Watched,
     capture: boolean,
@@ -248,14 +248,14 @@ export class HealthMonitor implements Disposable {
     if (checks.length === 0) return undefined;
     const { supervisor, pipes } = this.#options;
     const { unit, host, signal, settings } = watched;
-    const run: RunBeside = (command, limit) =>
+    const run: RunInSandbox = (command, limit) =>
       capture && pipes !== undefined
         ? withOutput(pipes, (to) =>
             supervisor.exec(unit, command, { ...to, signal: limit, killsChildren: true }),
           )
         : supervisor.exec(unit, command, { signal: limit, killsChildren: true });
     const limit = limited(signal, settings.timeoutMs);
-    const answers = await Promise.all(checks.map((check) => ask(check, { host, run }, limit)));
+    const answers = await Promise.all(checks.map((check) => probe(check, { host, run }, limit)));
     const failed = answers.findIndex((answer) => answer !== undefined);
     const check = checks[failed];
     return check && `${describeCheck(check)} failed: ${answers[failed]}`;
@@ -275,7 +275,7 @@ export class HealthMonitor implements Disposable {
     this.#set(unit, "unhealthy");
   }
 
-  #startAnew(watched: Watched, reason: string): void {
+  #restart(watched: Watched, reason: string): void {
     const { supervisor, log } = this.#options;
     const { unit } = watched;
     const restarts = (this.#restarts.get(unit) ?? 0) + 1;
@@ -290,11 +290,11 @@ export class HealthMonitor implements Disposable {
     });
   }
 
-  #tell(watched: Watched): void {
+  #publish(watched: Watched): void {
     const { unit, isLive, isReady } = watched;
     if (!isLive) return;
-    watched.wasWell ||= isReady;
-    this.#set(unit, isReady ? "healthy" : watched.wasWell ? "unready" : "starting");
+    watched.wasHealthy ||= isReady;
+    this.#set(unit, isReady ? "healthy" : watched.wasHealthy ? "unready" : "starting");
   }
 
   #set(unit: string, state: HealthState): void {

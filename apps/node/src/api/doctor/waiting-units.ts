@@ -5,7 +5,7 @@ import { launchOf } from "../../state/launch.js";
 import { namesOf, unmetConditions } from "../../state/start-conditions.js";
 import { modelOf } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import { awaitedBy } from "../situation.js";
+import { awaitedBy } from "../explain-state.js";
 
 /** At most this many waiting units are named. */
 const WAITING_MAX = 10;

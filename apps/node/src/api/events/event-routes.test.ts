@@ -136,8 +136,8 @@ describe("events", () => {
     await state(false, "active", 2);
     await state(true, "active", 3);
     const events = await past(client, { back: 100, unit: "a.service" });
-    const told = events.map((event) => ("active" in event ? event.active : event.type));
-    expect(told).toEqual(["inactive", "active", "active", "ready"]);
+    const kinds = events.map((event) => ("active" in event ? event.active : event.type));
+    expect(kinds).toEqual(["inactive", "active", "active", "ready"]);
   });
 
   it("refuses to resume from a compacted revision, and starts history at the compaction point", async () => {

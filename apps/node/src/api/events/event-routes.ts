@@ -36,7 +36,7 @@ class EventStream {
   readonly #response: ServerResponse;
   #timeOf: TimeOf = () => undefined;
   /** The last revision that was sent. */
-  #told: number;
+  #sent: number;
   /**
    * The latest change at the time the reader connected. Undefined once the reader has caught up.
    */
@@ -47,19 +47,19 @@ class EventStream {
     this.#response = call.response;
     this.#options = options;
     this.#past = options.view.lastChange;
-    this.#told = options.view.revision;
+    this.#sent = options.view.revision;
   }
 
   async run(): Promise<void> {
     const { request, query, signal } = this.#call;
     const back = numberOption(query, "back") ?? 0;
     const after = numberOption(query, "after") ?? lastEventId(request.headers["last-event-id"]);
-    if (after === undefined) this.#told = Math.max(0, this.#told - back);
+    if (after === undefined) this.#sent = Math.max(0, this.#sent - back);
     else {
-      this.#told = after;
+      this.#sent = after;
       await this.#refuseForgotten(after);
     }
-    this.#timeOf = await this.#options.times.after(this.#told, signal);
+    this.#timeOf = await this.#options.times.after(this.#sent, signal);
     this.#response.writeHead(200, {
       "content-type": "text/event-stream",
       "cache-control": "no-store",
@@ -67,17 +67,17 @@ class EventStream {
     this.#response.flushHeaders();
     const heartbeat = setInterval(() => {
       // Skip the keepalive while the reader has unread data.
-      if (!this.#response.writableNeedDrain) this.#response.write(`id: ${this.#told}\n\n`);
+      if (!this.#response.writableNeedDrain) this.#response.write(`id: ${this.#sent}\n\n`);
     }, this.#options.heartbeatMs ?? 15_000);
     try {
-      await this.#tell(query.get("follow") !== "false", signal);
+      await this.#stream(query.get("follow") !== "false", signal);
     } finally {
       clearInterval(heartbeat);
     }
     this.#response.end();
   }
 
-  async #tell(follow: boolean, signal: AbortSignal): Promise<void> {
+  async #stream(follow: boolean, signal: AbortSignal): Promise<void> {
     if (await this.#caughtUp(follow)) return;
     for await (const batch of this.#changes(signal)) {
       // The filter looks a unit's owner up in the view, which may be behind this watch.
@@ -85,7 +85,7 @@ class EventStream {
         await this.#options.view.reaches(batch.events.at(-1)?.kv.modRevision ?? 0, signal);
       }
       await this.#write(this.#eventsOf(batch), signal);
-      this.#told = batch.revision;
+      this.#sent = batch.revision;
       if (await this.#caughtUp(follow)) return;
     }
   }
@@ -101,14 +101,14 @@ class EventStream {
         startRevision,
         signal,
       });
-    const start = this.#told + 1;
+    const start = this.#sent + 1;
     try {
       yield* watch(start);
     } catch (error) {
       const forgotten = KvError.is(error) ? error.compactRevision : undefined;
       // A reader that fell behind must find out: it reconnects with its last ID and gets
       // `compacted`.
-      if (forgotten === undefined || this.#told + 1 !== start) throw error;
+      if (forgotten === undefined || this.#sent + 1 !== start) throw error;
       yield* watch(forgotten);
     }
   }
@@ -128,9 +128,9 @@ class EventStream {
 
   /** Sends `ready` once the history has been sent. Returns true if the stream should end. */
   async #caughtUp(follow: boolean): Promise<boolean> {
-    if (this.#past === undefined || this.#told < this.#past) return false;
+    if (this.#past === undefined || this.#sent < this.#past) return false;
     this.#past = undefined;
-    const event: ClusterEvent = { type: "ready", revision: this.#told };
+    const event: ClusterEvent = { type: "ready", revision: this.#sent };
     await this.#write([event], this.#call.signal);
     return !follow;
   }

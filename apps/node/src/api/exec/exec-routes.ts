@@ -7,7 +7,7 @@ import { noteOutcome } from "../observed-request.js";
 import type { Peers } from "../peers.js";
 import type { Call, Router } from "../router.js";
 import { unitName } from "../unit-routes.js";
-import { type Asked, readAsked } from "./asked.js";
+import { type ExecRequest, readExecRequest } from "./exec-request.js";
 import { begin, type CommandHost, endWith, runHere } from "./run-here.js";
 
 export interface ExecRoutesOptions extends MachinesOfUnit, CommandHost {
@@ -22,22 +22,22 @@ export interface ExecRoutesOptions extends MachinesOfUnit, CommandHost {
 export function execRoutes(router: Router, options: ExecRoutesOptions): void {
   router
     .on("POST /flotilla/v1/local/units/:name/exec", async (call) => {
-      const asked = await readAsked(call.request);
-      await untilEnd(call, asked, () => runHere(call, asked, options));
+      const exec = await readExecRequest(call.request);
+      await untilEnd(call, exec, () => runHere(call, exec, options));
     })
     .on("POST /flotilla/v1/units/:name/exec", async (call) => {
-      const asked = await readAsked(call.request);
+      const exec = await readExecRequest(call.request);
       const machines = machinesOf(call, options);
-      const machine = asked.command.machine ?? machines[0] ?? "";
+      const machine = exec.command.machine ?? machines[0] ?? "";
       if (!machines.includes(machine)) {
         throw new NodeError("not-found", `the unit is not on machine ${machine}`, {
           hint: `it is on ${machines.join(", ")}`,
         });
       }
-      await untilEnd(call, asked, () =>
+      await untilEnd(call, exec, () =>
         machine === options.machineId
-          ? runHere(call, asked, options)
-          : runThere(call, asked, machine, options),
+          ? runHere(call, exec, options)
+          : runThere(call, exec, machine, options),
       );
     });
 }
@@ -45,7 +45,11 @@ export function execRoutes(router: Router, options: ExecRoutesOptions): void {
 /**
  * Runs the command. If the response has already begun, an error is reported as the `end` message.
  */
-async function untilEnd(call: Call, { input }: Asked, run: () => Promise<void>): Promise<void> {
+async function untilEnd(
+  call: Call,
+  { input }: ExecRequest,
+  run: () => Promise<void>,
+): Promise<void> {
   try {
     await run();
   } catch (error) {
@@ -58,7 +62,7 @@ async function untilEnd(call: Call, { input }: Asked, run: () => Promise<void>):
 
 async function runThere(
   call: Call,
-  { command, input }: Asked,
+  { command, input }: ExecRequest,
   machine: string,
   { peers }: ExecRoutesOptions,
 ): Promise<void> {

@@ -6,7 +6,7 @@ import type { LocalSupervisor, ProcessExit } from "@flotilla/supervisor";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Call } from "../router.js";
 import { unitName } from "../unit-routes.js";
-import type { Asked, CommandInput } from "./asked.js";
+import type { CommandInput, ExecRequest } from "./exec-request.js";
 import { notRunning, refusePod, requireContainer } from "./not-running.js";
 import { type CommandStreams, openStreams } from "./streams.js";
 
@@ -28,7 +28,7 @@ const BEGUN_MS = 2_000;
 /** Milliseconds to wait for output from background processes after the command exits. */
 const REST_MS = 500;
 /** Milliseconds that a client which sends input gets to notice that the command has ended. */
-const PARTING_MS = 1_000;
+const LINGER_MS = 1_000;
 /**
  * Interval of the keepalive line, in milliseconds. It detects a disconnected client even while its
  * input is blocked.
@@ -38,7 +38,7 @@ const SIGN_OF_LIFE_MS = 5_000;
 /** Runs a command in a local service's sandbox, and streams its output and exit status. */
 export async function runHere(
   call: Call,
-  { command, input }: Asked,
+  { command, input }: ExecRequest,
   { supervisor, directory, view }: CommandHost,
 ): Promise<void> {
   const { response, parameters, signal } = call;
@@ -104,7 +104,7 @@ export async function endWith(
 ): Promise<void> {
   response.write(lineOf(end));
   // Closing a connection with unread input may discard the last output.
-  const late = setTimeout(() => response.end(), PARTING_MS);
+  const late = setTimeout(() => response.end(), LINGER_MS);
   await input?.drop(signal);
   clearTimeout(late);
   response.end();

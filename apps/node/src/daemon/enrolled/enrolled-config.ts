@@ -120,8 +120,8 @@ export function enrolledConfig(
 /** Returns the addresses at which other machines reach a machine with this configuration. */
 export function addressesOf(config: Config): MachineAddresses {
   const ip = config["public-ip"];
-  const url = (told: string, bound: string): string =>
-    `https://${formatAddress(advertised(told, parseAddress(bound), ip))}`;
+  const url = (given: string, bound: string): string =>
+    `https://${formatAddress(advertised(given, parseAddress(bound), ip))}`;
   return {
     ip,
     api: url(config["advertise-api"], config["listen-api"]),

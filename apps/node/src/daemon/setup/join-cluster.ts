@@ -20,7 +20,7 @@ import { warn } from "./report.js";
 import type { SavedSetup } from "./saved-setup.js";
 
 /** A manager that is starting or changing its role answers again within seconds. */
-const PATIENCE_MS = 5_000;
+const RETRY_FOR_MS = 5_000;
 const RETRY_MS = 500;
 /** A repeated join waits this long for the managers that it knows before it starts the daemon anyway. */
 const REJOIN_MS = 3_000;
@@ -130,7 +130,7 @@ async function enroll(
 }
 
 async function retrying<T>(attempt: () => Promise<T>): Promise<T> {
-  const deadline = performance.now() + PATIENCE_MS;
+  const deadline = performance.now() + RETRY_FOR_MS;
   for (;;) {
     try {
       return await attempt();

@@ -14,7 +14,7 @@ function failFor(ms: number, machines: readonly string[]) {
       machine = free;
       tries.push({ machine, at: now });
     }
-    const unit: FailingUnit = { launch: "a", gaveUpOn: machine, homeless: machine === undefined };
+    const unit: FailingUnit = { launch: "a", gaveUpOn: machine, unplaced: machine === undefined };
     const retry = nextRetry(unit, record, now);
     if (retry.type === "wait") now += retry.ms ?? ms;
     else if (retry.type === "forget") record = undefined;
@@ -41,11 +41,11 @@ describe("a unit that keeps failing on its machine", () => {
 
   it("resets on a new launch, and after an hour without failures", () => {
     const record = { launch: "a", count: 5, at: 0, on: ["m1"] };
-    const failing = { launch: "b", gaveUpOn: "m1", homeless: false };
+    const failing = { launch: "b", gaveUpOn: "m1", unplaced: false };
     expect(nextRetry(failing, record, 1)).toMatchObject({ record: { count: 1, on: [] } });
-    const well = { launch: "a", gaveUpOn: undefined, homeless: false };
-    expect(nextRetry(well, record, 1_000)).toEqual({ type: "wait", ms: 3_599_000 });
-    expect(nextRetry(well, record, 3_600_000)).toEqual({ type: "forget" });
+    const healthy = { launch: "a", gaveUpOn: undefined, unplaced: false };
+    expect(nextRetry(healthy, record, 1_000)).toEqual({ type: "wait", ms: 3_599_000 });
+    expect(nextRetry(healthy, record, 3_600_000)).toEqual({ type: "forget" });
     expect(nextRetry(undefined, record, 1_000)).toEqual({ type: "forget" });
   });
 });

@@ -12,7 +12,7 @@ export interface FailingUnit {
   /** The unit's current machine, if that has given up on it. */
   readonly gaveUpOn: string | undefined;
   /** The unit is unscheduled, and no machine fits. */
-  readonly homeless: boolean;
+  readonly unplaced: boolean;
 }
 
 /** The next single step for a failing unit. */
@@ -33,7 +33,7 @@ export function nextRetry(
   now: number,
 ): Retry {
   if (unit === undefined) return known === undefined ? { type: "wait", ms: undefined } : FORGET;
-  const { launch, gaveUpOn, homeless } = unit;
+  const { launch, gaveUpOn, unplaced } = unit;
   const record = known?.launch === launch ? known : undefined;
   if (gaveUpOn !== undefined && record?.waitsOn !== gaveUpOn) {
     const count = (record?.count ?? 0) + 1;
@@ -51,7 +51,7 @@ export function nextRetry(
   }
   // The unit was unscheduled or restarted by something else.
   if (waitsOn !== undefined) return { type: "write", record: rest, leaves: false };
-  if (homeless && record.on.length > 0) {
+  if (unplaced && record.on.length > 0) {
     return { type: "write", record: { ...rest, on: [] }, leaves: false };
   }
   const left = record.at + FORGET_MS - now;

@@ -18,7 +18,7 @@ const PROBLEMS = {
 } as const;
 type Problem = keyof typeof PROBLEMS;
 
-interface Sight {
+interface Observation {
   readonly hash: string;
   /** The time at which this file was first observed. */
   readonly firstMs: number;
@@ -43,7 +43,7 @@ export class Observer {
   readonly #options: ObserverOptions;
   readonly #now: () => number;
   /** By unit, and for a global one by machine. */
-  readonly #sights = new Map<string, Map<string, Sight>>();
+  readonly #observations = new Map<string, Map<string, Observation>>();
   /** Milliseconds until the first observed unit has been healthy for long enough. */
   #dueMs: number | undefined;
 
@@ -57,7 +57,7 @@ export class Observer {
    * file.
    */
   forget(unit: string): void {
-    this.#sights.delete(unit);
+    this.#observations.delete(unit);
   }
 
   /**
@@ -75,7 +75,7 @@ export class Observer {
     const { view, models } = this.#options;
     const file = view.units.get(unit)?.value;
     if (file === undefined) {
-      this.#sights.delete(unit);
+      this.#observations.delete(unit);
       return { hash: undefined, condition: "idle", serving: false };
     }
     if (!models.get(unit, file).model?.fleet.global) return this.#look(unit, file, "", rollout);
@@ -114,15 +114,15 @@ export class Observer {
     const { strategy } = rollout;
     if (view.desired.get(unit)?.value.state !== "launched") {
       // Its deadline starts again when it is started.
-      this.#sights.delete(unit);
+      this.#observations.delete(unit);
       return { hash, condition: "idle", serving: false };
     }
     if (isFinished(view, unit)) return { hash, condition: "good", serving: true };
     const now = this.#now();
     const state = this.#stateOf(unit, file, place);
     const current = typeof state === "object" && state.hash === hash ? state : undefined;
-    const sight = this.#see(unit, place, hash, state === "nowhere" ? state : current, now);
-    const serving = current?.launched === true && this.#isWell(unit, file, current);
+    const entry = this.#observe(unit, place, hash, state === "nowhere" ? state : current, now);
+    const serving = current?.launched === true && this.#isHealthy(unit, file, current);
     const machine = place || view.schedule.get(unit)?.value.machine;
     const bad = (cause: string, reason: string, container?: string): UnitLook => {
       const failure = { cause, unit, ...(machine && { machine }), ...(container && { container }) };
@@ -130,24 +130,24 @@ export class Observer {
     };
     const isOver = !serving && current !== undefined && isExit(current, launchOf(view, unit, hash));
     const problem =
-      (current && problemOf(current, sight.restarts)) ??
+      (current && problemOf(current, entry.restarts)) ??
       ((isOver || hasExited(view, unit)) && "exited");
     if (problem) {
       const culprit = this.#culprit(unit, file);
       const detail = culprit ? `: ${culprit.name} ${PROBLEMS[culprit.problem]}` : "";
       return bad(problem, PROBLEMS[problem] + detail, culprit?.name);
     }
-    if (state === "nowhere" && now - sight.sinceMs > PLACEMENT_MS && !mustRecover(rollout, unit)) {
+    if (state === "nowhere" && now - entry.sinceMs > PLACEMENT_MS && !mustRecover(rollout, unit)) {
       return bad("unplaced", "has no machine");
     }
-    const leftMs = strategy.healthyMs - (now - sight.sinceMs);
+    const leftMs = strategy.healthyMs - (now - entry.sinceMs);
     if (serving && leftMs <= 0) {
       // Restart the deadline, so that a unit that must become healthy again after a move gets all
       // of it.
-      this.#sights.get(unit)?.set(place, { ...sight, firstMs: now });
+      this.#observations.get(unit)?.set(place, { ...entry, firstMs: now });
       return { hash, condition: "good", serving };
     }
-    if (now - sight.firstMs <= strategy.deadlineMs) {
+    if (now - entry.firstMs <= strategy.deadlineMs) {
       if (serving) this.#dueMs = Math.min(this.#dueMs ?? leftMs, leftMs);
       return { hash, condition: "coming", serving };
     }
@@ -180,7 +180,7 @@ export class Observer {
     return machine === undefined ? "nowhere" : view.states.get(unit)?.get(machine)?.value;
   }
 
-  #isWell(unit: string, file: UnitRecord, state: StateRecord): boolean {
+  #isHealthy(unit: string, file: UnitRecord, state: StateRecord): boolean {
     const { active, health = "healthy", notStarted } = state;
     if (active !== "inactive") return active === "active" && health === "healthy";
     if (notStarted !== undefined) return false;
@@ -188,30 +188,30 @@ export class Observer {
     return this.#options.models.get(unit, file).model?.service?.type === "oneshot";
   }
 
-  #see(
+  #observe(
     unit: string,
     place: string,
     hash: string,
     state: StateRecord | "nowhere" | undefined,
     now: number,
-  ): Sight {
-    const places = this.#sights.get(unit) ?? new Map<string, Sight>();
-    this.#sights.set(unit, places);
+  ): Observation {
+    const places = this.#observations.get(unit) ?? new Map<string, Observation>();
+    this.#observations.set(unit, places);
     const seen = places.get(place);
     const known = seen?.hash === hash ? seen : undefined;
     const record = typeof state === "object" ? state : undefined;
     const words = record
       ? [record.active, record.sub, record.mainPid, record.health].join()
       : `${state}`;
-    const sight: Sight = {
+    const entry: Observation = {
       hash,
       firstMs: known?.firstMs ?? now,
       state: words,
       sinceMs: known !== undefined && known.state === words ? known.sinceMs : now,
       restarts: known?.restarts ?? record?.restarts,
     };
-    places.set(place, sight);
-    return sight;
+    places.set(place, entry);
+    return entry;
   }
 }
 

@@ -30,8 +30,8 @@ export function nextOf(
   const since = timer.persistent ? after : Math.max(after, missed);
   const { endedAt } = past;
   // Ignore an end time from a clock that is ahead, and count from the run's start instead.
-  const isBelieved = endedAt === undefined || endedAt <= now + CLOCKS_MS;
-  const known = isBelieved ? past : { ...past, endedAt: after };
+  const isPlausible = endedAt === undefined || endedAt <= now + CLOCKS_MS;
+  const known = isPlausible ? past : { ...past, endedAt: after };
   const times = timer.triggers.flatMap((trigger) => timeOf(trigger, known, since) ?? []);
   if (times.length === 0) return undefined;
   const next = Math.min(...times);

@@ -137,16 +137,16 @@ test("retries a failing service, but not one that returns an invalid response", 
   await using service = await httpService();
   await service.setSize("1");
   service.failing = 1;
-  const told: string[] = [];
+  const waits: string[] = [];
   const options = {
     name: "a",
     peerUrls: ["http://a:1"],
     token: TOKEN,
     signal: AbortSignal.timeout(10_000),
-    onWait: (what: string) => told.push(what),
+    onWait: (what: string) => waits.push(what),
   };
   expect(await joinRegistry(service.registry, options)).toBe("a=http://a:1");
-  expect(told).toEqual([expect.stringContaining("HTTP 503")]);
+  expect(waits).toEqual([expect.stringContaining("HTTP 503")]);
   const page = createServer((_, response) => response.end("<html>"));
   await new Promise<void>((resolve) => page.listen(0, "127.0.0.1", resolve));
   const { port } = page.address() as { port: number };

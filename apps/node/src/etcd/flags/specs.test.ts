@@ -89,8 +89,8 @@ test("reports their ignored flags too", () => {
     Object.entries(specs).filter(([, { taken }]) => taken === "ignored");
   const given = (specs: Readonly<Record<string, FlagSpec>>): readonly string[] =>
     ignoredOf(specs).map(([name, { kind }]) => `--${name}=${kind === "duration" ? "1m" : "1"}`);
-  const told = (specs: Readonly<Record<string, FlagSpec>>): Readonly<Record<string, string>> =>
+  const notes = (specs: Readonly<Record<string, FlagSpec>>): Readonly<Record<string, string>> =>
     Object.fromEntries(ignoredOf(specs).map(([name, { help }]) => [name, help]));
-  expect(parseProxy(["start", ...given(PROXY_FLAGS)]).ignored).toEqual(told(PROXY_FLAGS));
-  expect(parseGateway(["start", ...given(GATEWAY_FLAGS)]).ignored).toEqual(told(GATEWAY_FLAGS));
+  expect(parseProxy(["start", ...given(PROXY_FLAGS)]).ignored).toEqual(notes(PROXY_FLAGS));
+  expect(parseGateway(["start", ...given(GATEWAY_FLAGS)]).ignored).toEqual(notes(GATEWAY_FLAGS));
 });

@@ -48,8 +48,8 @@ const ETCD_LOG =
 describe("etcd snapshot", () => {
   test("reports a snapshot file's status", async () => {
     await saveSnapshot();
-    const told = JSON.parse(await output("status", file, "-w", "json"));
-    expect(told).toMatchObject({ revision: 3 });
+    const status = JSON.parse(await output("status", file, "-w", "json"));
+    expect(status).toMatchObject({ revision: 3 });
     expect(await output("status", file)).toMatch(/^[0-9a-f]+, 3, \d+, \d+ kB\n$/);
     expect(await output("status", file, "--write-out=table")).toContain("| REVISION |");
   });

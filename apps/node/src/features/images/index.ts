@@ -233,7 +233,7 @@ async function openImages(
       const expected = (): string[] => expectedUnits.flatMap((list) => list());
       const collector = new Collector({ ...parts, disk, presence, expected });
       startUpkeep({ ...parts, replicator: new Replicator({ ...parts, expected }), collector });
-      leader?.addDuty("images", new UnusedImages(parts));
+      leader?.addController("images", new UnusedImages(parts));
       markStarted();
     },
     async close() {

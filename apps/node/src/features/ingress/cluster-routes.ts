@@ -67,12 +67,12 @@ export class ClusterRoutes {
         const isUp = state.active === "active" || state.active === "reloading";
         // An instance with another file is about to be replaced.
         const stays = state.leaving !== true && state.hash === file?.hash;
-        const isWell = (state.health ?? "healthy") === "healthy";
+        const isHealthy = (state.health ?? "healthy") === "healthy";
         backends.push({
           unit,
           machine,
           ...(host !== undefined && { address: formatAddress({ host, port: rule.port }) }),
-          healthy: host !== undefined && isUp && stays && isWell,
+          healthy: host !== undefined && isUp && stays && isHealthy,
         });
       }
     }

@@ -89,9 +89,9 @@ async function openIngress(context: FeatureContext, { secrets, network }: Needs)
       const issuer = new Issuer({ view, certificates, read });
       const controller = new CertificateController({ ...parts, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());
-      engine.addDuty("ingress proxy", new ProxyUnitController(parts));
-      engine.addDuty("ingress certificates", controller);
-      engine.addDuty("ingress key stamps", keyStamps(context));
+      engine.addController("ingress proxy", new ProxyUnitController(parts));
+      engine.addController("ingress certificates", controller);
+      engine.addController("ingress key stamps", keyStamps(context));
     },
     async close() {
       closing.abort();

@@ -68,7 +68,7 @@ async function openNetwork(context: FeatureContext): Promise<Network> {
     },
     start(parts) {
       networkRoutes(parts.router, view, network?.unreachable ?? new Set());
-      parts.engine?.addDuty("network", new NetworkController({ ...context, log }));
+      parts.engine?.addController("network", new NetworkController({ ...context, log }));
       network?.onChange(() => advertise(context, parts, network));
       network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
     },

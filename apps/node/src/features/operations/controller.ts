@@ -1,14 +1,14 @@
 import { KvError } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";
-import type { LeaderDuty } from "../../engine/engine.js";
+import type { Controller } from "../../engine/engine.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 
 /** Compacts an external etcd to its newest `keep` revisions, whenever half as many have been added. */
-export function compactionDuty(
+export function compactionController(
   client: Pick<KeyValueClient, "compact">,
   view: Pick<ClusterView, "revision">,
   keep: number,
-): LeaderDuty {
+): Controller {
   let compacted = 0;
   return {
     async run() {

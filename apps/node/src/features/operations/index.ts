@@ -2,7 +2,7 @@ import type { Finding } from "@flotilla/client";
 import type { Supervisor } from "@flotilla/supervisor";
 import type { Engine } from "../../engine/engine.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { compactionDuty } from "./controller.js";
+import { compactionController } from "./controller.js";
 import {
   alarmFindings,
   compactionFindings,
@@ -62,7 +62,9 @@ async function openOperations(context: FeatureContext): Promise<Feature> {
       portCheckRoute(parts.router, context);
       supervisor = parts.units.supervisor;
       const keep = config["store-keep-revisions"];
-      if (client && keep > 0) engine?.addDuty("compaction", compactionDuty(client, view, keep));
+      if (client && keep > 0) {
+        engine?.addController("compaction", compactionController(client, view, keep));
+      }
     },
   };
 }
@@ -72,7 +74,7 @@ function engineFindings(engine: Engine | undefined): Finding[] {
   const hint =
     "fix any problem of the store first, then check the log of the machine that flotilla cluster shows as engine";
   const where = "cluster";
-  const findings = engine.failingDuties.map(({ name, reason }): Finding => {
+  const findings = engine.failingControllers.map(({ name, reason }): Finding => {
     const what = `the ${name} controller keeps failing: ${reason}`;
     return { severity: "warning", code: "controller-failing", where, key: name, what, hint };
   });

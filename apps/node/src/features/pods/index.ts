@@ -12,7 +12,7 @@ export const podsFeature: FeatureDefinition = {
     },
     start({ engine }) {
       const log = context.log.child({ part: "pods" });
-      engine?.addDuty("pods", new PodController({ ...context, log }));
+      engine?.addController("pods", new PodController({ ...context, log }));
     },
   }),
 };

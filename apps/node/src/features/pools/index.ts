@@ -81,8 +81,11 @@ async function openPools(context: FeatureContext, { secrets }: Needs): Promise<F
     },
     start({ router, engine }) {
       poolRoutes(router, loadApi, () => view.records.pool.size > 0);
-      engine?.addDuty("pool leftovers", leftoverSweeper(context, config["certificate-lifetime"]));
-      engine?.addDuty("pools", {
+      engine?.addController(
+        "pool leftovers",
+        leftoverSweeper(context, config["certificate-lifetime"]),
+      );
+      engine?.addController("pools", {
         async run(leadership) {
           if (view.records.pool.size > 0) controller ??= await loadController();
           return controller?.run(leadership);

@@ -1,5 +1,5 @@
 import type { ProjectResourceKind } from "@flotilla/client";
-import type { LeaderDuty } from "../../engine/engine.js";
+import type { Controller } from "../../engine/engine.js";
 import { sameCreation } from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
 import { type AdoptionSource, planAdoption } from "./adoption.js";
@@ -22,7 +22,7 @@ const SWEEP_MS = 60_000;
 const ABANDONED_MS = 600_000;
 
 /** Adopts Compose projects, frees the names of deleted resources, and ends abandoned deployments. */
-export class ProjectController implements LeaderDuty {
+export class ProjectController implements Controller {
   readonly #options: ProjectControllerOptions;
   #adopted = { version: -1, at: -Infinity };
   #sweptAt = -Infinity;

@@ -42,7 +42,7 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
       const parts = { ...context, ownership, writer, revisions };
       router.limit(projectGate({ ...parts, confinement }));
       projectRoutes(router, { ...parts, confinement, resolvers, hasImage });
-      engine?.addDuty(
+      engine?.addController(
         "projects",
         new ProjectController({ ...parts, now: () => performance.now() }),
       );

@@ -2,7 +2,7 @@ import { withPins } from "@flotilla/client";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
-import { RolloutDuty } from "../../engine/rollouts/rollout-duty.js";
+import { RolloutController } from "../../engine/rollouts/rollout-controller.js";
 import { ClusterPlanner } from "../../state/cluster-planner.js";
 import { CONFINED_PIN } from "../../state/confined.js";
 import { Registry } from "../../state/registry.js";
@@ -56,8 +56,8 @@ async function setUp() {
     },
     async rollback(revision, caller = ADMIN) {
       const result = await rollbacks.start("shop", revision, caller);
-      const duty = new RolloutDuty({ ...state, planner, log: pino({ level: "silent" }) });
-      for (let pass = 0; pass < 3; pass++) await duty.run(leadership);
+      const rollouts = new RolloutController({ ...state, planner, log: pino({ level: "silent" }) });
+      for (let pass = 0; pass < 3; pass++) await rollouts.run(leadership);
       return result;
     },
     async minutes(count) {

@@ -23,7 +23,7 @@ export const restartsFeature: FeatureDefinition = {
         return (JSON.parse(await readText(response)) as RestartResult).result;
       };
       const log = context.log.child({ part: "restarts" });
-      engine?.addDuty("restarts", new RestartController({ ...context, restart, log }));
+      engine?.addController("restarts", new RestartController({ ...context, restart, log }));
     },
   }),
 };

@@ -47,7 +47,7 @@ async function openScaling(context: FeatureContext): Promise<Feature> {
       });
       scaleRoutes(router, parts);
       autoscalerRoutes(router, { ...parts, statuses: () => controller.statuses() });
-      engine?.addDuty("autoscaling", controller);
+      engine?.addController("autoscaling", controller);
     },
   };
 }

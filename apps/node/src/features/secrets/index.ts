@@ -93,7 +93,7 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
       rotation = new KeyRotation({ ...context, ring, log });
       secretRoutes(parts.router, { view, vault, ring, rotation });
       secretPeerRoutes(parts.router, { view, ring, delivery });
-      parts.engine?.addDuty("secrets", new SecretController({ ...context, log }));
+      parts.engine?.addController("secrets", new SecretController({ ...context, log }));
       pruning = new PassLoop({ pass: prune, intervalMs: PRUNE_MS, log });
     },
     async close() {

@@ -1,4 +1,4 @@
-import type { Engine, LeaderDuty } from "../../engine/engine.js";
+import type { Controller, Engine } from "../../engine/engine.js";
 import { mayRebalance } from "../../engine/placement/rebalance.js";
 import { instancesOf } from "../../state/instances.js";
 import { launchOf } from "../../state/launch.js";
@@ -27,7 +27,7 @@ const REST_MS = 600_000;
  * improves the spread only if there are two or more, so the others serve meanwhile. The agent takes
  * the replica out of discovery and ingress before it stops it.
  */
-export class SpreadController implements LeaderDuty {
+export class SpreadController implements Controller {
   readonly #options: SpreadControllerOptions;
   /** Each machine's condition, and since when this leader has seen it. */
   #machines = new Map<string, { readonly condition: string; readonly sinceMs: number }>();

@@ -7,7 +7,7 @@ export const spreadingFeature: FeatureDefinition = {
   open: async (context) => ({
     start({ engine }) {
       const stableMs = context.config["rebalance-after"] * 1_000;
-      engine?.addDuty("spreading", new SpreadController({ ...context, engine, stableMs }));
+      engine?.addController("spreading", new SpreadController({ ...context, engine, stableMs }));
     },
   }),
 };

@@ -5,7 +5,7 @@ import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { conflict, type Volumes, volumesFeature } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
-import { StandbyDuty } from "./controller/standby-duty.js";
+import { StandbyController } from "./controller/standby-controller.js";
 import { standbyEvents } from "./events.js";
 import { clusterFindings, machineFindings } from "./findings.js";
 import { StandbyGroups } from "./groups.js";
@@ -93,7 +93,7 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
       lease.start();
       receiver.addRoutes(router);
       standbyRoutes(router, context);
-      engine?.addDuty("standbys", new StandbyDuty(context));
+      engine?.addController("standbys", new StandbyController(context));
       tasks.push(
         new Shipper(context, lease, (name) => hook.isInUse(name)),
         startPromoter(context, receiver),

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { rollback, start } from "./commands.js";
 import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
-import { knownMachines, standingOf } from "./progress.js";
+import { knownMachines, progressOf } from "./progress.js";
 
 const OLD = { id: "old", version: "1.0.0", format: 1 };
 const NEW = { id: "new", version: "1.1.0", format: 1 };
@@ -58,5 +58,5 @@ it.each([
   }
   set("updateReport", "b", { ...PLATFORM, current: OLD, step: "idle", failed });
   const b = knownMachines(view).find(({ id }) => id === "b")!;
-  expect(standingOf(b, view.records.update.get(LATEST)!.value, view).target).toEqual(target);
+  expect(progressOf(b, view.records.update.get(LATEST)!.value, view).target).toEqual(target);
 });

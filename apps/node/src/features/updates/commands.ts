@@ -13,7 +13,7 @@ import {
   type Update,
   type UpdateContext,
 } from "./context.js";
-import { type KnownMachine, knownMachines, type Standing, standingOf } from "./progress.js";
+import { type KnownMachine, knownMachines, type MachineProgress, progressOf } from "./progress.js";
 
 const ATTEMPTS_MAX = 10;
 const EARLIER_MAX = 8;
@@ -37,7 +37,7 @@ export async function changeUpdate(
 }
 
 /** Whether an update is running, or still has a machine in progress. */
-export function isUnderWay(update: Update | undefined): boolean {
+export function isInProgress(update: Update | undefined): boolean {
   const hasTurn = Object.values(update?.turns ?? {}).some(({ outcome }) => outcome === undefined);
   return hasTurn || update?.phase === "running";
 }
@@ -49,7 +49,7 @@ export function start(
 ): Update {
   const { version, policy } = request;
   const latest = latestUpdate(view);
-  if (isUnderWay(latest)) {
+  if (isInProgress(latest)) {
     const hint = "wait for it, or run flotilla update pause and wait for its current machines";
     throw conflict("another update is in progress", hint);
   }
@@ -60,7 +60,7 @@ export function start(
   const update: Update = { ...request, ...fresh(now), earlier: completed(latest, version) };
   const machines = knownMachines(view).map((machine) => ({
     ...machine,
-    ...standingOf(machine, update, view),
+    ...progressOf(machine, update, view),
   }));
   const failed = machines.find(({ progress }) => progress === "failed");
   if (failed !== undefined) {
@@ -106,7 +106,7 @@ function completed(latest: Update | undefined, version: string): NonNullable<Upd
 function keptTurns(
   earlier: Update | undefined,
   { version, policy }: Update,
-  machines: readonly (KnownMachine & Standing)[],
+  machines: readonly (KnownMachine & MachineProgress)[],
 ): Update["turns"] {
   if (earlier?.version !== version || earlier.restore !== undefined) return {};
   if (earlier.policy.channel !== policy.channel) return {};
@@ -130,7 +130,7 @@ export function resume(view: ClusterView, skipFailed: boolean): Update {
   if (update.phase === "running" || update.phase === "done") return update;
   const resumed: Update = { ...update, phase: "running", reason: "" };
   const failed = knownMachines(view).filter(
-    (machine) => standingOf(machine, resumed, view).progress === "failed",
+    (machine) => progressOf(machine, resumed, view).progress === "failed",
   );
   if (failed.length > 0 && !skipFailed) {
     throw conflict(

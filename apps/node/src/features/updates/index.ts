@@ -63,14 +63,14 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
         const statuses = () => units.supervisor.list();
         tasks.push(new UpdateAgent({ ...context, slots, releases, isJoined, statuses }));
       }
-      engine?.addDuty("updates", new UpdateController(context, () => member.describe()));
+      engine?.addController("updates", new UpdateController(context, () => member.describe()));
       const channels = new ChannelController({
         ...context,
         releases,
         connect: (name, { source }, signal) => connect(given, images, name, source, signal),
         signal: closing.signal,
       });
-      engine?.addDuty("update channels", channels);
+      engine?.addController("update channels", channels);
     },
     async close() {
       closing.abort();

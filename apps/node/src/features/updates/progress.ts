@@ -28,7 +28,7 @@ export interface KnownMachine {
 }
 
 /** A machine's position in an update. */
-export interface Standing extends Pick<RolloutMachine, "progress" | "reason"> {
+export interface MachineProgress extends Pick<RolloutMachine, "progress" | "reason"> {
   /** The release that it should have. */
   readonly target?: SlotRelease;
   /** The cause of `excluded`, if the release was refused. */
@@ -58,9 +58,13 @@ export function isBusy({ record, report }: KnownMachine): boolean {
   );
 }
 
-export function standingOf(machine: KnownMachine, update: Update, view: ClusterView): Standing {
+export function progressOf(
+  machine: KnownMachine,
+  update: Update,
+  view: ClusterView,
+): MachineProgress {
   const { id, report } = machine;
-  const excluded = (reason: string): Standing => ({ progress: "excluded", reason });
+  const excluded = (reason: string): MachineProgress => ({ progress: "excluded", reason });
   if (report === undefined) return excluded("it was not started by the launcher");
   const target = update.restore
     ? rollbackTarget(machine, report, update, view)
@@ -173,7 +177,7 @@ function stateOf(
   if (record === undefined) return { state: "down" };
   if (report !== undefined && report.step !== "idle") return { state: report.step };
   if (update === undefined || !isSelected(update.policy, record.metadata)) return { state: "idle" };
-  const { progress, reason } = standingOf(machine, update, view);
+  const { progress, reason } = progressOf(machine, update, view);
   const state = progress === "pending" ? "waiting" : progress === "excluded" ? "skipped" : progress;
   return { state, ...(reason && { reason }) };
 }

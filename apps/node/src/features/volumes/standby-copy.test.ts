@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
 import { observeMachines } from "../pools/observe.js";
 import { missingHint } from "./catalog.js";
-import { MoveDuty } from "./controller/move-duty.js";
+import { MoveController } from "./controller/move-controller.js";
 import { clusterFindings } from "./findings.js";
 import { removeVolume, replaceable, runMove } from "./routes/volume-changes.js";
 
@@ -75,7 +75,7 @@ it.each([
   const { revision } = await store.put(keys.engine, '"m1"');
   await put("volumeCopy", `db@${NEW}/m2`, { snapshots: true, base: SNAPSHOT });
   await put("volumeMove", "x", { to: "m2", units: [], volumes: [{ name: "db", id: NEW, ...how }] });
-  await new MoveDuty(cluster).run(revision);
+  await new MoveController(cluster).run(revision);
   const home = view.records.volume.get("db")?.value;
   expect([home.id, home.base?.snapshot]).toEqual([NEW, expected]);
 });

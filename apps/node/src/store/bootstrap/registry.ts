@@ -55,19 +55,19 @@ export async function joinRegistry(registry: Registry, options: JoinOptions): Pr
   const { name, peerUrls, token } = options;
   const id = registryId(peerUrls, token);
   const value = peerUrls.map((url) => `${name}=${url}`).join();
-  const size = sizeOf(await patiently(() => registry.size(), options));
+  const size = sizeOf(await withRetry(() => registry.size(), options));
   // Throws if the cluster is full, before anything is written.
-  firstOf(await patiently(() => registry.members(), options), size, id);
-  await patiently(() => registry.register(id, value), options);
-  for (let told = 0; ; await sleep(options.pollMs ?? POLL_MS, undefined, options)) {
-    const members = firstOf(await patiently(() => registry.members(), options), size, id);
+  firstOf(await withRetry(() => registry.members(), options), size, id);
+  await withRetry(() => registry.register(id, value), options);
+  for (let reported = 0; ; await sleep(options.pollMs ?? POLL_MS, undefined, options)) {
+    const members = firstOf(await withRetry(() => registry.members(), options), size, id);
     const own = members.find((member) => member.id === id);
     if (own !== undefined && own.value !== value) {
       throw new BootstrapError(`another member has the same peer URLs: ${own.value}`);
     }
     if (members.length === size && own !== undefined) return clusterOf(members);
-    if (members.length !== told) options.onWait?.(`${members.length} of ${size} members`);
-    told = members.length;
+    if (members.length !== reported) options.onWait?.(`${members.length} of ${size} members`);
+    reported = members.length;
   }
 }
 
@@ -107,7 +107,7 @@ function clusterOf(members: readonly Registration[]): string {
 /**
  * Retries with backoff. As in etcd, a member waits for its discovery service until it is stopped.
  */
-async function patiently<T>(ask: () => Promise<T>, options: JoinOptions): Promise<T> {
+async function withRetry<T>(ask: () => Promise<T>, options: JoinOptions): Promise<T> {
   for (let wait: number = BACKOFF_MS.first; ; wait = Math.min(2 * wait, BACKOFF_MS.last)) {
     try {
       options.signal.throwIfAborted();

@@ -1,7 +1,7 @@
 import { type Command, Option } from "commander";
 import type { ContextOf } from "../../../context.js";
 import type { Environment } from "../../../global-options.js";
-import { tells } from "../../../output/format-option.js";
+import { withFormat } from "../../../output/format-option.js";
 import type { SetupOptions } from "./actions.js";
 
 const collect = (value: string, all: readonly string[] = []): string[] => [...all, value];
@@ -26,7 +26,7 @@ export function addSshSetup(machine: Command, context: ContextOf, environment: E
 }
 
 function withOptions(command: Command): Command {
-  return tells(command)
+  return withFormat(command)
     .option("--name <name>", "the machine's name (default: its host name)")
     .option("--public-ip <ip>", "the address at which other machines reach it (default: detected)")
     .option("--set <option=value>", "another option of flotillad; repeatable", collect)

@@ -97,29 +97,29 @@ export class Server {
     const again = "then repeat the command";
     const error = (message: string, hint: string): CliError =>
       new CliError(message, { details: details.filter((line) => !/^hint: /.test(line)), hint });
-    const said = details.join("\n");
+    const text = details.join("\n");
     if (hasStarted && (code === SSH_FAILED || code === null)) {
       const message = `cannot ${task} on ${label}: the connection was lost`;
       return error(message, "repeat the command; it continues where it stopped");
     }
     if (hasStarted) {
-      const hint = /^hint: (.*)/m.exec(said)?.[1] ?? `fix the cause, ${again}`;
+      const hint = /^hint: (.*)/m.exec(text)?.[1] ?? `fix the cause, ${again}`;
       return error(`cannot ${task} on ${label}`, hint);
     }
-    if (code !== SSH_FAILED && /sudo/.test(said)) {
+    if (code !== SSH_FAILED && /sudo/.test(text)) {
       const rule = `${this.username ?? "USER"} ALL=(ALL) NOPASSWD:ALL`;
       return error(
         `cannot become root on ${label}: that needs sudo without a password`,
         `log in as root, or add "${rule}" to /etc/sudoers.d/flotilla there, ${again}`,
       );
     }
-    if (/Permission denied|Too many authentication failures/.test(said)) {
+    if (/Permission denied|Too many authentication failures/.test(text)) {
       return error(
         `cannot log in to ${label}: it accepts none of your SSH keys`,
         `check the user name, and add the key with ssh-add or in ~/.ssh/config, ${again}`,
       );
     }
-    if (/Host key verification failed/.test(said)) {
+    if (/Host key verification failed/.test(text)) {
       return error(
         `cannot connect to ${label}: its host key is not the known one`,
         `if the server was reinstalled, remove the old key with ssh-keygen -R, ${again}`,

@@ -64,10 +64,10 @@ it("reports a cycle in each unit that is part of it", () => {
     unit("b.target", "a.target"),
     unit("c.target", "a.target"),
   ];
-  const told = open.map((one) =>
+  const reported = open.map((one) =>
     one.diagnostics(open).map(({ code, span }) => [code, span.start.line]),
   );
-  expect(told).toEqual([[["ordering-cycle", 2]], [["ordering-cycle", 2]], []]);
+  expect(reported).toEqual([[["ordering-cycle", 2]], [["ordering-cycle", 2]], []]);
 });
 
 it("finds references to a unit by any of its names, including in drop-ins", () => {

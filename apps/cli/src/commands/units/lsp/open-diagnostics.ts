@@ -10,7 +10,7 @@ const PAUSE_MS = 100;
 /** Publishes diagnostics for open documents shortly after they change. */
 export class OpenDiagnostics {
   readonly #documents: ReadonlyMap<string, UnitDocument>;
-  readonly #tell: (uri: string, diagnostics: readonly Diagnostic[]) => void;
+  readonly #publish: (uri: string, diagnostics: readonly Diagnostic[]) => void;
   readonly #changed = new Set<string>();
   /** The documents whose last diagnostics included an ordering cycle. */
   readonly #inCycles = new Set<string>();
@@ -18,10 +18,10 @@ export class OpenDiagnostics {
 
   constructor(
     documents: ReadonlyMap<string, UnitDocument>,
-    tell: (uri: string, diagnostics: readonly Diagnostic[]) => void,
+    publish: (uri: string, diagnostics: readonly Diagnostic[]) => void,
   ) {
     this.#documents = documents;
-    this.#tell = tell;
+    this.#publish = publish;
   }
 
   /** A document was opened, changed or closed. */
@@ -29,7 +29,7 @@ export class OpenDiagnostics {
     this.#changed.add(uri);
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
-      this.#tellAll();
+      this.#publishAll();
     }, PAUSE_MS);
   }
 
@@ -45,7 +45,7 @@ export class OpenDiagnostics {
     clearTimeout(this.#timer);
   }
 
-  #tellAll(): void {
+  #publishAll(): void {
     const changed = new Set(this.#changed);
     this.#changed.clear();
     const names = new Set(Array.from(changed, (uri) => this.#documents.get(uri)?.name));
@@ -64,6 +64,6 @@ export class OpenDiagnostics {
     const diagnostics = this.#documents.get(uri)?.diagnostics(this.#documents.values()) ?? [];
     if (diagnostics.some(({ code }) => code === "ordering-cycle")) this.#inCycles.add(uri);
     else this.#inCycles.delete(uri);
-    this.#tell(uri, diagnostics);
+    this.#publish(uri, diagnostics);
   }
 }

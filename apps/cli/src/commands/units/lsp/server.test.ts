@@ -69,13 +69,13 @@ const at = (line: number, character: number) => ({
 });
 
 it("serves an editor over a pipe", async () => {
-  const told = new Promise<{ diagnostics: unknown[] }>((resolve) => {
+  const sent = new Promise<{ diagnostics: unknown[] }>((resolve) => {
     client.onNotification("textDocument/publishDiagnostics", resolve);
   });
   await client.sendNotification("textDocument/didOpen", {
     textDocument: { uri, languageId: "systemd", version: 1, text: TEXT },
   });
-  expect((await told).diagnostics).toMatchObject([
+  expect((await sent).diagnostics).toMatchObject([
     {
       code: "unknown-key",
       severity: 2,
@@ -128,7 +128,7 @@ it("serves an editor over a pipe", async () => {
   });
   expect(edits).toMatchObject([{ newText: "[Service]\nExecStart=/bin/true\n" }]);
   await findsWhatIsNamed();
-  await tellsCycles();
+  await reportsCycles();
   // The server exits at once, even with diagnostics pending.
   await client.sendNotification("textDocument/didChange", {
     textDocument: { uri, version: 3 },
@@ -141,9 +141,9 @@ it("serves an editor over a pipe", async () => {
 
 /** References to units and Quadlet files resolve, and diagnostics clear once the files exist. */
 async function findsWhatIsNamed(): Promise<void> {
-  const told: (readonly [string, number])[] = [];
+  const sent: (readonly [string, number])[] = [];
   client.onNotification("textDocument/publishDiagnostics", ({ uri, diagnostics }) => {
-    told.push([basename(uri), diagnostics.length]);
+    sent.push([basename(uri), diagnostics.length]);
   });
   const open = async (name: string, text: string): Promise<string> => {
     const uri = pathToFileURL(join(folder, name)).href;
@@ -154,9 +154,9 @@ async function findsWhatIsNamed(): Promise<void> {
   const text =
     "# \u{1F600}\n[Container]\nImage=quay.io/a/b\nVolume=data.volume:/\u{1F600} data.volume:/b\n";
   const textDocument = { uri: await open("a.container", text) };
-  await expect.poll(() => told).toContainEqual(["a.container", 1]);
+  await expect.poll(() => sent).toContainEqual(["a.container", 1]);
   const data = await open("data.volume", "[Volume]\n");
-  await expect.poll(() => told).toContainEqual(["a.container", 0]);
+  await expect.poll(() => sent).toContainEqual(["a.container", 0]);
   // The position follows a surrogate pair.
   const place = { textDocument, position: { line: 3, character: 30 } };
   expect(await client.sendRequest("textDocument/definition", place)).toMatchObject({ uri: data });
@@ -179,11 +179,11 @@ function on(line: number, from: number, to: number): object {
 }
 
 /** A cycle is reported in both units and cleared from both when one changes. */
-async function tellsCycles(): Promise<void> {
-  const told = new Map<string, readonly string[]>();
+async function reportsCycles(): Promise<void> {
+  const sent = new Map<string, readonly string[]>();
   client.onNotification("textDocument/publishDiagnostics", ({ uri, diagnostics }) => {
     const codes = (diagnostics as readonly { readonly code: string }[]).map(({ code }) => code);
-    told.set(basename(uri), codes);
+    sent.set(basename(uri), codes);
   });
   const uriOf = (name: string): string => pathToFileURL(join(folder, name)).href;
   for (const [name, after] of [
@@ -197,11 +197,11 @@ async function tellsCycles(): Promise<void> {
   }
   const a = { uri: uriOf("a.target") };
   const cycle = { "a.target": ["ordering-cycle"], "b.target": ["ordering-cycle"] };
-  await expect.poll(() => Object.fromEntries(told)).toMatchObject(cycle);
+  await expect.poll(() => Object.fromEntries(sent)).toMatchObject(cycle);
   await client.sendNotification("textDocument/didChange", {
     textDocument: { ...a, version: 2 },
     contentChanges: [{ text: "[Unit]\n" }],
   });
   const none = { "a.target": [], "b.target": [] };
-  await expect.poll(() => Object.fromEntries(told)).toMatchObject(none);
+  await expect.poll(() => Object.fromEntries(sent)).toMatchObject(none);
 }

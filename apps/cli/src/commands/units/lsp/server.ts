@@ -34,10 +34,10 @@ export function serve(input: Readable, output: Writable): Promise<void> {
   /** Answers a request about a position in a document. Returns null if the document is not open. */
   function at<T>(
     { textDocument, position }: { textDocument: { uri: string }; position: Place },
-    tell: (document: UnitDocument, offset: number) => T | null | undefined,
+    query: (document: UnitDocument, offset: number) => T | null | undefined,
   ): T | null {
     const document = documents.get(textDocument.uri);
-    return (document && tell(document, document.offsetAt(position))) ?? null;
+    return (document && query(document, document.offsetAt(position))) ?? null;
   }
 
   function open(uri: string, text: string): void {

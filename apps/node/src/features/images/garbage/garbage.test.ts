@@ -36,13 +36,13 @@ async function setUp(...machines: string[]) {
   });
   const clock = { ms: 0 };
   const now = () => clock.ms;
-  const duty = new UnusedImages({ ...state, signatures: { sweep: async () => {} }, log, now });
+  const unused = new UnusedImages({ ...state, signatures: { sweep: async () => {} }, log, now });
   return {
     ...state,
     add,
     async imagesAfter(ms: number): Promise<string[]> {
       clock.ms += ms;
-      await duty.run(1);
+      await unused.run(1);
       return [...view.records.image.keys()].sort();
     },
     press: (id: string) => put("machine", id, { ...view.machines.get(id)?.value, disk: "low" }),

@@ -1,5 +1,5 @@
 import type { Logger } from "pino";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { retainedReferences } from "../../../state/retained.js";
 import { type Catalog, hasProjectTag } from "../catalog.js";
@@ -42,7 +42,7 @@ interface Seen {
  * Removes images that have no tag and no user from the cluster; the machines then delete their
  * copies. Ages are in memory, so a wrong clock cannot shorten them and a new leader only acts later.
  */
-export class UnusedImages implements LeaderDuty {
+export class UnusedImages implements Controller {
   readonly #options: UnusedImagesOptions;
   #seen = new Map<string, Seen>();
   #leadership: number | undefined;

@@ -6,7 +6,7 @@ import { type LocalSupervisor, type ServiceControl, SupervisorError } from "@flo
 import { parseSignal } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
-import { readInput } from "../../../api/exec/asked.js";
+import { readInput } from "../../../api/exec/exec-request.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import type { Peers } from "../../../api/peers.js";

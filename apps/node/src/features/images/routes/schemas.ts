@@ -1,5 +1,5 @@
 import * as v from "valibot";
-import { TerminalSchema } from "../../../api/exec/asked.js";
+import { TerminalSchema } from "../../../api/exec/exec-request.js";
 import { TAGS_MAX } from "../catalog-writer.js";
 import { BUILD_NETWORKS } from "../records.js";
 

@@ -1,6 +1,6 @@
 import type { IngressRule } from "@flotilla/units";
 import type { Logger } from "pino";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import { sleep } from "../../../sleep.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
@@ -47,7 +47,7 @@ const PAUSE_MS = 1_000;
 const ERROR_LENGTH_MAX = 400;
 
 /** Obtains, renews and deletes certificates. Its jobs run in the background, one per host. */
-export class CertificateController implements LeaderDuty {
+export class CertificateController implements Controller {
   readonly #options: CertificateControllerOptions;
   readonly #jobs = new Map<string, Job>();
 

@@ -1,4 +1,4 @@
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
@@ -10,7 +10,7 @@ type StoredKey = Records["ingressSigner"]["key"];
  * Updates `sealedWith` after a rotation of the cluster key. Release 0a7e35ad takes any other ID than
  * the current one for a lost key, and as the leader it would replace the ingress CA.
  */
-export function keyStamps(context: Pick<FeatureContext, "store" | "keys" | "view">): LeaderDuty {
+export function keyStamps(context: Pick<FeatureContext, "store" | "keys" | "view">): Controller {
   const { store, keys, view } = context;
   return {
     async run() {

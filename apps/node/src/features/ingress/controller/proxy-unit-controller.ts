@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { INGRESS_UNIT } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -22,7 +22,7 @@ export interface ProxyUnitControllerOptions {
  * Creates Caddy's unit while a unit declares a host name, and removes it afterwards. It never replaces
  * the file: that would restart all proxies at once, whenever a leader of another version took over.
  */
-export class ProxyUnitController implements LeaderDuty {
+export class ProxyUnitController implements Controller {
   readonly #options: ProxyUnitControllerOptions;
 
   constructor(options: ProxyUnitControllerOptions) {

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
 import { attachmentOf } from "@flotilla/units";
 import type { Logger } from "pino";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
@@ -27,7 +27,7 @@ export interface NetworkControllerOptions {
 const WRITES_MAX = 100;
 
 /** Chooses the cluster's range and backend, leases subnets and service addresses, and deletes stale records. */
-export class NetworkController implements LeaderDuty {
+export class NetworkController implements Controller {
   readonly #options: NetworkControllerOptions;
   readonly #changes: ViewChanges;
   /** The services of each unit that joins a network. */

@@ -2,7 +2,7 @@ import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { podNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { Attempts } from "../../../engine/attempts.js";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { podOf } from "../../../state/pods.js";
@@ -23,7 +23,7 @@ export interface PodControllerOptions {
 }
 
 /** Keeps one unit in the cluster for each container in a pod's file, and no others. */
-export class PodController implements LeaderDuty {
+export class PodController implements Controller {
   readonly #options: PodControllerOptions;
   readonly #pods: TrackedNames;
   readonly #containers: TrackedNames;

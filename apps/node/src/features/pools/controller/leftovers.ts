@@ -1,4 +1,4 @@
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { deleteOp, sameCreation } from "../../../state/registry.js";
@@ -33,7 +33,7 @@ export function leftoverKeys(
 }
 
 /** Deletes {@link leftoverKeys}, so that the store does not grow with each machine that comes and goes. */
-export function leftoverSweeper(options: PoolWriterOptions, certificateMs: number): LeaderDuty {
+export function leftoverSweeper(options: PoolWriterOptions, certificateMs: number): Controller {
   const { store, keys, view } = options;
   let dueAt = 0;
   return {

@@ -1,4 +1,4 @@
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import { PoolReconciler, type ReconcilerOptions } from "./reconciler.js";
 
@@ -13,7 +13,7 @@ interface Worker {
 }
 
 /** Runs each pool in the background, so that a slow provider delays neither the engine nor other pools. */
-export class PoolController implements LeaderDuty {
+export class PoolController implements Controller {
   readonly #options: ReconcilerOptions;
   readonly #workers = new Map<string, Worker>();
   readonly #passes = new Set<Promise<void>>();

@@ -1,5 +1,5 @@
 import { Attempts } from "../../../engine/attempts.js";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { Observer } from "../../../engine/rollouts/observer.js";
 import { messageOf } from "../../../errors.js";
 import { launchOf } from "../../../state/launch.js";
@@ -34,7 +34,7 @@ const SETTLE_MS = 2_000;
  * Carries out rolling restarts. The record names a part before its machine is asked, and the part's
  * state shows whether it has restarted since. So a new leader neither skips nor repeats one.
  */
-export class RestartController implements LeaderDuty {
+export class RestartController implements Controller {
   readonly #options: RestartControllerOptions;
   readonly #now: () => number;
   readonly #attempts: Attempts;

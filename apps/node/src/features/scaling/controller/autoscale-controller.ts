@@ -1,6 +1,6 @@
 import type { AutoscaleStatus } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { deleteOp, noneUnder, sameCreation, unchanged } from "../../../state/registry.js";
@@ -23,7 +23,7 @@ interface Entry {
  * Evaluates each autoscaled template once per interval. Evaluations run outside the engine's pass,
  * so that a silent machine delays neither placement nor other templates.
  */
-export class AutoscaleController implements LeaderDuty {
+export class AutoscaleController implements Controller {
   readonly #options: AutoscaleControllerOptions;
   readonly #entries = new Map<string, Entry>();
   #leadership = 0;

@@ -3,7 +3,7 @@ import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
 import { FEATURE_KINDS } from "../../../daemon/features.js";
-import { RolloutDuty } from "../../../engine/rollouts/rollout-duty.js";
+import { RolloutController } from "../../../engine/rollouts/rollout-controller.js";
 import { ClusterPlanner } from "../../../state/cluster-planner.js";
 import { ClusterView } from "../../../state/cluster-view.js";
 import { registryKeys } from "../../../state/keys.js";
@@ -47,7 +47,7 @@ async function startCluster() {
       for (let pass = 0; pass < 40; pass++) {
         const before = view.revision;
         await cluster.control();
-        await new RolloutDuty(parts).run(leadership);
+        await new RolloutController(parts).run(leadership);
         if (view.revision === before) return;
       }
       throw new Error("the controllers loop");

@@ -2,7 +2,7 @@ import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { isValidUnitName, parseUnitName } from "@flotilla/units";
 import type { Logger } from "pino";
 import { Attempts } from "../../../engine/attempts.js";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { instancesOf } from "../../../state/instances.js";
 import type { RegistryKeys } from "../../../state/keys.js";
@@ -27,7 +27,7 @@ export interface SecretControllerOptions {
 const STRATEGY = { atOnce: 1, healthyMs: 5_000, deadlineMs: 300_000 };
 
 /** Rolls units whose secrets changed, and deletes versions that nothing needs. It needs no key. */
-export class SecretController implements LeaderDuty {
+export class SecretController implements Controller {
   readonly #options: SecretControllerOptions;
   readonly #attempts: Attempts;
   #cached: { readonly version: number; readonly uses: Map<string, Use[]> } | undefined;

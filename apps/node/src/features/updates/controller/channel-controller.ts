@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
 import { compareVersions, isSelected } from "@flotilla/update";
 import type { ChannelSource, Outcome } from "@flotilla/update/channels";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import { limited } from "../../../limited.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { putOp, sameCreation, unchanged } from "../../../state/registry.js";
 import { VERSION } from "../../../version.js";
-import { changeUpdate, isUnderWay, start } from "../commands.js";
+import { changeUpdate, isInProgress, start } from "../commands.js";
 import { latestUpdate, type UpdateContext } from "../context.js";
 import { knownMachines } from "../progress.js";
 import type { ReleaseStore } from "../release-store.js";
@@ -27,7 +27,7 @@ export interface ChannelControllerOptions extends UpdateContext {
 }
 
 /** Polls the servers that channels follow, publishes their releases, and starts the updates. */
-export class ChannelController implements LeaderDuty {
+export class ChannelController implements Controller {
   readonly #options: ChannelControllerOptions;
   /** The last attempt for each channel. It is repeated early only if the record has changed. */
   readonly #attempts = new Map<string, { readonly at: number; readonly revision: number }>();
@@ -41,7 +41,7 @@ export class ChannelController implements LeaderDuty {
     const { view, log } = this.#options;
     const channels = view.records.updateChannel;
     const update = latestUpdate(view);
-    const mustWait = isUnderWay(update) || update?.phase === "paused";
+    const mustWait = isInProgress(update) || update?.phase === "paused";
     for (const [name, { value, modRevision: revision }] of mustWait ? [] : channels) {
       const last = this.#attempts.get(name);
       const isDue = last?.revision !== revision || performance.now() - last.at > value.intervalMs;

@@ -1,13 +1,13 @@
 import type { ClusterInfo } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { planRollout, usableFormat } from "@flotilla/update";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, sameCreation, unchanged } from "../../../state/registry.js";
-import { isUnderWay } from "../commands.js";
+import { isInProgress } from "../commands.js";
 import { LATEST, storedFormat, type Update, type UpdateContext } from "../context.js";
-import { isBusy, knownMachines, standingOf } from "../progress.js";
+import { isBusy, knownMachines, progressOf } from "../progress.js";
 
 /** Timeouts and maintenance windows are checked this often, in milliseconds. */
 const CLOCK_MS = 1_000;
@@ -25,7 +25,7 @@ export function nextUpdate(
   const voters = new Set(members.filter(({ learner }) => !learner).map(({ name }) => name));
   const machines = knownMachines(view).map((machine) => ({
     ...machine,
-    ...standingOf(machine, update, view),
+    ...progressOf(machine, update, view),
     metadata: machine.record?.metadata ?? {},
     isUp: machine.record !== undefined,
     isBusy: isBusy(machine),
@@ -49,7 +49,7 @@ export function nextUpdate(
 }
 
 /** Gives machines their turns, and allows a newer stored format once all of them can read it. */
-export class UpdateController implements LeaderDuty {
+export class UpdateController implements Controller {
   readonly #context: UpdateContext;
   readonly #describeStore: () => StoreInfo;
 
@@ -66,7 +66,7 @@ export class UpdateController implements LeaderDuty {
     const change = next
       ? putOp(keys.of("update", LATEST), encodeRecord("update", next))
       : this.#raiseFormat(latest?.value);
-    if (change === undefined) return isUnderWay(latest?.value) ? CLOCK_MS : undefined;
+    if (change === undefined) return isInProgress(latest?.value) ? CLOCK_MS : undefined;
     const { succeeded, revision } = await store.txn({
       compare: [
         sameCreation(keys.engine, leadership),
@@ -83,7 +83,7 @@ export class UpdateController implements LeaderDuty {
 
   #raiseFormat(update: Update | undefined): RequestOp | undefined {
     const { keys, view } = this.#context;
-    const isChanging = isUnderWay(update);
+    const isChanging = isInProgress(update);
     const machines = knownMachines(view).map((machine) => ({
       format: machine.report?.current.format ?? 1,
       isChanging: isChanging || isBusy(machine),

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import { noneUnder, putOp, sameCreation } from "../../../state/registry.js";
@@ -11,7 +11,7 @@ import type { VolumeControllerOptions } from "./binder.js";
 import { planMove } from "./plan-move.js";
 
 /** Puts plain volumes that ask for snapshots on btrfs, by a move to their own machine. */
-export class Converter implements LeaderDuty {
+export class Converter implements Controller {
   readonly #options: VolumeControllerOptions;
   readonly #units: TrackedNames;
   /** By volume, the copy whose conversion was started. A move stops units, so a failed one is not repeated. */

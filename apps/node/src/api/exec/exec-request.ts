@@ -9,7 +9,7 @@ import { noteOutcome } from "../observed-request.js";
 import { inTime, readJson } from "../router.js";
 
 /** An exec request: the command and, optionally, its streamed input. */
-export interface Asked {
+export interface ExecRequest {
   readonly command: PostExec;
   readonly input?: CommandInput;
 }
@@ -52,9 +52,9 @@ const InputSchema = v.variant("type", [
  * Reads the command from a JSON body, or from the first line of an NDJSON body that continues while
  * the command runs.
  */
-export async function readAsked(request: IncomingMessage): Promise<Asked> {
-  const isGoingOn = /^application\/x-ndjson\b/.test(request.headers["content-type"] ?? "");
-  if (!isGoingOn) return { command: checked(CommandSchema, await readJson(request)) };
+export async function readExecRequest(request: IncomingMessage): Promise<ExecRequest> {
+  const isStreamed = /^application\/x-ndjson\b/.test(request.headers["content-type"] ?? "");
+  if (!isStreamed) return { command: checked(CommandSchema, await readJson(request)) };
   const lines = linesOf(request);
   const { value } = await inTime(request, lines.next());
   noteOutcome(request, { body: value });

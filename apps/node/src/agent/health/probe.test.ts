@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import type { ProcessExit } from "@flotilla/supervisor";
 import { parseExecLine } from "@flotilla/units";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { ask } from "./ask.js";
+import { probe } from "./probe.js";
 
 const HOST = "127.0.0.1";
 const AT = { host: HOST, run: async () => undefined };
@@ -26,7 +26,7 @@ describe("a health check", () => {
 
   it("HTTP: a status below 400 is healthy; other statuses and timeouts are not", async () => {
     const get = (path: string, ms = 10_000) =>
-      ask({ type: "http", port, path }, AT, AbortSignal.timeout(ms));
+      probe({ type: "http", port, path }, AT, AbortSignal.timeout(ms));
     expect(await get("/well")).toBeUndefined();
     expect(await get("/ill")).toContain("returned status 503");
     expect(await get("/silent", 50)).toContain("timeout");
@@ -39,14 +39,14 @@ describe("a health check", () => {
     onTestFinished(() => blocked.close().closeAllConnections());
     await once(blocked.listen(10_080, host), "listening");
     const check = { type: "http", port: 10_080, path: "/" } as const;
-    expect(await ask(check, { ...AT, host }, AbortSignal.timeout(60_000))).toBeUndefined();
+    expect(await probe(check, { ...AT, host }, AbortSignal.timeout(60_000))).toBeUndefined();
   });
 
   it("command: exit code 0 is healthy, as is a failure marked as ignored", async () => {
     const execute = (line: string, exit: ProcessExit | undefined) => {
       const [command] = parseExecLine(line).commands;
       const at = { host: HOST, run: async () => exit };
-      return ask({ type: "exec", command: command! }, at, AbortSignal.timeout(10_000));
+      return probe({ type: "exec", command: command! }, at, AbortSignal.timeout(10_000));
     };
     expect(await execute("/bin/look", { type: "exited", code: 0 })).toBeUndefined();
     expect(await execute("-/bin/look", { type: "exited", code: 1 })).toBeUndefined();
@@ -55,7 +55,7 @@ describe("a health check", () => {
   });
 
   it("TCP: an accepted connection is healthy", async () => {
-    const reach = (to: number) => ask({ type: "tcp", port: to }, AT, AbortSignal.timeout(10_000));
+    const reach = (to: number) => probe({ type: "tcp", port: to }, AT, AbortSignal.timeout(10_000));
     expect(await reach(port)).toBeUndefined();
     expect(await reach(1)).toContain("ECONNREFUSED");
   });

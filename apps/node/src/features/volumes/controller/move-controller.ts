@@ -1,5 +1,5 @@
 import type { RequestOp } from "@flotilla/kv";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { isFinished } from "../../../state/launch.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
@@ -14,7 +14,7 @@ import { nextStep, switchedHome } from "./next-step.js";
 const FAILURE_KEPT_MS = 3_600_000;
 
 /** Completes or abandons moves and restores. Each takes effect in one transaction. */
-export class MoveDuty implements LeaderDuty {
+export class MoveController implements Controller {
   readonly #options: VolumeControllerOptions;
 
   constructor(options: VolumeControllerOptions) {

@@ -12,14 +12,14 @@ import { surgeObstacle, surgeOf } from "../../state/surge.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
-import type { LeaderDuty } from "../engine.js";
+import type { Controller } from "../engine.js";
 import { admit, type RolloutGate } from "./gate.js";
 import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
 import { type SurgeFacts, withSurge } from "./surge-step.js";
 import { endSurge, startSurge } from "./surge-writes.js";
 
-export interface RolloutDutyOptions {
+export interface RolloutControllerOptions {
   readonly gates?: readonly RolloutGate[];
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
@@ -47,12 +47,12 @@ interface Write {
  * Advances rolling updates step by step. It runs on the engine leader, and its writes are fenced
  * like plans.
  */
-export class RolloutDuty implements LeaderDuty {
-  readonly #options: RolloutDutyOptions;
+export class RolloutController implements Controller {
+  readonly #options: RolloutControllerOptions;
   readonly #observer: Observer;
   readonly #attempts: Attempts;
 
-  constructor(options: RolloutDutyOptions) {
+  constructor(options: RolloutControllerOptions) {
     this.#options = options;
     this.#observer = new Observer(options);
     this.#attempts = new Attempts(options.log, options.now);

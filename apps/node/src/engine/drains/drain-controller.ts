@@ -6,9 +6,9 @@ import { heldBackBy } from "../../state/dependencies.js";
 import { isBatch } from "../../state/launch.js";
 import type { StateRecord } from "../../state/records.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import type { LeaderDuty } from "../engine.js";
+import type { Controller } from "../engine.js";
 
-export interface DrainDutyOptions {
+export interface DrainControllerOptions {
   readonly view: ClusterView;
   readonly planner: ClusterPlanner;
   readonly models: UnitModels;
@@ -19,15 +19,15 @@ export interface DrainDutyOptions {
 }
 
 /** A unit that is not up after this many milliseconds no longer delays a drain. */
-const PATIENCE_MS = 300_000;
+const START_TIMEOUT_MS = 300_000;
 
 /** Moves units off draining machines, with the requested concurrency. */
-export class DrainDuty implements LeaderDuty {
-  readonly #options: DrainDutyOptions;
+export class DrainController implements Controller {
+  readonly #options: DrainControllerOptions;
   /** The time at which each starting unit was first seen. */
   #seen: ReadonlyMap<string, number> = new Map();
 
-  constructor(options: DrainDutyOptions) {
+  constructor(options: DrainControllerOptions) {
     this.#options = options;
   }
 
@@ -42,11 +42,11 @@ export class DrainDuty implements LeaderDuty {
       this.#seen = new Map();
       return;
     }
-    await carryOut(planner.current().drain(Math.min(...limits), this.#underWay()), leadership);
+    await carryOut(planner.current().drain(Math.min(...limits), this.#inProgress()), leadership);
   }
 
   /** Counts the launched units that are not up yet, except those that have timed out. */
-  #underWay(): number {
+  #inProgress(): number {
     const { view, models, now = Date.now } = this.#options;
     const time = now();
     const seen = new Map<string, number>();
@@ -70,7 +70,7 @@ export class DrainDuty implements LeaderDuty {
       // An inactive unit's `changedAt` may be much older than its launch.
       const changedAt =
         state === undefined || state.active === "inactive" ? first : state.changedAt;
-      if (time - Math.min(first, changedAt) < PATIENCE_MS) count++;
+      if (time - Math.min(first, changedAt) < START_TIMEOUT_MS) count++;
     }
     this.#seen = seen;
     return count;

@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import type { Compare, RequestOp } from "@flotilla/kv";
-import type { LeaderDuty } from "../../../engine/engine.js";
+import type { Controller } from "../../../engine/engine.js";
 import { messageOf } from "../../../errors.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { putOp, sameCreation, unchanged } from "../../../state/registry.js";
@@ -22,7 +22,7 @@ import { nextStep, REPLACE_AFTER_MS, type StandbyStep } from "./next-step.js";
 import { observe, obstacle } from "./observe.js";
 
 /** Turns standbys on and off, chooses their machines, and starts failovers and planned moves. */
-export class StandbyDuty implements LeaderDuty {
+export class StandbyController implements Controller {
   readonly #context: StandbyContext;
   readonly #units: TrackedNames;
   /** By group and standby, since when it has had an obstacle. A new leader starts again. */

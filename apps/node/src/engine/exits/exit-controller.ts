@@ -9,10 +9,10 @@ import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
-import type { LeaderDuty } from "../engine.js";
+import type { Controller } from "../engine.js";
 
-/** The parts of the daemon that {@link ExitDuty} uses. */
-export interface ExitDutyOptions {
+/** The parts of the daemon that {@link ExitController} uses. */
+export interface ExitControllerOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
@@ -24,12 +24,12 @@ export interface ExitDutyOptions {
  * Records that a Compose container has exited successfully with no restart to come. Its state goes
  * with its machine, and without this record it would run again after a failover or a reboot.
  */
-export class ExitDuty implements LeaderDuty {
-  readonly #options: ExitDutyOptions;
+export class ExitController implements Controller {
+  readonly #options: ExitControllerOptions;
   readonly #outdated: TrackedNames;
   readonly #attempts: Attempts;
 
-  constructor(options: ExitDutyOptions) {
+  constructor(options: ExitControllerOptions) {
     this.#options = options;
     this.#attempts = new Attempts(options.log);
     this.#outdated = new TrackedNames(options.view, "states", (name) => this.#isOutdated(name));

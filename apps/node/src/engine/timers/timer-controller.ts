@@ -11,11 +11,11 @@ import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
-import type { LeaderDuty } from "../engine.js";
+import type { Controller } from "../engine.js";
 import { nextOf, setBack } from "./next-elapse.js";
 import { pastOf } from "./timer-past.js";
 
-export interface TimerDutyOptions {
+export interface TimerControllerOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
@@ -30,13 +30,13 @@ export interface TimerDutyOptions {
  * The launch and the elapse time are one write that only the engine leader can make, so no elapse
  * fires twice after a change of leader.
  */
-export class TimerDuty implements LeaderDuty {
-  readonly #options: TimerDutyOptions;
+export class TimerController implements Controller {
+  readonly #options: TimerControllerOptions;
   readonly #timers: TrackedNames;
   readonly #now: () => number;
   readonly #attempts: Attempts;
 
-  constructor(options: TimerDutyOptions) {
+  constructor(options: TimerControllerOptions) {
     this.#options = options;
     this.#now = options.now ?? Date.now;
     this.#attempts = new Attempts(options.log);

@@ -14,10 +14,10 @@ import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
-import type { LeaderDuty } from "../engine.js";
+import type { Controller } from "../engine.js";
 import { type FailingUnit, nextRetry } from "./next-retry.js";
 
-export interface RetryDutyOptions {
+export interface RetryControllerOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
@@ -29,13 +29,13 @@ export interface RetryDutyOptions {
 }
 
 /** Retries units that their machine has given up on, on another machine if possible. */
-export class RetryDuty implements LeaderDuty {
-  readonly #options: RetryDutyOptions;
+export class RetryController implements Controller {
+  readonly #options: RetryControllerOptions;
   readonly #givenUp: TrackedNames;
   readonly #now: () => number;
   readonly #attempts: Attempts;
 
-  constructor(options: RetryDutyOptions) {
+  constructor(options: RetryControllerOptions) {
     this.#options = options;
     this.#now = options.now ?? Date.now;
     this.#attempts = new Attempts(options.log);
@@ -103,8 +103,8 @@ export class RetryDuty implements LeaderDuty {
     const state = machine === undefined ? undefined : view.states.get(name)?.get(machine)?.value;
     const isOver = state !== undefined && this.#isOver(name, state);
     const gaveUpOn = isOver || this.#isBetterElsewhere(name, machine ?? "") ? machine : undefined;
-    const homeless = machine === undefined && planner.current().plan().waiting.includes(name);
-    return { launch, gaveUpOn, homeless };
+    const unplaced = machine === undefined && planner.current().plan().waiting.includes(name);
+    return { launch, gaveUpOn, unplaced };
   }
 
   /** A container that cannot be prepared leaves only for an untried machine, and never leaves data. */

@@ -5,18 +5,18 @@ import { messageOf } from "../../errors.js";
 import type { CheckExit } from "./check-output.js";
 
 /** Runs a command in a service's sandbox. Resolves to undefined if the service is not running. */
-export type RunBeside = (
+export type RunInSandbox = (
   command: ExecCommand,
   signal: AbortSignal,
 ) => Promise<CheckExit | undefined>;
 
 /** Probes a service. Returns the reason for a failure, or undefined on success. */
-export async function ask(
+export async function probe(
   check: HealthCheck,
-  { host, run }: { readonly host: string; readonly run: RunBeside },
+  { host, run }: { readonly host: string; readonly run: RunInSandbox },
   signal: AbortSignal,
 ): Promise<string | undefined> {
-  if (check.type === "exec") return askByCommand(check.command, run, signal);
+  if (check.type === "exec") return probeByCommand(check.command, run, signal);
   const at = `${host.includes(":") ? `[${host}]` : host}:${check.port}`;
   try {
     if (check.type === "tcp") {
@@ -32,9 +32,9 @@ export async function ask(
   }
 }
 
-async function askByCommand(
+async function probeByCommand(
   command: ExecCommand,
-  run: RunBeside,
+  run: RunInSandbox,
   signal: AbortSignal,
 ): Promise<string | undefined> {
   try {
@@ -42,9 +42,9 @@ async function askByCommand(
     if (signal.aborted) return `${command.path} timed out`;
     if (exit === undefined) return "the unit is not running";
     if (exit.type === "signaled") return `${command.path} was killed by ${exit.signal}`;
-    const well = exit.code === 0 || command.ignoreFailure;
+    const passed = exit.code === 0 || command.ignoreFailure;
     const output = exit.output ? `: ${exit.output}` : "";
-    return well ? undefined : `${command.path} exited with ${exit.code}${output}`;
+    return passed ? undefined : `${command.path} exited with ${exit.code}${output}`;
   } catch (error) {
     return `${command.path}: ${messageOf(error)}`;
   }

@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { rosterChanges } from "./roster-duty.js";
+import { rosterChanges } from "./roster-controller.js";
 
 const mapOf = (records) => new Map(Object.entries(records).map(([id, value]) => [id, { value }]));
 const changes = ({ live = {}, roster = {}, member = {} }) =>

@@ -9,7 +9,7 @@ import { launchOf } from "../../state/launch.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { unitHash } from "../../state/registry.js";
 import { UnitModels } from "../../state/unit-models.js";
-import { RolloutDuty } from "./rollout-duty.js";
+import { RolloutController } from "./rollout-controller.js";
 
 const keys = registryKeys("/flotilla/");
 
@@ -37,7 +37,7 @@ async function startCluster(...machines: string[]) {
   const models = new UnitModels();
   const planner = new ClusterPlanner(view, models);
   const log = pino({ level: "silent" });
-  const duty = new RolloutDuty({ store, keys, view, models, planner, log });
+  const controller = new RolloutController({ store, keys, view, models, planner, log });
   const putUnit = async (name: string, content: string): Promise<number> => {
     await store.put(keys.desired(name), encodeRecord("desired", { state: "launched" }));
     const record = encodeRecord("unit", { content, hash: unitHash(content) });
@@ -69,18 +69,18 @@ async function startCluster(...machines: string[]) {
       (await store.put(keys.rollout(name), encodeRecord("rollout", record))).revision,
     );
   };
-  return { store, view, duty, leadership, putUnit, rollOut };
+  return { store, view, controller, leadership, putUnit, rollOut };
 }
 
 it("replaces more units at once than one transaction takes", async () => {
-  const { view, duty, leadership, putUnit, rollOut } = await startCluster();
+  const { view, controller, leadership, putUnit, rollOut } = await startCluster();
   const units = Array.from({ length: 300 }, (_, i) => `web@${i}.service`);
   let revision = 0;
   for (const unit of units) revision = await putUnit(unit, "[Service]\nExecStart=/old\n");
   await view.reaches(revision);
   const content = "[Service]\nExecStart=/new\n";
   await rollOut("web@.service", content, units, { atOnce: 1_000 });
-  for (let pass = 1; pass <= 3; pass++) expect(await duty.run(leadership)).toBeUndefined();
+  for (let pass = 1; pass <= 3; pass++) expect(await controller.run(leadership)).toBeUndefined();
   expect(new Set([...view.units.values()].map(({ value }) => value.content))).toEqual(
     new Set([content]),
   );
@@ -89,7 +89,7 @@ it("replaces more units at once than one transaction takes", async () => {
 it("updates a global unit machine by machine, and rolls back if one fails", async () => {
   const name = "exporter.service";
   const machines = ["m1", "m2", "m3"];
-  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster(...machines);
+  const { store, view, controller, leadership, putUnit, rollOut } = await startCluster(...machines);
   const file = (version: string) =>
     `[Service]\nExecStart=/exporter ${version}\n[X-Fleet]\nGlobal=yes\n`;
   const over = await putUnit(name, file("1"));
@@ -111,7 +111,7 @@ it("updates a global unit machine by machine, and rolls back if one fails", asyn
         ({ revision } = await store.put(keys.state(name, id), record));
       }
       await view.reaches(revision);
-      await duty.run(leadership);
+      await controller.run(leadership);
       if (versions() !== seen.at(-1)) seen.push(versions());
     }
     return seen;
@@ -139,23 +139,23 @@ it("updates a global unit machine by machine, and rolls back if one fails", asyn
 
 it("a cluster timer is healthy once the engine has activated it", async () => {
   const name = "tick.timer";
-  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster("m1");
+  const { store, view, controller, leadership, putUnit, rollOut } = await startCluster("m1");
   await view.reaches(await putUnit(name, "[Timer]\nOnCalendar=daily\n"));
   await rollOut(name, "[Timer]\nOnCalendar=hourly\n", [name]);
   const phase = () => view.rollouts.get(name)?.value.phase;
-  await duty.run(leadership);
-  await duty.run(leadership);
+  await controller.run(leadership);
+  await controller.run(leadership);
   expect(phase()).toBe("running");
   const launch = launchOf(view, name)!;
   await store.put(keys.timer(name), encodeRecord("timer", { launch, activatedAt: 0 }));
   await expect.poll(() => view.timers.size).toBe(1);
-  await duty.run(leadership);
+  await controller.run(leadership);
   expect(phase()).toBe("done");
 });
 
 it("an earlier rollout's failure does not affect the next rollout of the same file", async () => {
   const name = "web.service";
-  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster("m1");
+  const { store, view, controller, leadership, putUnit, rollOut } = await startCluster("m1");
   await view.reaches(await putUnit(name, "[Service]\nExecStart=/old\n"));
   await store.put(keys.schedule(name), encodeRecord("schedule", { machine: "m1", reason: "" }));
   const content = "[Service]\nExecStart=/new\n";
@@ -165,8 +165,8 @@ it("an earlier rollout's failure does not affect the next rollout of the same fi
     const state = { load: "loaded", active: "active", sub: "", mainPid: 1, restarts, changedAt: 0 };
     const record = encodeRecord("state", { ...state, hash: unitHash(content), launched: true });
     await view.reaches((await store.put(keys.state(name, "m1"), record)).revision);
-    await duty.run(leadership);
-    await duty.run(leadership);
+    await controller.run(leadership);
+    await controller.run(leadership);
     return view.rollouts.get(name)?.value.phase;
   };
   await rollOut(name, content, [name], { strategy: { ...strategy, healthyMs: 60_000 } });
@@ -178,13 +178,13 @@ it("an earlier rollout's failure does not affect the next rollout of the same fi
 
 it("schedules another pass for the end of the healthy period", async () => {
   const name = "web.service";
-  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster("m1");
+  const { store, view, controller, leadership, putUnit, rollOut } = await startCluster("m1");
   const content = "[Service]\nExecStart=/new\n";
   await view.reaches(await putUnit(name, content));
   await store.put(keys.schedule(name), encodeRecord("schedule", { machine: "m1", reason: "" }));
   const strategy = { atOnce: 1, healthyMs: 50_000, deadlineMs: 60_000, canaries: 0, revert: true };
   await rollOut(name, content, [name], { strategy });
-  expect(await duty.run(leadership)).toBeUndefined();
+  expect(await controller.run(leadership)).toBeUndefined();
   const state = {
     load: "loaded",
     active: "active",
@@ -195,13 +195,13 @@ it("schedules another pass for the end of the healthy period", async () => {
   };
   const record = encodeRecord("state", { ...state, hash: unitHash(content), launched: true });
   await view.reaches((await store.put(keys.state(name, "m1"), record)).revision);
-  const wait = await duty.run(leadership);
+  const wait = await controller.run(leadership);
   expect(wait).toBeGreaterThan(0);
   expect(wait).toBeLessThanOrEqual(50_000);
 });
 
 it("an instance that is added meanwhile gets the new file, too", async () => {
-  const { store, view, duty, leadership, putUnit, rollOut } = await startCluster();
+  const { store, view, controller, leadership, putUnit, rollOut } = await startCluster();
   /** Inactive units need no health check. */
   const put = async (name: string, content: string): Promise<void> => {
     await putUnit(name, content);
@@ -215,7 +215,7 @@ it("an instance that is added meanwhile gets the new file, too", async () => {
   await put("api@1.service", old);
   const fileOf = (name: string) => view.units.get(name)?.value.content;
   const fileAfterPass = async () => {
-    await duty.run(leadership);
+    await controller.run(leadership);
     return fileOf("web@2.service");
   };
   await expect.poll(fileAfterPass).toBe(content);

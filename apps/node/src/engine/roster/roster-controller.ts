@@ -3,7 +3,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../state/registry.js";
-import type { LeaderDuty } from "../engine.js";
+import type { Controller } from "../engine.js";
 
 /** Down machines that stay listed. Beyond that, those that have been down longest are dropped. */
 const DOWN_MAX = 1_000;
@@ -38,19 +38,19 @@ export function rosterChanges(
   return [...changes, ...oldest.map(([id]): Change => [id, undefined])];
 }
 
-interface RosterDutyOptions {
+interface RosterControllerOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
 }
 
 /** Remembers machines beyond their lease, so that a dead one stays listed as down. */
-export class RosterDuty implements LeaderDuty {
-  readonly #options: RosterDutyOptions;
+export class RosterController implements Controller {
+  readonly #options: RosterControllerOptions;
   /** The view's version when there was last nothing to do. */
   #settledAt: number | undefined;
 
-  constructor(options: RosterDutyOptions) {
+  constructor(options: RosterControllerOptions) {
     this.#options = options;
   }
 

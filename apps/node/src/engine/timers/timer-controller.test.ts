@@ -7,7 +7,7 @@ import { launchOf } from "../../state/launch.js";
 import { encodeRecord } from "../../state/records.js";
 import { unitHash } from "../../state/registry.js";
 import { UnitModels } from "../../state/unit-models.js";
-import { TimerDuty } from "./timer-duty.js";
+import { TimerController } from "./timer-controller.js";
 
 const keys = registryKeys("/flotilla/");
 const MINUTE = 60_000;
@@ -30,19 +30,20 @@ async function startTimer() {
   const leadership = (await store.put(keys.engine, "m1")).revision;
   let now = Date.parse("2026-12-17T12:00:00Z");
   const log = pino({ level: "silent" });
-  const duty = new TimerDuty({ store, keys, view, models: new UnitModels(), log, now: () => now });
+  const models = new UnitModels();
+  const controller = new TimerController({ store, keys, view, models, log, now: () => now });
   let seen = launchOf(view, "job.service");
   return {
     /** Advances the clock and returns whether the timer elapsed again. */
     async elapsesAfter(minutes: number): Promise<boolean> {
       now += minutes * MINUTE;
-      for (let pass = 0; pass < 3; pass++) await duty.run(leadership);
+      for (let pass = 0; pass < 3; pass++) await controller.run(leadership);
       const before = seen;
       seen = launchOf(view, "job.service");
       return seen !== before;
     },
     /** Publishes the job's state from a machine whose clock is off by `clock` minutes. */
-    async tell(active: string, { ended, clock = 0 }: { ended: boolean; clock?: number }) {
+    async report(active: string, { ended, clock = 0 }: { ended: boolean; clock?: number }) {
       const changedAt = now + clock * MINUTE;
       const state = { load: "loaded", active, sub: "", mainPid: 0, restarts: 0, changedAt };
       const own = { hash: "", launched: true, ...state, ...(ended ? { ended: seen ?? "" } : {}) };
@@ -56,11 +57,11 @@ async function startTimer() {
 }
 
 it("goes on after a run that failed, and counts from its end", async () => {
-  const { elapsesAfter, tell } = await startTimer();
+  const { elapsesAfter, report } = await startTimer();
   expect(await elapsesAfter(0)).toBe(true);
-  await tell("active", { ended: false });
+  await report("active", { ended: false });
   expect(await elapsesAfter(60)).toBe(false);
-  await tell("failed", { ended: true });
+  await report("failed", { ended: true });
   expect(await elapsesAfter(9)).toBe(false);
   expect(await elapsesAfter(1)).toBe(true);
   // The published state still belongs to the previous run.
@@ -68,17 +69,17 @@ it("goes on after a run that failed, and counts from its end", async () => {
 });
 
 it.each([-30, 30])("continues if the unit's machine has a clock %i minutes off", async (clock) => {
-  const { elapsesAfter, tell } = await startTimer();
+  const { elapsesAfter, report } = await startTimer();
   expect(await elapsesAfter(0)).toBe(true);
-  await tell("inactive", { ended: true, clock });
+  await report("inactive", { ended: true, clock });
   expect(await elapsesAfter(9)).toBe(false);
   expect(await elapsesAfter(1)).toBe(true);
 });
 
 it("goes on after an engine whose clock was ahead", async () => {
-  const { elapsesAfter, tell } = await startTimer();
+  const { elapsesAfter, report } = await startTimer();
   expect(await elapsesAfter(60)).toBe(true);
-  await tell("inactive", { ended: true });
+  await report("inactive", { ended: true });
   expect(await elapsesAfter(-60)).toBe(false);
   expect(await elapsesAfter(9)).toBe(false);
   expect(await elapsesAfter(1)).toBe(true);

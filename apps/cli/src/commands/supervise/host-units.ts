@@ -9,7 +9,7 @@ const MACHINES_OWN = /^\/(?:etc|run|lib|usr\/lib|usr\/local\/lib)\/systemd\//;
  * Throws if the path resolves to a directory of the host's systemd. Its units are meant for boot:
  * they empty /tmp, mount disks and set the clock, which would break a running system.
  */
-export function refuseMachinesOwn(given: string): void {
+export function refuseHostUnits(given: string): void {
   if (!MACHINES_OWN.test(`${realPath(given)}/`)) return;
   throw new CliError(
     `${given} contains this machine's system units: starting them all may empty /tmp and mount disks`,

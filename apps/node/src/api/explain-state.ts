@@ -14,7 +14,7 @@ import { describeUnreadable, unreadableOfUnit } from "../state/unreadable.js";
  * Explains a unit's state if placement is not the reason: for example, it completed, failed or is
  * waiting to elapse.
  */
-export function situationOf(
+export function explainState(
   name: string,
   view: ClusterView,
   models: UnitModels,

@@ -4,22 +4,22 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { StateRecord } from "../../state/records.js";
 import { unitHash } from "../../state/registry.js";
 import { UnitModels } from "../../state/unit-models.js";
-import { DrainDuty } from "./drain-duty.js";
+import { DrainController } from "./drain-controller.js";
 
 const NOW = 10_000_000;
 const HOUR = 3_600_000;
 
 /** Number of moves that a drain counts as in progress, given this unit state on the new machine. */
-async function underWay(
+async function moving(
   state: Partial<StateRecord>,
   content = "",
   beside: Readonly<Record<string, Partial<StateRecord>>> = {},
 ): Promise<number> {
-  return (await underWayLater(state, content, beside)).first;
+  return (await movingLater(state, content, beside)).first;
 }
 
 /** The same count, now and an hour later. */
-async function underWayLater(
+async function movingLater(
   state: Partial<StateRecord>,
   content = "",
   beside: Readonly<Record<string, Partial<StateRecord>>> = {},
@@ -43,55 +43,55 @@ async function underWayLater(
     rollouts: new Map(),
     scheduledOn: () => new Set(["next.service"]),
   };
-  const told: number[] = [];
-  const scheduler = { drain: (_: number, count: number) => void told.push(count) };
-  const duty = new DrainDuty({
+  const counts: number[] = [];
+  const scheduler = { drain: (_: number, count: number) => void counts.push(count) };
+  const controller = new DrainController({
     view: view as unknown as ClusterView,
     planner: { current: () => scheduler } as unknown as ClusterPlanner,
     models: new UnitModels(),
     carryOut: async () => undefined,
-    now: () => NOW + told.length * HOUR,
+    now: () => NOW + counts.length * HOUR,
   });
-  await duty.run(1);
-  await duty.run(1);
-  const [first = Number.NaN, later = Number.NaN] = told;
+  await controller.run(1);
+  await controller.run(1);
+  const [first = Number.NaN, later = Number.NaN] = counts;
   return { first, later };
 }
 
 it("waits until a moved unit is active and healthy", async () => {
-  expect(await underWay({ launched: false, active: "inactive" })).toBe(1);
-  expect(await underWay({ active: "inactive" })).toBe(1);
-  expect(await underWay({ active: "activating", sub: "start" })).toBe(1);
-  expect(await underWay({ health: "starting" })).toBe(1);
-  expect(await underWay({ health: "healthy" })).toBe(0);
-  expect(await underWay({})).toBe(0);
+  expect(await moving({ launched: false, active: "inactive" })).toBe(1);
+  expect(await moving({ active: "inactive" })).toBe(1);
+  expect(await moving({ active: "activating", sub: "start" })).toBe(1);
+  expect(await moving({ health: "starting" })).toBe(1);
+  expect(await moving({ health: "healthy" })).toBe(0);
+  expect(await moving({})).toBe(0);
 });
 
 it("is not blocked by a failed unit or a long-running oneshot", async () => {
-  expect(await underWay({ active: "failed", ended: "x" })).toBe(0);
-  expect(await underWay({ active: "activating", sub: "auto-restart" })).toBe(0);
-  expect(await underWay({ active: "activating", sub: "start" }, "Type=oneshot\n")).toBe(0);
-  expect(await underWay({ active: "inactive", ended: "x" })).toBe(0);
+  expect(await moving({ active: "failed", ended: "x" })).toBe(0);
+  expect(await moving({ active: "activating", sub: "auto-restart" })).toBe(0);
+  expect(await moving({ active: "activating", sub: "start" }, "Type=oneshot\n")).toBe(0);
+  expect(await moving({ active: "inactive", ended: "x" })).toBe(0);
 });
 
 it("is blocked only temporarily by a unit that never becomes healthy or never starts", async () => {
   const held = { first: 1, later: 0 };
-  expect(await underWayLater({ health: "starting" })).toEqual(held);
-  expect(await underWayLater({ launched: false, active: "inactive", changedAt: 0 })).toEqual(held);
-  expect(await underWay({ health: "starting", changedAt: NOW - HOUR })).toBe(0);
+  expect(await movingLater({ health: "starting" })).toEqual(held);
+  expect(await movingLater({ launched: false, active: "inactive", changedAt: 0 })).toEqual(held);
+  expect(await moving({ health: "starting", changedAt: NOW - HOUR })).toBe(0);
 });
 
 it("is not blocked by a unit that waits for a long-running job on its machine", async () => {
   const waiting = { active: "inactive", changedAt: 0 };
   const after = "[Unit]\nAfter=work.service\n";
   const beside = (active: string) => ({ "work.service": { active, sub: "start" } });
-  expect(await underWay(waiting, after, beside("activating"))).toBe(0);
-  expect(await underWay(waiting, after, beside("active"))).toBe(1);
+  expect(await moving(waiting, after, beside("activating"))).toBe(0);
+  expect(await moving(waiting, after, beside("active"))).toBe(1);
 });
 
 it("is not held up by a unit whose start was refused", async () => {
   const requires = "[Unit]\nRequires=docker.service\n";
   const missing = { launched: false, active: "inactive", notStarted: "missing" };
-  expect(await underWay(missing, requires)).toBe(0);
-  expect(await underWay({ active: "inactive", notStarted: "dependency" }, requires)).toBe(0);
+  expect(await moving(missing, requires)).toBe(0);
+  expect(await moving({ active: "inactive", notStarted: "dependency" }, requires)).toBe(0);
 });

@@ -1,0 +1,192 @@
+import type { KeyValuePair } from "@flotilla/kv";
+import { ConcernedMachines } from "./concerned-machines.js";
+import { type RegistryKeys, splitKey } from "./keys.js";
+import { RecordDecoder } from "./record-decoder.js";
+import { type Records, textOf } from "./records.js";
+import { ViewChanges } from "./view-changes.js";
+
+/** A record with the revisions that guard writes based on it. */
+export interface Versioned<T> {
+  readonly value: T;
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
+export type Entry = Pick<KeyValuePair, "key" | "value" | "createRevision" | "modRevision">;
+
+const NONE: ReadonlySet<string> = new Set();
+
+/** The decoded records of the cluster registry, with their indexes. `ClusterView` keeps them current. */
+export class RecordCache {
+  /** Records by kind, then by the rest of their key. For machines and states use the fields below. */
+  readonly records: RecordMaps;
+  readonly units: Map<string, Versioned<Records["unit"]>>;
+  readonly desired: Map<string, Versioned<Records["desired"]>>;
+  readonly schedule: Map<string, Versioned<Records["schedule"]>>;
+  /**
+   * Machine records with their overrides applied. The revisions are those of the machine's own
+   * record.
+   */
+  readonly machines: Map<string, Versioned<Records["machine"]>> = new Map();
+  readonly overrides: Map<string, Versioned<Records["override"]>>;
+  readonly rollouts: Map<string, Versioned<Records["rollout"]>>;
+  readonly finished: Map<string, Versioned<Records["finished"]>>;
+  readonly failures: Map<string, Versioned<Records["failure"]>>;
+  readonly timers: Map<string, Versioned<Records["timer"]>>;
+  readonly tokens: Map<string, Versioned<Records["token"]>>;
+  /** Unit name → machine ID → state. */
+  readonly states: Map<string, Map<string, Versioned<Records["state"]>>> = new Map();
+  /** Keys below the prefix whose value is damaged or has a newer format, such as `desired/web.service`. */
+  readonly unreadable: Set<string> = new Set();
+  /** The text of those records, for workers that may be able to read them. */
+  readonly unreadableValues: Map<string, Versioned<string>> = new Map();
+  engine: Versioned<string> | undefined;
+
+  readonly #keys: RegistryKeys;
+  readonly #followers: ViewChanges[] = [];
+  /** Machine ID → the names of the units that are scheduled to it. */
+  readonly #scheduledOn = new Map<string, Set<string>>();
+  readonly #changeCounts = new Map<keyof Records, number>();
+  readonly #decoder: RecordDecoder;
+  #listings = 0;
+  #onRecord: ((key: string | undefined) => void) | undefined;
+
+  constructor(keys: RegistryKeys) {
+    const { kinds } = keys;
+    this.#keys = keys;
+    this.#decoder = new RecordDecoder(kinds);
+    this.records = Object.fromEntries(
+      Object.keys(kinds).map((kind) => [kind, new Map()]),
+    ) as RecordMaps;
+    this.units = this.records.unit;
+    this.desired = this.records.desired;
+    this.schedule = this.records.schedule;
+    this.overrides = this.records.override;
+    this.rollouts = this.records.rollout;
+    this.finished = this.records.finished;
+    this.failures = this.records.failure;
+    this.timers = this.records.timer;
+    this.tokens = this.records.token;
+  }
+
+  /**
+   * Sets the one listener that gets the key, below the prefix, of each record that changes. It gets
+   * undefined before a listing replaces all records.
+   */
+  onRecord(listener: (key: string | undefined) => void): void {
+    this.#onRecord = listener;
+  }
+
+  /** Yields the keys of all records, below the prefix. */
+  *keys(): Generator<string> {
+    const { kinds } = this.#keys;
+    for (const kind of Object.keys(kinds) as (keyof Records)[]) {
+      for (const name of this.records[kind].keys()) yield `${kinds[kind].folder}/${name}`;
+    }
+    for (const [unit, states] of this.states) {
+      for (const machine of states.keys()) yield `${kinds.state.folder}/${unit}/${machine}`;
+    }
+    yield* this.unreadable;
+  }
+
+  /** Returns a tracker of which records have changed. It cannot be unsubscribed. */
+  follow(): ViewChanges {
+    const changes = new ViewChanges();
+    this.#followers.push(changes);
+    return changes;
+  }
+
+  /** Returns the names of the units that are scheduled to a machine. The set changes with the view. */
+  scheduledOn(machine: string): ReadonlySet<string> {
+    return this.#scheduledOn.get(machine) ?? NONE;
+  }
+
+  /** Returns a number that grows whenever a record of one of these kinds may have changed. */
+  versionOf(...kinds: readonly (keyof Records)[]): number {
+    return kinds.reduce((sum, kind) => sum + (this.#changeCounts.get(kind) ?? 0), this.#listings);
+  }
+
+  protected replaceAll(kvs: readonly Entry[]): void {
+    for (const map of Object.values(this.records)) map.clear();
+    this.#onRecord?.(undefined);
+    this.unreadable.clear();
+    this.unreadableValues.clear();
+    this.machines.clear();
+    this.states.clear();
+    this.engine = undefined;
+    this.#scheduledOn.clear();
+    for (const follower of this.#followers) follower.reset();
+    const concerned = ConcernedMachines.all();
+    for (const kv of kvs) this.setRecord(kv.key, kv, concerned);
+    this.#listings++;
+  }
+
+  protected setRecord(key: Uint8Array, kv: Entry | undefined, concerned: ConcernedMachines): void {
+    const [folder = "", ...rest] = this.#split(key);
+    const versioned = <T>(value: T | undefined): Versioned<T> | undefined =>
+      kv === undefined || value === undefined
+        ? undefined
+        : { value, createRevision: kv.createRevision, modRevision: kv.modRevision };
+    if (folder === "engine") this.engine = versioned(kv && Buffer.from(kv.value).toString("utf8"));
+    if (folder === "engine") this.#onRecord?.(folder);
+    const [name, machine] = rest;
+    const kind = this.#keys.kindIn(folder);
+    if (name === undefined || kind === undefined) return;
+    for (const follower of this.#followers) follower.changed(this.#keys.kinds[kind], name);
+    this.#changeCounts.set(kind, (this.#changeCounts.get(kind) ?? 0) + 1);
+    concerned.note(this, kind, name, machine);
+    const record = versioned(kv && this.#decoder.decode(kind, kv.value));
+    const id = rest.join("/");
+    const path = `${folder}/${id}`;
+    const unreadable = record === undefined ? versioned(kv && textOf(kv.value)) : undefined;
+    if (unreadable !== undefined) this.unreadable.add(path);
+    else this.unreadable.delete(path);
+    remember(this.unreadableValues, path, unreadable);
+    this.#onRecord?.(path);
+    if (kind !== "state") {
+      if (kind === "schedule") this.#index(id, false);
+      remember<unknown>(this.records[kind], id, record);
+      if (kind === "schedule") this.#index(id, true);
+      if (kind === "machine" || kind === "override") this.#combine(id);
+    } else if (machine !== undefined) {
+      const byMachine = this.states.get(name) ?? new Map();
+      remember(byMachine, machine, record);
+      remember(this.states, name, byMachine.size === 0 ? undefined : byMachine);
+    }
+    concerned.note(this, kind, name, machine);
+  }
+
+  /** Adds a unit to the set of the machine that it is scheduled to, or removes it. */
+  #index(unit: string, isThere: boolean): void {
+    const machine = this.schedule.get(unit)?.value.machine;
+    if (machine === undefined) return;
+    const units = this.#scheduledOn.get(machine) ?? new Set();
+    if (isThere) units.add(unit);
+    else units.delete(unit);
+    remember(this.#scheduledOn, machine, units.size === 0 ? undefined : units);
+  }
+
+  #combine(machine: string): void {
+    const own = this.records.machine.get(machine);
+    const override = this.overrides.get(machine)?.value;
+    if (own === undefined) this.machines.delete(machine);
+    else if (override === undefined) this.machines.set(machine, own);
+    else {
+      const { metadata: changed, ...rest } = override;
+      const all = Object.entries({ ...own.value.metadata, ...changed });
+      const metadata = Object.fromEntries(all.filter(([, value]) => value !== ""));
+      this.machines.set(machine, { ...own, value: { ...own.value, ...rest, metadata } });
+    }
+  }
+
+  #split(key: Uint8Array): readonly string[] {
+    return splitKey(this.#keys, textOf(key));
+  }
+}
+
+type RecordMaps = { readonly [K in keyof Records]: Map<string, Versioned<Records[K]>> };
+
+function remember<T>(map: Map<string, T>, name: string, value: T | undefined): void {
+  if (value === undefined) map.delete(name);
+  else map.set(name, value);
+}
