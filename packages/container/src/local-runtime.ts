@@ -6,7 +6,7 @@ import { limitsOf } from "./cgroup/limits.js";
 import type { EngineHost } from "./engine/host.js";
 import { ContainerError } from "./errors.js";
 import type { HelperHost } from "./helper/host.js";
-import type { KeptThings } from "./helper/kept.js";
+import type { KeptState } from "./helper/kept.js";
 import type { Listeners } from "./helper/listeners.js";
 import type { ImageHost } from "./image/host.js";
 import type { NotifyDirectory } from "./notify-directory.js";
@@ -17,6 +17,7 @@ import { processLauncher } from "./process/launcher.js";
 import { pacer } from "./process/pacer.js";
 import { HelperSandbox, type Launcher, type Warning } from "./process/sandbox.js";
 import type {
+  AdoptableState,
   Automount,
   AutomountEvents,
   AutomountSpec,
@@ -25,7 +26,6 @@ import type {
   ListenerSpec,
   RunningProcess,
   Runtime,
-  RuntimeRemains,
   Sandbox,
   SandboxSpec,
 } from "./runtime.js";
@@ -46,7 +46,7 @@ export interface LocalRuntime extends Runtime {
   /** The helper's PID, or 0 while there is no helper. */
   readonly helperPid: number;
   /** The adoptable state left by an earlier runtime of this directory. Only with `adoptMs`. */
-  readonly remains: RuntimeRemains | undefined;
+  readonly remains: AdoptableState | undefined;
   create(spec: SandboxSpec): Promise<LocalSandbox>;
   adopt(id: string): Promise<LocalSandbox>;
   listen(spec: ListenerSpec): Promise<Listener>;
@@ -93,7 +93,7 @@ export interface RuntimeParts {
   readonly images: ImageHost | undefined;
   readonly engine: EngineHost | undefined;
   /** The adoptable state left by an earlier runtime of the same directory. */
-  readonly kept: KeptThings | undefined;
+  readonly kept: KeptState | undefined;
   readonly warn: (warning: Warning) => void;
   readonly oomScoreAdjust: ((sandbox: string) => number) | undefined;
 }
@@ -134,7 +134,7 @@ export class HelperRuntime implements LocalRuntime {
     return creating;
   }
 
-  get remains(): RuntimeRemains | undefined {
+  get remains(): AdoptableState | undefined {
     const { kept } = this.#parts;
     if (kept === undefined) return undefined;
     const notes = [...kept.notes]

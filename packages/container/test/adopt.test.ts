@@ -81,9 +81,9 @@ function policyOf(pid: number): number {
   return Number(stat.slice(stat.lastIndexOf(")") + 2).split(" ")[38]);
 }
 
-const mayHurry = spawnSync("chrt", ["-r", "1", "true"]).status === 0;
+const canUseRealTime = spawnSync("chrt", ["-r", "1", "true"]).status === 0;
 
-test.skipIf(skip || !mayHurry)(
+test.skipIf(skip || !canUseRealTime)(
   "a helper without a daemon goes before all others, and its units do not",
   async () => {
     const directory = await temporaryDirectory();
@@ -118,17 +118,17 @@ test.skipIf(skip)(
     expect(runtime.remains?.sandboxes).toEqual([ID]);
     expect(runtime.remains?.notes.get("n")).toBe("kept");
     const sandbox = await runtime.adopt(ID);
-    const heard = listen(sandbox);
-    await until(() => heard.output() === "gap\n" && heard.notified.length > 0);
-    expect(heard.notified).toEqual(['{"STATUS":"gap"}']);
+    const received = listen(sandbox);
+    await until(() => received.output() === "gap\n" && received.notified.length > 0);
+    expect(received.notified).toEqual(['{"STATUS":"gap"}']);
     const [process] = sandbox.adopted!;
     expect(process?.tag).toBe("main");
     expect(daemon.pids).toContain(process?.pid);
     expect(await sandbox.pids()).toContain(process!.pid);
     await writeFile(go, "");
     expect(await process!.exited).toEqual({ type: "exited", code: 7 });
-    await until(() => heard.empties() > 0);
-    expect(heard.output()).toBe("gap\nafter\n");
+    await until(() => received.empties() > 0);
+    expect(received.output()).toBe("gap\nafter\n");
     // The sandbox is whole: it runs more, and goes.
     const more = await sandbox.exec({ path: "true", argv: ["true"], environment: {} });
     expect(await more.exited).toEqual({ type: "exited", code: 0 });
@@ -147,9 +147,9 @@ test.skipIf(skip)("an exit while no daemon runs is not lost", async () => {
   await until(() => !daemon.pids.some(isAlive));
   const runtime = await testRuntime({ directory, adoptMs: 60_000 });
   const sandbox = await runtime.adopt(ID);
-  const heard = listen(sandbox);
+  const received = listen(sandbox);
   expect(await sandbox.adopted![0]!.exited).toEqual({ type: "exited", code: 9 });
-  await until(() => heard.empties() > 0);
+  await until(() => received.empties() > 0);
 });
 
 test.skipIf(skip)(
@@ -212,8 +212,8 @@ test.skipIf(skip)("a lease is not extended by reaching a busy helper late", asyn
   const sleep = await sandbox.exec({ path: "sleep", argv: ["sleep", "1000"], environment: {} });
   // As if what is said now was said ten minutes ago, and read only now.
   const heldMs = 10 * 60_000;
-  const saidAt = process.hrtime.bigint() - BigInt(heldMs) * 1_000_000n;
-  const clock = vi.spyOn(process.hrtime, "bigint").mockReturnValueOnce(saidAt);
+  const writtenAt = process.hrtime.bigint() - BigInt(heldMs) * 1_000_000n;
+  const clock = vi.spyOn(process.hrtime, "bigint").mockReturnValueOnce(writtenAt);
   onTestFinished(() => clock.mockRestore());
   runtime.hold(heldMs);
   expect(await sleep.exited).toMatchObject({ signal: "SIGKILL" });

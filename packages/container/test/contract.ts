@@ -31,7 +31,7 @@ function processes(pattern: RegExp): number[] {
 }
 
 /** A script that runs until SIGKILL, and a function that finds its processes on the host. */
-function stubborn() {
+function ignoringSigterm() {
   const mark = randomUUID();
   const script = `: ${mark}; trap '' TERM; echo ready; ${LOOP}`;
   return { script, pids: () => processes(new RegExp(`^sh -c : ${mark}`)) };
@@ -137,7 +137,7 @@ export function contractTests(name: string): void {
     expect(await interactive.exited).toEqual({ type: "exited", code: 9 });
 
     // As after the timeout of a health check.
-    const probe = stubborn();
+    const probe = ignoringSigterm();
     const hung = await sandbox.exec(specOf(probe.script, { process: ENTER }));
     await until(() => probe.pids().length > 0);
     await sandbox.signal(hung.pid, "SIGKILL");
@@ -173,7 +173,7 @@ export function contractTests(name: string): void {
 
   test("does not outlive the deadline without a daemon, even if the engine hangs", async () => {
     const { runtime, start } = await backend.observe({ adoptMs: 120_000 });
-    const { script, pids } = stubborn();
+    const { script, pids } = ignoringSigterm();
     await start({}, script);
     expect(pids()).not.toEqual([]);
     const { engine } = backend;
@@ -209,7 +209,7 @@ export function contractTests(name: string): void {
   test("publishes ports, survives a restart of the engine, and is dead when its exit is reported", async () => {
     const { engine, host } = backend;
     const { sandbox, start, output } = await backend.observe();
-    const { script, pids } = stubborn();
+    const { script, pids } = ignoringSigterm();
     const ports = [{ container: 80, host: 8080, protocol: "tcp" }];
     const serve = "httpd -h /data; (while sleep 0.1; do echo tick; done) &";
     const main = await start({ network: "bridge", ports }, script.replace(";", `; ${serve}`));
@@ -238,7 +238,7 @@ export function contractTests(name: string): void {
 
   test("kills the container if its guard is killed", async () => {
     const { start } = await backend.observe();
-    const { script, pids } = stubborn();
+    const { script, pids } = ignoringSigterm();
     const main = await start({}, script);
     const guard = readFileSync(`/proc/${main.pid}/task/${main.pid}/children`, "utf8");
     process.kill(Number.parseInt(guard, 10), "SIGKILL");
@@ -262,7 +262,7 @@ export function contractTests(name: string): void {
     ).listen(socket);
     onTestFinished(() => void relay.close());
     const { sandbox, specOf } = await backend.observe({ dockerEngine: { socket, owner: OWNER } });
-    const { script, pids } = stubborn();
+    const { script, pids } = ignoringSigterm();
     await sandbox.exec(specOf(script));
     await until(() => pids().length > 0);
     await sandbox.signalAll("SIGKILL");

@@ -30,13 +30,13 @@ test.skipIf(skip)("sockets wait in the helper, notify once, and are passed in or
   });
   expect((await stat(path)).mode & 0o777).toBe(0o600);
   expect(tcp.port).toBeGreaterThan(0);
-  let told = 0;
+  let notifications = 0;
   await tcp.arm(() => {
-    told += 1;
+    notifications += 1;
   });
   const first = connect(tcp.port, HOST);
   const second = connect(path);
-  await until(() => told === 1);
+  await until(() => notifications === 1);
   const { sandbox, output } = await observe(runtime);
   const server = await sandbox.exec({
     path: "perl",
@@ -45,13 +45,13 @@ test.skipIf(skip)("sockets wait in the helper, notify once, and are passed in or
     listeners: [tcp.id, unix.id],
     limits: { NOFILE: { soft: 32, hard: 32 } },
   });
-  const heard = await Promise.all(
+  const received = await Promise.all(
     [first, second].map(async (socket) => String((await once(socket, "data"))[0])),
   );
-  expect(heard).toEqual(["fd 3", "fd 4"]);
+  expect(received).toEqual(["fd 3", "fd 4"]);
   expect(await server.exited).toEqual({ type: "exited", code: 0 });
   await until(() => output.stdout === "served\n");
-  expect(told).toBe(1);
+  expect(notifications).toBe(1);
   await tcp.close();
   await unix.close();
   // A child that was forked just now has yet to close what it has.
@@ -81,12 +81,12 @@ test.skipIf(skip)("open listeners get onLost when the helper dies", async () => 
   const address = { family: "inet", host: HOST, port: 0 } as const;
   const listen = (id: string) => runtime.listen({ id, type: "stream", address });
   const [kept, closed] = [await listen("a"), await listen("b")];
-  const told: string[] = [];
-  for (const one of [kept, closed]) one.onLost = () => told.push(one.id);
+  const notifications: string[] = [];
+  for (const one of [kept, closed]) one.onLost = () => notifications.push(one.id);
   await closed.close();
   process.kill(runtime.helperPid, "SIGKILL");
-  await until(() => told.length > 0);
-  expect(told).toEqual(["a"]);
+  await until(() => notifications.length > 0);
+  expect(notifications).toEqual(["a"]);
 });
 
 test.skipIf(skip)("reports an address that is in use", async () => {
@@ -108,17 +108,17 @@ test("reports a path when it appears, and a file when it is closed after writing
   const directory = await temporaryDirectory();
   const runtime = await testRuntime({ cgroups: "none" });
   const path = join(directory, "not/yet/there");
-  const told: string[] = [];
+  const notifications: string[] = [];
   const listen = async (type: "changes" | "writes") => {
     const listener = await runtime.listen({ id: type, type, address: { family: "unix", path } });
-    await listener.arm(() => told.push(type));
+    await listener.arm(() => notifications.push(type));
     return listener;
   };
   /** After two round trips to the helper, all its pending events have arrived. */
   const upToNow = async () => {
     const address = { family: "unix", path: "/" } as const;
     await (await runtime.listen({ id: "next", type: "changes", address })).close();
-    return told.splice(0);
+    return notifications.splice(0);
   };
   const coming = await listen("changes");
   await mkdir(dirname(path), { recursive: true });
@@ -126,7 +126,7 @@ test("reports a path when it appears, and a file when it is closed after writing
   await writeFile(path, "");
   expect(await upToNow()).toEqual(["changes"]);
   // Nobody has taken it: it waits still.
-  await coming.arm(() => told.push("again"));
+  await coming.arm(() => notifications.push("again"));
   expect(await upToNow()).toEqual(["again"]);
   await coming.close();
   await listen("changes");
@@ -192,17 +192,17 @@ test.skipIf(skip)("arming a listener with flush drops pending connections", asyn
   const address = { family: "inet", host: HOST, port: 0 } as const;
   const listener = await runtime.listen({ id: "a", type: "stream", address });
   const dropped = once(connect(listener.port, HOST), "close");
-  let told = 0;
-  const tell = () => {
-    told += 1;
+  let notifications = 0;
+  const notify = () => {
+    notifications += 1;
   };
   // Connected is not yet waiting to be accepted: on a busy machine the kernel is behind.
-  await listener.arm(tell);
-  await until(() => told === 1);
-  told = 0;
-  await listener.arm(tell, { flush: true });
+  await listener.arm(notify);
+  await until(() => notifications === 1);
+  notifications = 0;
+  await listener.arm(notify, { flush: true });
   await dropped;
-  expect(told).toBe(0);
+  expect(notifications).toBe(0);
   connect(listener.port, HOST).on("error", () => {});
-  await until(() => told === 1);
+  await until(() => notifications === 1);
 });

@@ -25,11 +25,11 @@ test.runIf(isRoot)(
   "all processes of a sandbox have the same network, with a loopback",
   async () => {
     const { shell, output } = await observe(await testRuntime());
-    const look = `readlink /proc/self/ns/net /proc/self/ns/ipc;
+    const script = `readlink /proc/self/ns/net /proc/self/ns/ipc;
     perl -MSocket -e 'socket(my $s, AF_INET, SOCK_DGRAM, 0); socket(my $t, AF_INET, SOCK_DGRAM, 0);
       bind $s, pack_sockaddr_in(0, INADDR_LOOPBACK);
       print send($t, "x", 0, getsockname $s) ? "up\\n" : "$!\\n"'`;
-    await shell(look, { protection });
+    await shell(script, { protection });
     await shell("readlink /proc/self/ns/net /proc/self/ns/ipc", { protection });
     const [network, ipc, loopback, ...later] = output.stdout.trim().split("\n");
     expect(loopback).toBe("up");

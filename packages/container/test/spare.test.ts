@@ -19,15 +19,15 @@ test.skipIf(skip)(
   async () => {
     const runtime = await testRuntime();
     const { sandbox, output, shell } = await observe(runtime);
-    const tell = "ls /proc/self/fd | tr '\\n' ' '; ulimit -n; umask; pwd; cat /proc/self/cgroup";
-    await shell(tell);
+    const script = "ls /proc/self/fd | tr '\\n' ' '; ulimit -n; umask; pwd; cat /proc/self/cgroup";
+    await shell(script);
     const first = output.stdout;
     await until(() => childrenOf(runtime.helperPid).length === 1);
     const [spare] = childrenOf(runtime.helperPid);
     output.stdout = "";
     const second = await sandbox.exec({
       path: "/bin/sh",
-      argv: ["sh", "-c", tell],
+      argv: ["sh", "-c", script],
       environment: { PATH: "/usr/bin:/bin" },
     });
     expect(second.pid).toBe(spare);

@@ -11,7 +11,7 @@ export interface AutomountSpec {
 }
 
 /** A mount or unmount request from the kernel. At most one of each kind is pending. */
-export interface AutomountWish {
+export interface AutomountRequest {
   /** Whether the file system should be mounted or unmounted. */
   readonly wants: "mount" | "unmount";
   /** The accessing process, or 0 if the kernel made the request. */
@@ -20,10 +20,13 @@ export interface AutomountWish {
   settle(isTrue: boolean): Promise<void>;
 }
 
+/** @deprecated Use {@link AutomountRequest}. */
+export interface AutomountWish extends AutomountRequest {}
+
 /** Callbacks for an automount point. */
 export interface AutomountEvents {
   /** Called for each request. An unsettled request is repeated to the runtime's next client. */
-  wanted(wish: AutomountWish): void;
+  wanted(request: AutomountRequest): void;
   /** Called if another process unmounts the automount point. Accesses no longer block. */
   unmounted(): void;
   /** Called if the runtime loses the automount point. Accesses block until it is recreated. */

@@ -14,12 +14,15 @@ export type * from "./protection.js";
 export type * from "./sandbox.js";
 
 /** The adoptable state that an earlier client of the runtime left behind. */
-export interface RuntimeRemains {
+export interface AdoptableState {
   /** The IDs of adoptable sandboxes. Each delivers its events after adoption. */
   readonly sandboxes: readonly string[];
   /** The values stored with `Runtime.note`. */
   readonly notes: ReadonlyMap<string, string>;
 }
+
+/** @deprecated Use {@link AdoptableState}. */
+export interface RuntimeRemains extends AdoptableState {}
 
 /**
  * Creates sandboxes and holds state that outlives their processes. Disposing of it kills all
@@ -28,7 +31,7 @@ export interface RuntimeRemains {
 export interface Runtime extends AsyncDisposable {
   create(spec: SandboxSpec): Promise<Sandbox>;
   /** Present if an earlier client was killed or detached and left state behind. */
-  readonly remains?: RuntimeRemains | undefined;
+  readonly remains?: AdoptableState | undefined;
   /** Creates a socket or FIFO to pass to processes (`ProcessSpec.listeners`). */
   listen?(spec: ListenerSpec): Promise<Listener>;
   /** Creates an automount point. Absent if the kernel has no autofs. */

@@ -1,14 +1,14 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { readKeptUnits } from "./adoption/handover-state.js";
 import { systemClock } from "./clock.js";
 import { Journal } from "./journal/journal.js";
 import type { LocalSupervisor } from "./local-supervisor.js";
 import type { SupervisorOptions } from "./options.js";
-import type { RuntimeRemains } from "./runtime.js";
-import { removeStalePaths } from "./service/leavings.js";
+import type { AdoptableState } from "./runtime.js";
+import { removeStalePaths } from "./service/cleanup-paths.js";
 import { UnitSupervisor } from "./supervisor.js";
-import { readKeptUnits } from "./survival/remembrance.js";
-import { removeLeftEntries } from "./table/left-entries.js";
+import { removeStaleEntries } from "./table/stale-entries.js";
 import { wasUp } from "./table/table-unit.js";
 
 const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
@@ -42,7 +42,7 @@ export async function createSupervisor(options: SupervisorOptions): Promise<Loca
   const journal = new Journal(directory, limits, clock, options.onJournalLoss);
   const { remains } = options.runtime;
   await removeStalePaths(options.directory, remains?.sandboxes ?? []);
-  await removeLeftEntries(options.directory, remains ? entriesOf(remains) : [], {
+  await removeStaleEntries(options.directory, remains ? entriesOf(remains) : [], {
     clock,
     runtime: options.runtime,
   });
@@ -55,7 +55,7 @@ export async function createSupervisor(options: SupervisorOptions): Promise<Loca
  * Returns the mount, automount and swap units to adopt. Sandboxes cannot identify them: an entry
  * that existed before its unit started has none.
  */
-function entriesOf(remains: RuntimeRemains): readonly string[] {
+function entriesOf(remains: AdoptableState): readonly string[] {
   return [...readKeptUnits(remains).units]
     .filter(([name]) => /\.(?:mount|automount|swap)$/.test(name))
     .filter(([, { state, isUnreadable }]) => isUnreadable || wasUp(state))

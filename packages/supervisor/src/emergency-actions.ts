@@ -43,7 +43,8 @@ export class EmergencyActions {
   notify({ before, after }: CoarseChange, status: UnitStatus, settings: UnitSettings): void {
     const wasDown = before === "inactive" || before === "failed";
     const { name } = status;
-    if (wasDown && after !== "inactive" && after !== "failed") this.#tellOfNone(name, settings);
+    if (wasDown && after !== "inactive" && after !== "failed")
+      this.#warnNotEnforced(name, settings);
     if (after === "failed" && status.result === "start-limit-hit") {
       this.#take("StartLimitAction", name, `unit ${name} hit start limit`, settings);
     }
@@ -82,10 +83,11 @@ export class EmergencyActions {
   }
 
   /** Warns at start that the actions are not enforced, before they are needed. */
-  #tellOfNone(unit: string, settings: UnitSettings): void {
+  #warnNotEnforced(unit: string, settings: UnitSettings): void {
     if (this.#act) return;
-    const asked = ACTIONS.filter((key) => actionOf(settings, key) !== undefined);
-    if (asked.length > 0) this.#log(unit, `Not enforced by this supervisor: ${asked.join(", ")}.`);
+    const configured = ACTIONS.filter((key) => actionOf(settings, key) !== undefined);
+    if (configured.length > 0)
+      this.#log(unit, `Not enforced by this supervisor: ${configured.join(", ")}.`);
   }
 }
 

@@ -69,27 +69,27 @@ export abstract class ListeningUnit extends TriggeringUnit {
     if (sub !== "dead" && sub !== "failed") void this.#resume(new Set(listeners));
   }
 
-  protected override image(): Readonly<Record<string, unknown>> {
-    return { ...super.image(), listeners: this.listeners.map(({ id }) => id) };
+  protected override savedState(): Readonly<Record<string, unknown>> {
+    return { ...super.savedState(), listeners: this.listeners.map(({ id }) => id) };
   }
 
   /** Reopens the listeners after adoption, or after the runtime lost them. */
   async #resume(had: ReadonlySet<string>): Promise<void> {
     if (!(await this.listen(had))) return;
-    if (this.sub === "running") this.lookAtTriggered();
+    if (this.sub === "running") this.checkTriggered();
     else this.wait();
   }
 
   /** The runtime loses all listeners at once. */
   #lost(): void {
-    this.#forsake();
+    this.#unwatchListeners();
     if (this.#closing || this.active !== "active") return;
     this.log("The runtime lost the listeners; recreating them.");
     void this.#resume(new Set(this.listeners.map(({ id }) => id)));
   }
 
   /** Stops reacting to the loss of the listeners. */
-  #forsake(): void {
+  #unwatchListeners(): void {
     for (const listener of this.listeners) listener.onLost = undefined;
   }
 
@@ -121,10 +121,10 @@ export abstract class ListeningUnit extends TriggeringUnit {
   }
 
   override async abandon(): Promise<void> {
-    this.#forsake();
+    this.#unwatchListeners();
     await super.abandon();
     // Some listeners may still have been opening.
-    await this.#inTurn(async () => this.#forsake());
+    await this.#inTurn(async () => this.#unwatchListeners());
   }
 
   override async dispose(): Promise<void> {
@@ -148,9 +148,9 @@ export abstract class ListeningUnit extends TriggeringUnit {
   /**
    * Ignores the triggered unit while listeners open or close, and while it has a job (a restart).
    */
-  override lookAtTriggered(): void {
+  override checkTriggered(): void {
     const hasJob = this.context.triggering.hasJob(this.triggers);
-    if (!this.#closing && !this.#isOpening && !hasJob) super.lookAtTriggered();
+    if (!this.#closing && !this.#isOpening && !hasJob) super.checkTriggered();
   }
 
   /**
@@ -173,7 +173,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
     }
     if (turn !== this.#turn) return false;
     this.#turn += 1;
-    this.context.onImage(this.image());
+    this.context.onSavedState(this.savedState());
     return true;
   }
 
@@ -249,7 +249,7 @@ export abstract class ListeningUnit extends TriggeringUnit {
       this.listeners = named.flatMap((id) => open.get(id) ?? []);
       const others = [...open.values()].filter((listener) => !this.listeners.includes(listener));
       await Promise.allSettled(others.map((listener) => listener.close()));
-      this.context.onImage(this.image());
+      this.context.onSavedState(this.savedState());
       return named.filter((id) => !open.has(id));
     });
   }

@@ -8,7 +8,7 @@ import { FOLDER_ITSELF, openFolder } from "./service/folders.js";
  */
 export async function makeDirectory(path: string, mode: number): Promise<void> {
   for (const part of downTo(path)) {
-    const isNew = await mkdir(part, { mode }).then(() => true, notNew);
+    const isNew = await mkdir(part, { mode }).then(() => true, ignoreExisting);
     const folder = isNew ? await openFolder(part) : undefined;
     try {
       // Restore the bits that the umask cleared, and keep an inherited setgid bit.
@@ -25,7 +25,7 @@ export function makeDirectorySync(path: string, mode: number): void {
     try {
       mkdirSync(part, { mode });
     } catch (error) {
-      notNew(error as NodeJS.ErrnoException);
+      ignoreExisting(error as NodeJS.ErrnoException);
       continue;
     }
     const folder = openSync(part, FOLDER_ITSELF);
@@ -44,7 +44,7 @@ function downTo(path: string): readonly string[] {
 }
 
 /** Returns false for EEXIST, and rethrows any other error. */
-function notNew(error: NodeJS.ErrnoException): false {
+function ignoreExisting(error: NodeJS.ErrnoException): false {
   if (error.code !== "EEXIST") throw error;
   return false;
 }

@@ -54,15 +54,15 @@ export class Reactions {
     if (isDown(change.after)) {
       this.#checkUpheld(change.name);
       this.#checkNeeded(change.name);
-    } else if (change.after === "active") this.lookAt(change.name);
+    } else if (change.after === "active") this.enforceConstraints(change.name);
   }
 
   /** Enforces an active unit's continuous constraints, after it starts or definitions change. */
-  lookAt(unit: string): void {
+  enforceConstraints(unit: string): void {
     if (this.#stopped) return;
     for (const other of this.#options.graph().get(unit, "upholds")) this.#checkUpheld(other);
     this.#checkNeed(unit);
-    this.#checkBonds(unit);
+    this.#checkBindsTo(unit);
   }
 
   /** Repeats the checks that were deferred while the unit had a job. */
@@ -72,7 +72,7 @@ export class Reactions {
     if (result === "dependency" || result === "timeout") this.#startOnFailure(unit);
     this.#checkUpheld(unit);
     this.#checkNeed(unit);
-    this.#checkBonds(unit);
+    this.#checkBindsTo(unit);
   }
 
   forget(unit: string): void {
@@ -167,7 +167,7 @@ export class Reactions {
    * Checks BindsTo=, since the other unit may not have started or the binding may be new. Deferred
    * so that follow-up jobs come first.
    */
-  #checkBonds(unit: string): void {
+  #checkBindsTo(unit: string): void {
     if (this.#options.graph().get(unit, "bindsTo").size === 0) return;
     this.#options.clock.setTimer(0, () => this.#stopIfUnbound(unit));
   }
@@ -175,8 +175,8 @@ export class Reactions {
   #stopIfUnbound(unit: string): void {
     const { activeOf, graph, hasJob, isGone, submit } = this.#options;
     if (this.#stopped || activeOf(unit) !== "active" || hasJob(unit)) return;
-    const bonds = [...graph().get(unit, "bindsTo")];
-    const gone = bonds.find((other) => !hasJob(other) && isGone(other));
+    const boundTo = [...graph().get(unit, "bindsTo")];
+    const gone = boundTo.find((other) => !hasJob(other) && isGone(other));
     if (gone !== undefined) submit("stop", unit, `it is bound to ${gone}, which is not active`);
   }
 

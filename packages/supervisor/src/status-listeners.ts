@@ -21,7 +21,7 @@ export class StatusListeners {
   /**
    * Calls the listeners. An exception is rethrown as uncaught, so that it cannot disrupt a unit.
    */
-  tell(status: UnitStatus): void {
+  notify(status: UnitStatus): void {
     for (const listener of this.#listeners) {
       try {
         listener(status);

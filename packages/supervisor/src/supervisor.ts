@@ -1,4 +1,7 @@
 import type { ExecCommand } from "@flotilla/units";
+import { adoptSandboxes } from "./adoption/adopt-sandboxes.js";
+import { foreignStates } from "./adoption/foreign-state.js";
+import { HandoverWriter, readKeptUnits } from "./adoption/handover-state.js";
 import type { Clock } from "./clock.js";
 import { EmergencyActions } from "./emergency-actions.js";
 import { SupervisorError, stillInUse } from "./errors.js";
@@ -9,19 +12,14 @@ import { isUp, LoadedUnits } from "./loaded-units.js";
 import type { LocalSupervisor, ServiceControl } from "./local-supervisor.js";
 import { machineSpecifiers } from "./machine-identity.js";
 import type { SupervisorOptions } from "./options.js";
-import { orLate } from "./or-late.js";
 import { Preparer } from "./preparation/preparer.js";
 import { Reactions } from "./reactions.js";
 import type { ProcessExit } from "./runtime.js";
 import { NamespaceGroups } from "./service/namespace-groups.js";
 import { ServedConnections } from "./socket/served-connections.js";
 import { StatusListeners } from "./status-listeners.js";
-import { adoptSandboxes } from "./survival/adopt-sandboxes.js";
-import { foreignStates } from "./survival/foreign-state.js";
-import { HandoverWriter, readKeptUnits } from "./survival/remembrance.js";
 import { type KernelTables, kernelTables } from "./table/kernel-table.js";
-import { triggeringOver } from "./triggering.js";
-import { Turns } from "./turns.js";
+import { createTriggering } from "./triggering.js";
 import type {
   ExecOptions,
   JobOptions,
@@ -31,10 +29,12 @@ import type {
   UnitStatus,
 } from "./types.js";
 import type { Triggering, UnitChange, UnitContext } from "./unit.js";
-import { restTimes } from "./unit-change.js";
+import { inactiveTimes } from "./unit-change.js";
 import { assertUnitName, assertUnitSize, statusOf, type UnitEntry } from "./unit-entry.js";
 import { UnitLoader } from "./unit-loader.js";
 import { UnitLog } from "./unit-log.js";
+import { UnitMutex } from "./unit-mutex.js";
+import { waitAtMost } from "./wait-at-most.js";
 
 /** syslog's priority. */
 const WARNING = 4;
@@ -61,11 +61,11 @@ export class UnitSupervisor implements LocalSupervisor {
   readonly #log: UnitLog;
   readonly #listeners = new StatusListeners();
   /** Serializes the loads and unloads of each unit. */
-  readonly #turns = new Turns();
+  readonly #mutex = new UnitMutex();
   /** The number of loads in progress. */
   #loads = 0;
   /** Newly loaded definitions may affect units that are already active. */
-  #hasNews = false;
+  #hasNewDefinitions = false;
   #shutdown: Promise<void> | undefined;
 
   constructor(options: SupervisorOptions, clock: Clock, journal: Journal) {
@@ -100,7 +100,7 @@ export class UnitSupervisor implements LocalSupervisor {
     this.#groups = new NamespaceGroups((name) => units.dependencies.get(name, "joinsNamespaceOf"));
     this.#served = new ServedConnections({
       load: (name, template) =>
-        this.#turns.take(name, async () => {
+        this.#mutex.take(name, async () => {
           this.#assertRunning();
           const definition = this.#loader.read(name, units.find(template).definition.content);
           this.#loader.take(name, definition, clock.now(), template);
@@ -113,7 +113,7 @@ export class UnitSupervisor implements LocalSupervisor {
       log,
     });
     this.#emergencies = new EmergencyActions(options.onEmergencyAction, log);
-    this.#triggering = triggeringOver(options, clock, units, jobs, this.#served);
+    this.#triggering = createTriggering(options, clock, units, jobs, this.#served);
     this.#reactions = new Reactions({
       clock,
       graph: () => units.dependencies,
@@ -131,27 +131,27 @@ export class UnitSupervisor implements LocalSupervisor {
     assertUnitSize(name, content);
     this.#loads += 1;
     try {
-      return await this.#turns.take(name, async () => {
+      return await this.#mutex.take(name, async () => {
         this.#assertRunning();
         const definition = this.#loader.read(name, content);
         await this.#journal.open(name);
         this.#assertRunning();
         const before = this.#units.get(name)?.definition.content ?? content;
-        this.#hasNews ||= before !== content || this.#units.isUpheld(name);
+        this.#hasNewDefinitions ||= before !== content || this.#units.isUpheld(name);
         return statusOf(this.#loader.take(name, definition, this.#clock.now()));
       });
     } finally {
       this.#loads -= 1;
       // Wait for the whole batch: one unit may need a dependency that another has dropped.
-      if (this.#loads === 0 && this.#hasNews) this.#heedFiles();
+      if (this.#loads === 0 && this.#hasNewDefinitions) this.#applyNewDependencies();
     }
   }
 
   async unload(name: string): Promise<void> {
-    await this.#turns.take(name, async () => {
+    await this.#mutex.take(name, async () => {
       const entry = this.#units.get(name);
       if (!entry || entry.isImplied) return;
-      await this.#jobs.stopWholly(entry);
+      await this.#jobs.stopWithRetry(entry);
       // A caller that sees the unload succeed may mount the same disk elsewhere.
       if (/\.(?:mount|swap)$/.test(name) && isUp(entry) && !this.#shutdown) throw stillInUse(name);
       await entry.managed?.dispose();
@@ -264,7 +264,7 @@ export class UnitSupervisor implements LocalSupervisor {
 
   detach(): Promise<void> {
     if (!this.#options.runtime.note) return this.shutdown();
-    this.#shutdown ??= this.#letGo();
+    this.#shutdown ??= this.#releaseUnits();
     return this.#shutdown;
   }
 
@@ -304,7 +304,7 @@ export class UnitSupervisor implements LocalSupervisor {
       willStop: () => this.#jobs.willStop(entry.name),
       willStart: () => this.#jobs.willStart(entry.name),
       whenNoJobs: (run) => this.#jobs.whenNone(run),
-      onImage: (image) => this.#handover.state(entry.name, image),
+      onSavedState: (saved) => this.#handover.state(entry.name, saved),
       environment: this.#options.environment ?? {},
       machineEnvironment: this.#options.machineEnvironment,
       triggering: this.#triggering,
@@ -330,10 +330,10 @@ export class UnitSupervisor implements LocalSupervisor {
   }
 
   /** Applies new dependencies to active units, as `systemctl daemon-reload` does. */
-  #heedFiles(): void {
-    this.#hasNews = false;
+  #applyNewDependencies(): void {
+    this.#hasNewDefinitions = false;
     for (const { name, managed } of this.#units.all()) {
-      if (managed?.active === "active") this.#reactions.lookAt(name);
+      if (managed?.active === "active") this.#reactions.enforceConstraints(name);
     }
   }
 
@@ -345,8 +345,8 @@ export class UnitSupervisor implements LocalSupervisor {
 
   #changed(entry: UnitEntry, change: UnitChange): void {
     this.#log.changed(entry, change);
-    entry.times = { ...entry.times, ...restTimes(change, this.#clock.steady()) };
-    if (!entry.isImplied) this.#listeners.tell(statusOf(entry));
+    entry.times = { ...entry.times, ...inactiveTimes(change, this.#clock.steady()) };
+    if (!entry.isImplied) this.#listeners.notify(statusOf(entry));
     const expected = this.#jobs.notify(change);
     this.#reactions.notify(change, expected);
     for (const unit of this.#units.triggersOf(entry.name)) unit.triggeredChanged(change);
@@ -365,7 +365,7 @@ export class UnitSupervisor implements LocalSupervisor {
     const triggers = this.#units.triggersOf(name);
     if (triggers.length > 0) {
       queueMicrotask(() => {
-        for (const unit of triggers) unit.lookAtTriggered();
+        for (const unit of triggers) unit.checkTriggered();
       });
     }
   }
@@ -375,16 +375,16 @@ export class UnitSupervisor implements LocalSupervisor {
     await Promise.resolve();
     this.#reactions.stop();
     const ms = this.#options.shutdownTimeoutMs ?? SHUTDOWN_TIMEOUT_MS;
-    await orLate(this.#jobs.stopAll(), ms, this.#clock);
+    await waitAtMost(this.#jobs.stopAll(), ms, this.#clock);
     this.#jobs.cancelAll();
     await Promise.allSettled(this.#units.all().map(({ managed }) => managed?.dispose()));
-    await orLate(this.#preparer.finished(), RELEASE_TIMEOUT_MS, this.#clock);
+    await waitAtMost(this.#preparer.finished(), RELEASE_TIMEOUT_MS, this.#clock);
     await this.#journal.closeAll();
     this.#listeners.clear();
     await this.#options.runtime[Symbol.asyncDispose]();
   }
 
-  async #letGo(): Promise<void> {
+  async #releaseUnits(): Promise<void> {
     await Promise.resolve();
     this.#reactions.stop();
     this.#jobs.abandon();

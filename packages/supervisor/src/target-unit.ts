@@ -31,18 +31,18 @@ export class TargetUnit implements ManagedUnit {
     if (message !== undefined && !this.#reached) {
       this.#context.log({ source: "supervisor", identifier: "supervisor", pid, message });
     }
-    this.#become(true);
+    this.#setReached(true);
   }
 
   stop(accepted: () => void): void {
     accepted();
-    this.#become(false);
+    this.#setReached(false);
   }
 
   /** A target has nothing to reload, so this reports success at once. */
   reload(accepted: () => void): void {
     accepted();
-    this.#become(this.#reached);
+    this.#setReached(this.#reached);
   }
 
   /** A target never fails. */
@@ -52,8 +52,8 @@ export class TargetUnit implements ManagedUnit {
     this.#definition = definition;
   }
 
-  adopt(image: unknown): void {
-    this.#reached = image === true;
+  adopt(saved: unknown): void {
+    this.#reached = saved === true;
   }
 
   async usage(): Promise<undefined> {}
@@ -62,11 +62,11 @@ export class TargetUnit implements ManagedUnit {
 
   async abandon(): Promise<void> {}
 
-  #become(reached: boolean): void {
+  #setReached(reached: boolean): void {
     const before = this.active;
     this.#reached = reached;
     this.#stateChangedAt = this.#context.clock.now();
-    this.#context.onImage(reached);
+    this.#context.onSavedState(reached);
     this.#context.onChange(changeOf(this, before));
   }
 }

@@ -89,7 +89,7 @@ export abstract class TriggeringUnit implements ManagedUnit {
     this.definition = definition;
   }
 
-  abstract adopt(image: unknown): void;
+  abstract adopt(saved: unknown): void;
 
   /**
    * Called before the triggered service's stop is announced, so that observers find this unit
@@ -100,7 +100,7 @@ export abstract class TriggeringUnit implements ManagedUnit {
   /** Called with each change of the triggered unit. */
   triggeredChanged({ startLimitHit }: UnitChange): void {
     const { limitResult } = this;
-    if (!startLimitHit || !limitResult) this.lookAtTriggered();
+    if (!startLimitHit || !limitResult) this.checkTriggered();
     else if (this.active === "active") {
       this.fail(limitResult, `${this.triggers} hit its start limit.`);
     }
@@ -120,21 +120,22 @@ export abstract class TriggeringUnit implements ManagedUnit {
   protected abstract retire(): void;
 
   /** Called when the triggered unit is inactive or failed again. */
-  protected abstract rested(): void;
+  protected abstract onTriggeredDown(): void;
 
   /** Starts the triggered unit, and stays `running` until it stops. */
   protected trigger(): void {
     this.retire();
-    const ended = (): void => this.lookAtTriggered();
+    const ended = (): void => this.checkTriggered();
     if (this.context.triggering.start(this.triggers, this.name, ended)) {
       if (this.sub !== "running") this.setState("running");
     } else this.fail("resources", `${this.triggers} cannot be started.`);
   }
 
   /** Checks the triggered unit. Also called after its jobs, which may not change its state. */
-  lookAtTriggered(): void {
+  checkTriggered(): void {
     const state = this.context.triggering.activeOf(this.triggers);
-    if (this.sub === "running" && (state === "inactive" || state === "failed")) this.rested();
+    if (this.sub === "running" && (state === "inactive" || state === "failed"))
+      this.onTriggeredDown();
   }
 
   async usage(): Promise<undefined> {}
@@ -158,11 +159,11 @@ export abstract class TriggeringUnit implements ManagedUnit {
     const before = this.active;
     this.sub = sub;
     this.#stateChangedAt = this.context.clock.now();
-    this.context.onImage(this.image());
+    this.context.onSavedState(this.savedState());
     this.context.onChange(changeOf(this, before));
   }
 
-  protected image(): Readonly<Record<string, unknown>> {
+  protected savedState(): Readonly<Record<string, unknown>> {
     return { content: this.definition.content, sub: this.sub, result: this.result };
   }
 

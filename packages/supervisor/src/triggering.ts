@@ -9,7 +9,7 @@ import { ClockWatch } from "./timer/clock-watch.js";
 import type { Triggering } from "./unit.js";
 
 /** Creates the interface through which triggering units query and start other units. */
-export function triggeringOver(
+export function createTriggering(
   options: SupervisorOptions,
   clock: Clock,
   units: LoadedUnits,

@@ -1,4 +1,4 @@
-import type { CoarseChange, RestTimes, UnitChange } from "./unit.js";
+import type { CoarseChange, InactiveTimes, UnitChange } from "./unit.js";
 
 const WORDS = {
   starting: "Starting",
@@ -35,9 +35,9 @@ function wordsOf(name: string): typeof WORDS {
 }
 
 /** Returns the timestamp to record if a change leaves or enters the inactive or failed state. */
-export function restTimes({ before, after }: UnitChange, now: number): RestTimes {
-  const rested = before === "inactive" || before === "failed";
-  const rests = after === "inactive" || after === "failed";
-  if (rested === rests) return {};
-  return rests ? { restedAt: now } : { leftRestAt: now };
+export function inactiveTimes({ before, after }: UnitChange, now: number): InactiveTimes {
+  const wasAtRest = before === "inactive" || before === "failed";
+  const isAtRest = after === "inactive" || after === "failed";
+  if (wasAtRest === isAtRest) return {};
+  return isAtRest ? { restedAt: now } : { leftRestAt: now };
 }

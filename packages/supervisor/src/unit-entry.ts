@@ -19,7 +19,7 @@ import { refusedKeys } from "./settings/section-effects.js";
 import { UnitSettings } from "./settings/unit-settings.js";
 import { stateOf } from "./target-unit.js";
 import type { ActiveState, HealthFailure, LoadState, UnitStatus } from "./types.js";
-import type { ManagedUnit, RestTimes } from "./unit.js";
+import type { InactiveTimes, ManagedUnit } from "./unit.js";
 
 /** A loaded definition, or the reason why it is unusable. */
 export interface Definition {
@@ -42,9 +42,9 @@ export interface UnitEntry {
   definition: Definition;
   managed: ManagedUnit | undefined;
   loadedAt: number;
-  times: RestTimes;
+  times: InactiveTimes;
   /** The state already announced in the journal, so that it is not logged twice. */
-  toldOf?: ActiveState | undefined;
+  loggedState?: ActiveState | undefined;
   /** The template of a per-connection instance, which is unloaded when it stops. */
   ofTemplate?: string;
   healthFailure?: HealthFailure;

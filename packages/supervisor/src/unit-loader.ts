@@ -1,8 +1,8 @@
 import type { MachineSpecifiers } from "@flotilla/units";
+import { type ForeignState, PLACEHOLDER_SERVICE } from "./adoption/foreign-state.js";
+import type { HandoverWriter, KeptUnit } from "./adoption/handover-state.js";
 import type { LoadedUnits } from "./loaded-units.js";
 import type { Sandbox } from "./runtime.js";
-import { type ForeignState, PLACEHOLDER_SERVICE } from "./survival/foreign-state.js";
-import type { HandoverWriter, KeptUnit } from "./survival/remembrance.js";
 import type { UnitContext } from "./unit.js";
 import {
   type Definition,

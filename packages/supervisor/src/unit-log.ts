@@ -42,17 +42,18 @@ export class UnitLog {
 
   /** Logs a change in advance, so that the message precedes the unit's output. */
   begins(entry: UnitEntry, change: CoarseChange): void {
-    if (this.#tellOf(entry, change)) entry.toldOf = change.after;
+    if (this.#logChange(entry, change)) entry.loggedState = change.after;
   }
 
   changed(entry: UnitEntry, change: UnitChange): void {
     // auto-restart only waits for RestartSec=; the start is logged by the job that follows.
-    if (change.sub !== "auto-restart" && entry.toldOf !== change.after) this.#tellOf(entry, change);
-    entry.toldOf = undefined;
+    if (change.sub !== "auto-restart" && entry.loggedState !== change.after)
+      this.#logChange(entry, change);
+    entry.loggedState = undefined;
   }
 
   /** Logs a change. Returns false if it is not worth logging. */
-  #tellOf({ name, definition }: UnitEntry, change: CoarseChange): boolean {
+  #logChange({ name, definition }: UnitEntry, change: CoarseChange): boolean {
     const message = describeChange(name, change, definition.model?.unit.description || name);
     if (message !== undefined) this.write(name, message);
     return message !== undefined;

@@ -49,7 +49,7 @@ export interface UnitContext {
   /** Calls back once when no unit has a job. */
   readonly whenNoJobs: (run: () => void) => void;
   /** Saves the state for a successor. Called before acting on an event, in case of a crash. */
-  readonly onImage: (image: unknown) => void;
+  readonly onSavedState: (saved: unknown) => void;
   readonly triggering: Triggering;
   readonly tables: KernelTables;
   readonly groups: NamespaceGroups;
@@ -73,7 +73,7 @@ export interface Triggering {
   activeOf(unit: string): ActiveState | undefined;
   subOf(unit: string): UnitSubState | undefined;
   hasJob(unit: string): boolean;
-  timesOf(unit: string): RestTimes;
+  timesOf(unit: string): InactiveTimes;
   /** The sockets that a service is handed when it starts. */
   listenersOf(service: string): readonly HandedListener[];
   /** Returns the variables that tell a service what triggered it. */
@@ -91,7 +91,7 @@ export interface Triggering {
 }
 
 /** The monotonic times at which a unit last left and entered the inactive or failed state. */
-export interface RestTimes {
+export interface InactiveTimes {
   readonly leftRestAt?: number;
   readonly restedAt?: number;
 }
@@ -135,7 +135,7 @@ export interface ManagedUnit {
   /** Applies a new definition at once, except to existing processes and listeners. */
   replace(definition: UnitDefinition): void;
   /** Adopts the saved state and sandbox of an earlier unit with this name. */
-  adopt(image: unknown, sandbox: Sandbox | undefined): void;
+  adopt(saved: unknown, sandbox: Sandbox | undefined): void;
   /** Undefined while nothing runs. */
   usage(): Promise<ResourceUsage | undefined>;
   /** Runs an ad hoc command; see `LocalSupervisor.exec`. Only services have it. */

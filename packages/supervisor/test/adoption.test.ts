@@ -43,12 +43,12 @@ say_it("READY=1", \\*STDIN);
 sleep 60;
 `;
 
-const comeBack = (directory: string, clock?: Clock): Promise<RealHarness> =>
+const startSuccessor = (directory: string, clock?: Clock): Promise<RealHarness> =>
   startReal(directory, { adoptMs: 60_000 }, clock);
 
 /** A supervisor that lets go, in this process. */
 async function left(directory: string, units: Readonly<Record<string, string>>): Promise<void> {
-  const { supervisor } = await comeBack(directory);
+  const { supervisor } = await startSuccessor(directory);
   for (const [name, content] of Object.entries(units)) await supervisor.load(name, content);
   for (const name of Object.keys(units)) await supervisor.start(name);
   await supervisor.detach();
@@ -67,14 +67,14 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     // Output that a killed supervisor has read but not yet written is lost.
     await daemon.runAndKill(directory, units, "before");
     await writeFile(go, "");
-    const { supervisor, said, output, states } = await comeBack(directory);
+    const { supervisor, logged, output, states } = await startSuccessor(directory);
     const status = (await supervisor.status(A))!;
     expect(status).toMatchObject({ active: "active", sub: "running", description: "the web" });
     expect(isAlive(status.mainPid)).toBe(true);
     expect((await supervisor.status("done.service"))?.sub).toBe("exited");
     expect((await supervisor.status("t.target"))?.active).toBe("active");
     expect(supervisor.content(A)).toBe(web);
-    await said(A, "after");
+    await logged(A, "after");
     expect(await output(A)).toEqual(["before", "after"]);
     expect(await supervisor.stop(A)).toBe("done");
     expect(states(A)).toEqual(["stop-sigterm", "dead"]);
@@ -93,7 +93,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     });
     const after = systemClock.steady();
     await appendFile(file, "changed");
-    const { supervisor, reached } = await comeBack(directory);
+    const { supervisor, reached } = await startSuccessor(directory);
     // Uses the monotonic clock, which is the same for all processes.
     const ahead = systemClock.now() - systemClock.steady();
     const next = ((await supervisor.status("a.timer"))?.nextTriggerAt ?? 0) - ahead;
@@ -107,7 +107,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     const directory = await temporaryDirectory();
     const [file, flag] = [join(directory, "file"), join(directory, "flag")];
     await writeFile(file, "");
-    const harness = await comeBack(directory);
+    const harness = await startSuccessor(directory);
     const service = "[Service]\nExecStart=/bin/sleep 60\n";
     const units = { c: `PathChanged=${file}`, e: `PathExists=${flag}` };
     for (const [name, path] of Object.entries(units)) {
@@ -118,7 +118,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     await harness.supervisor.detach();
     await appendFile(file, "changed");
     await writeFile(flag, "");
-    const { reached } = await comeBack(directory);
+    const { reached } = await startSuccessor(directory);
     await reached("c.service", ({ sub }) => sub === "running");
     await reached("e.service", ({ sub }) => sub === "running");
   });
@@ -134,7 +134,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     await daemon.runAndKill(directory, { [`${name}.service`]: unit }, "up");
     process.kill(Number(await readFile(`${run}/lock`, "utf8")), "SIGKILL");
     expect(existsSync(secrets)).toBe(true);
-    await comeBack(directory);
+    await startSuccessor(directory);
     expect([run, secrets].filter(existsSync)).toEqual([]);
   });
 
@@ -147,7 +147,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     });
     await writeFile(go, "");
     await expect.poll(() => existsSync(marker)).toBe(true);
-    const { reached, states, supervisor, notes } = await comeBack(directory);
+    const { reached, states, supervisor, notes } = await startSuccessor(directory);
     await reached(A, ({ sub, restarts }) => sub === "running" && restarts === 1);
     expect(states(A)).toEqual(["failed", "auto-restart", "dead", "running"]);
     expect((await notes(A)).join("\n")).toContain("status=3");
@@ -175,7 +175,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     await supervisor.start(A);
     const { mainPid } = (await supervisor.status(A))!;
     await supervisor.detach();
-    const next = await comeBack(directory);
+    const next = await startSuccessor(directory);
     await next.reached(A, ({ sub }) => sub === "running");
     expect((await next.supervisor.status(A))?.mainPid).toBe(mainPid);
     expect(await next.supervisor.start(A)).toBe("done");
@@ -187,7 +187,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
   it("a start and its job resume after a detach", async () => {
     const directory = await temporaryDirectory();
     const go = join(directory, "go");
-    const first = await comeBack(directory);
+    const first = await startSuccessor(directory);
     const wait = `/bin/sh -c 'until [ -e ${go} ]; do sleep 0.02; done; echo once'`;
     await first.supervisor.load(
       "schema.service",
@@ -201,7 +201,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     await first.reached("schema.service", ({ sub }) => sub === "start");
     await first.supervisor.detach();
     await writeFile(go, "");
-    const second = await comeBack(directory);
+    const second = await startSuccessor(directory);
     await second.reached(A, ({ sub }) => sub === "running");
     expect(second.states("schema.service")).toEqual(["exited"]);
     expect(await second.output("schema.service")).toEqual(["once", "twice"]);
@@ -210,12 +210,12 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
   it("the watchdog keeps running, and a new definition applies at the next start", async () => {
     const directory = await temporaryDirectory();
     const clock = new FakeClock(0);
-    const first = await comeBack(directory, clock);
+    const first = await startSuccessor(directory, clock);
     await first.supervisor.load(A, "[Service]\nWatchdogSec=10\nExecStart=/bin/sleep 60\n");
     await first.supervisor.start(A);
     await first.supervisor.load(A, "[Service]\nRestart=no\nExecStart=/bin/sleep 61\n");
     await first.supervisor.detach();
-    const { reached, supervisor } = await comeBack(directory, clock);
+    const { reached, supervisor } = await startSuccessor(directory, clock);
     clock.pass(10_000);
     expect((await reached(A, ({ sub }) => sub === "failed")).result).toBe("watchdog");
     await supervisor.start(A);
@@ -229,14 +229,14 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     await writeFile(script, STORE);
     const unit = `[Service]\nType=notify\nFileDescriptorStoreMax=4\nExecStart=/usr/bin/perl ${script}\n`;
     await daemon.runAndKill(directory, { [A]: unit });
-    const { supervisor, output } = await comeBack(directory);
+    const { supervisor, output } = await startSuccessor(directory);
     expect(await supervisor.restart(A)).toBe("done");
     expect(await output(A)).toEqual(["2 late early"]);
     await supervisor.stop(A);
     await supervisor.start(A);
     // Descriptors stored again after a stop survive the next handover.
     await supervisor.detach();
-    const again = await comeBack(directory);
+    const again = await startSuccessor(directory);
     await again.supervisor.stop(A);
     expect(again.runtime.keptDescriptors(A)).toEqual([]);
   });
@@ -247,7 +247,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     const text = `[Service]\nPrivateNetwork=yes\nPrivateTmp=yes\nType=oneshot\nRemainAfterExit=yes\n`;
     const first = `${text}ExecStart=/bin/sh -c 'touch /tmp/kept; readlink /proc/self/ns/net'\nExecReload=${look}\n`;
     await left(directory, { [A]: first });
-    const { supervisor, output } = await comeBack(directory);
+    const { supervisor, output } = await startSuccessor(directory);
     expect(await supervisor.reload(A)).toBe("done");
     const [network, ...later] = await output(A);
     expect(later).toEqual([network, "kept"]);
@@ -259,7 +259,7 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
   it("an adopted unit can be detached again, and is killed if it is not adopted", async () => {
     const directory = await temporaryDirectory();
     await left(directory, { [A]: "[Service]\nExecStart=/bin/sleep 60\n" });
-    const again = await comeBack(directory);
+    const again = await startSuccessor(directory);
     const { mainPid } = (await again.supervisor.status(A))!;
     await again.supervisor.detach();
     const { supervisor } = await startReal(directory);

@@ -35,7 +35,7 @@ const canRun = !CANNOT_SHARE && existsSync(BUSYBOX) && (await checkContainerSupp
 if (!canRun) console.warn("skipped: needs root and Debian's packages crun and busybox-static");
 
 const A = "web@1.service";
-const PATIENT = { timeout: 30_000, interval: 10 };
+const WAIT_OPTIONS = { timeout: 30_000, interval: 10 };
 const signal = new AbortController().signal;
 const shell = (script: string) => healthCommand({ argv: ["sh", "-c", script], isFromImage: true });
 let layers: string;
@@ -192,7 +192,7 @@ Exec=sh -c 'echo kept > /data/file; for d in / /same /tmp /cache; do touch $d/x 
     await mkdir(join(directory, "data"));
     const started = start(`Notify=healthy\nStopSignal=KILL\nVolume=${directory}/data:/data
 HealthCmd=touch /data/probed; test -e /data/ready`);
-    await expect.poll(() => existsSync(join(directory, "data/probed")), PATIENT).toBe(true);
+    await expect.poll(() => existsSync(join(directory, "data/probed")), WAIT_OPTIONS).toBe(true);
     expect((await supervisor.status(A))?.sub).toBe("start");
     await writeFile(join(directory, "data/ready"), "");
     expect(await started).toBe("done");
@@ -223,7 +223,7 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
     expect(await start(limit)).toBe("done");
     for (const count of [1, 2]) {
       await supervisor.exec(A, shell(hog), { signal });
-      await expect.poll(reports, PATIENT).toHaveLength(count);
+      await expect.poll(reports, WAIT_OPTIONS).toHaveLength(count);
     }
     expect(await supervisor.status(A)).toMatchObject({ sub: "running", result: "success" });
 
@@ -243,10 +243,10 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
     const timeout = new AbortController();
     const check = shell("setsid sleep 500 & sleep 500 | cat; wait");
     const exit = supervisor.exec(A, check, { signal: timeout.signal, killsChildren: true });
-    await expect.poll(pids, PATIENT).toHaveLength(5);
+    await expect.poll(pids, WAIT_OPTIONS).toHaveLength(5);
     timeout.abort();
     expect(await exit).toMatchObject({ signal: "SIGKILL" });
-    await expect.poll(pids, PATIENT).toEqual(["1"]);
+    await expect.poll(pids, WAIT_OPTIONS).toEqual(["1"]);
   });
 
   it("keeps its stop signal and health check after adoption, without its hook", async () => {
@@ -258,7 +258,7 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
     };
     const before = await open(config);
     expect(await before.start("StopTimeout=60")).toBe("done");
-    await expect.poll(before.output, PATIENT).toEqual(["up"]);
+    await expect.poll(before.output, WAIT_OPTIONS).toEqual(["up"]);
     const { mainPid } = (await before.supervisor.status(A))!;
     await before.supervisor.detach();
 
@@ -352,7 +352,9 @@ describe.skipIf(!canRun)("a container's files", () => {
     let started: Promise<string> | undefined;
     await inside(async (pid) => {
       started = supervisor.start(A);
-      await expect.poll(async () => (await supervisor.status(A))?.sub, PATIENT).toBe("preparing");
+      await expect
+        .poll(async () => (await supervisor.status(A))?.sub, WAIT_OPTIONS)
+        .toBe("preparing");
       await untar(packContainerPath({ pid, path: "/bin", signal }), "t");
       expect((await supervisor.status(A))?.sub).toBe("preparing");
     });

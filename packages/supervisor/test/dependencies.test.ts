@@ -18,7 +18,7 @@ async function withUnits(units: Record<string, readonly [string, string?]>): Pro
 }
 
 /** The changes as "unit:sub", in order. */
-const story = ({ changes }: Harness): string[] =>
+const transitions = ({ changes }: Harness): string[] =>
   changes.map(({ name, sub }) => `${name.split(".")[0]}:${sub}`);
 
 const active = (harness: Harness): string[] =>
@@ -35,10 +35,16 @@ describe("starting", () => {
       c: ["", ONESHOT],
     });
     expect(await harness.supervisor.start("a.service")).toBe("done");
-    expect(story(harness)).toEqual(["c:start", "c:exited", "b:start", "b:exited", "a:running"]);
+    expect(transitions(harness)).toEqual([
+      "c:start",
+      "c:exited",
+      "b:start",
+      "b:exited",
+      "a:running",
+    ]);
     harness.changes.length = 0;
     await harness.supervisor.shutdown();
-    expect(story(harness)).toEqual(["a:stop-sigterm", "a:dead", "b:dead", "c:dead"]);
+    expect(transitions(harness)).toEqual(["a:stop-sigterm", "a:dead", "b:dead", "c:dead"]);
   });
 
   it("stops those around an ordering cycle in order", async () => {
@@ -51,8 +57,8 @@ describe("starting", () => {
     for (const unit of ["a", "b", "c", "d"]) await harness.supervisor.start(`${unit}.service`);
     harness.changes.length = 0;
     await harness.supervisor.shutdown();
-    const told = story(harness);
-    expect(told.indexOf("d:stop-sigterm")).toBeGreaterThan(told.indexOf("a:dead"));
+    const reported = transitions(harness);
+    expect(reported.indexOf("d:stop-sigterm")).toBeGreaterThan(reported.indexOf("a:dead"));
   });
 
   it("fails if a required unit fails, but not if a wanted unit does", async () => {
@@ -95,7 +101,7 @@ describe("starting", () => {
     const harness = await withUnits({ a: ["Conflicts=b.service\nAfter=b.service"], b: [""] });
     await harness.supervisor.start("b.service");
     await harness.supervisor.start("a.service");
-    expect(story(harness)).toEqual(["b:running", "b:stop-sigterm", "b:dead", "a:running"]);
+    expect(transitions(harness)).toEqual(["b:running", "b:stop-sigterm", "b:dead", "a:running"]);
     await harness.supervisor.start("b.service");
     await harness.reached("a.service", ({ sub }) => sub === "dead");
     expect(active(harness)).toEqual(["b"]);
@@ -120,7 +126,7 @@ describe("starting", () => {
       b: ["PartOf=app.target"],
     });
     expect(await harness.supervisor.start("app.target")).toBe("done");
-    expect(story(harness).at(-1)).toBe("app:active");
+    expect(transitions(harness).at(-1)).toBe("app:active");
     expect(active(harness).sort()).toEqual(["a", "app", "b"]);
     await harness.supervisor.stop("app.target");
     await harness.reached("b.service", ({ sub }) => sub === "dead");
@@ -138,7 +144,7 @@ describe("while they run", () => {
     await harness.supervisor.start("b.service");
     harness.changes.length = 0;
     await harness.supervisor.stop("b.service");
-    expect(story(harness)).toEqual(["a:stop-sigterm", "a:dead", "b:stop-sigterm", "b:dead"]);
+    expect(transitions(harness)).toEqual(["a:stop-sigterm", "a:dead", "b:stop-sigterm", "b:dead"]);
   });
 
   it("BindsTo= also follows a crash", async () => {
@@ -161,10 +167,10 @@ describe("while they run", () => {
     expect(await harness.supervisor.restart("c.service")).toBe("done");
     await harness.reached("a.service", ({ sub }) => sub === "running");
     await harness.reached("b.service", ({ sub }) => sub === "running");
-    const told = story(harness);
-    expect(told.indexOf("c:stop-sigterm")).toBeGreaterThan(told.indexOf("a:dead"));
-    expect(told.indexOf("c:stop-sigterm")).toBeGreaterThan(told.indexOf("b:dead"));
-    expect(told.indexOf("a:running")).toBeGreaterThan(told.indexOf("c:running"));
+    const reported = transitions(harness);
+    expect(reported.indexOf("c:stop-sigterm")).toBeGreaterThan(reported.indexOf("a:dead"));
+    expect(reported.indexOf("c:stop-sigterm")).toBeGreaterThan(reported.indexOf("b:dead"));
+    expect(reported.indexOf("a:running")).toBeGreaterThan(reported.indexOf("c:running"));
     expect(active(harness)).toEqual(["a", "b", "c"]);
   });
 
@@ -192,7 +198,7 @@ describe("while they run", () => {
     await harness.supervisor.stop("a.service");
     harness.changes.length = 0;
     await harness.supervisor.stop("b.service");
-    expect(story(harness)).toEqual(["b:stop-sigterm", "b:dead"]);
+    expect(transitions(harness)).toEqual(["b:stop-sigterm", "b:dead"]);
   });
 });
 
@@ -230,8 +236,8 @@ describe("jobs", () => {
     const created = new Promise<void>((resolve) => {
       runtime.create = async (spec) => {
         resolve();
-        await new Promise<void>((told) => {
-          create = told;
+        await new Promise<void>((reported) => {
+          create = reported;
         });
         runtime.create = ProcessRuntime.prototype.create;
         return ProcessRuntime.prototype.create.call(runtime, spec);
@@ -258,7 +264,7 @@ describe("jobs", () => {
     await harness.reached("a.service", ({ sub }) => sub === "stop");
     expect(await harness.supervisor.start("a.service")).toBe("done");
     expect(await stop).toBe("canceled");
-    expect(story(harness)).toEqual([
+    expect(transitions(harness)).toEqual([
       "a:running",
       "a:stop",
       "a:stop-sigterm",
@@ -283,7 +289,7 @@ describe("jobs", () => {
     await stopping;
     expect(await harness.supervisor.start("a.service")).toBe("done");
     expect(await stop).toBe("canceled");
-    expect(story(harness)).toEqual(["a:running", "a:stop-sigterm", "a:dead", "a:running"]);
+    expect(transitions(harness)).toEqual(["a:running", "a:stop-sigterm", "a:dead", "a:running"]);
   });
 
   it("an abort gives up waiting, not the job", async () => {
@@ -375,7 +381,7 @@ describe("loading", () => {
     await reached("db.service", ({ sub }) => sub === "start");
     await supervisor.shutdown();
     expect(await started).toBe("canceled");
-    expect(story(harness).filter((change) => change.startsWith("app"))).toEqual([]);
+    expect(transitions(harness).filter((change) => change.startsWith("app"))).toEqual([]);
   });
 
   it("expands specifiers", async () => {

@@ -39,7 +39,7 @@ it("a full disk stops no service; lost entries are reported once there is space"
   const full = (await messages()).length;
   await rm(join(directory, "ballast"));
   while ((await messages()).length <= full) await sleep(20);
-  const told = (await messages()).find((message) => message.endsWith("could not be written."));
-  expect(told).toMatch(/^\d+ journal entries were lost/);
+  const reported = (await messages()).find((message) => message.endsWith("could not be written."));
+  expect(reported).toMatch(/^\d+ journal entries were lost/);
   expect(await supervisor.status(A)).toMatchObject({ sub: "running", restarts: 0 });
 });

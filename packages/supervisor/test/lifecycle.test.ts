@@ -14,7 +14,8 @@ import {
 const A = "a.service";
 const SLEEP = "ExecStart=/bin/sleep 60";
 /** Ignores SIGTERM, and says when it does. */
-const STUBBORN = "ExecStart=/bin/sh -c 'trap \"\" TERM; echo ready; while :; do sleep 0.1; done'";
+const IGNORES_SIGTERM =
+  "ExecStart=/bin/sh -c 'trap \"\" TERM; echo ready; while :; do sleep 0.1; done'";
 
 async function withUnit(section: string, unit = "", clock?: Clock): Promise<Harness> {
   const harness = await startHarness(clock && { clock });
@@ -164,7 +165,7 @@ describe("time limits", () => {
   });
 
   it("TimeoutStopSec= kills a process that ignores SIGTERM", async () => {
-    const harness = await withLimits(`${STUBBORN}\nTimeoutStopSec=10`);
+    const harness = await withLimits(`${IGNORES_SIGTERM}\nTimeoutStopSec=10`);
     await harness.supervisor.start(A);
     await untilOutput(harness, "ready");
     const stopped = harness.supervisor.stop(A);
@@ -458,7 +459,7 @@ describe("the supervisor", () => {
 
   it("kills units that do not stop in time", async () => {
     const harness = await startHarness({ shutdownTimeoutMs: 200 });
-    await harness.supervisor.load(A, `[Service]\n${STUBBORN}\nTimeoutStopSec=infinity\n`);
+    await harness.supervisor.load(A, `[Service]\n${IGNORES_SIGTERM}\nTimeoutStopSec=infinity\n`);
     await harness.supervisor.start(A);
     await untilOutput(harness, "ready");
     await harness.supervisor.shutdown();

@@ -4,7 +4,7 @@ import { mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { unitNameOfPath } from "@flotilla/units";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { noteEntry } from "../src/table/left-entries.js";
+import { recordEntry } from "../src/table/stale-entries.js";
 import { startHarness, temporaryDirectory } from "./support/harness.js";
 import { CANNOT_SHARE, startReal } from "./support/real.js";
 
@@ -58,7 +58,7 @@ describe.skipIf(CANNOT_SHARE)("mounts on this machine", () => {
     const first = await startReal(directory, { adoptMs: 60_000 });
     mkdirSync(where);
     execFileSync("mount", ["-t", "tmpfs", "tmpfs", where]);
-    await noteEntry(join(directory, "state"), unit, where);
+    await recordEntry(join(directory, "state"), unit, where);
     await first.supervisor.load(unit, TMPFS);
     expect(await first.supervisor.start(unit)).toBe("done");
     await first.supervisor.detach();

@@ -7,7 +7,7 @@ import { startHarness, temporaryDirectory } from "./support/harness.js";
 
 const A = "a.service";
 const SLEEPS = "[Service]\nExecStart=/bin/sleep 60\n";
-const PATIENT = { timeout: 20_000, interval: 5 };
+const WAIT_OPTIONS = { timeout: 20_000, interval: 5 };
 
 /** A hook whose calls the test settles. It ignores the abort signal. */
 function manualHook(name: string, calls: string[] = []) {
@@ -25,7 +25,7 @@ function manualHook(name: string, calls: string[] = []) {
     release: async () => void calls.push(`release ${name}`),
   };
   const next = () =>
-    vi.waitFor(() => pending.shift() ?? Promise.reject(new Error("no call")), PATIENT);
+    vi.waitFor(() => pending.shift() ?? Promise.reject(new Error("no call")), WAIT_OPTIONS);
   return { hook, next, calls };
 }
 
@@ -40,7 +40,7 @@ describe("the preparation phase", () => {
     (await first.next()).resolve({ environment: { A: "$first %i" } });
     (await second.next()).resolve({ environment: { B: "second" } });
     expect(await started).toBe("done");
-    await expect.poll(() => calls, PATIENT).toHaveLength(4);
+    await expect.poll(() => calls, WAIT_OPTIONS).toHaveLength(4);
     expect(calls).toEqual(["prepare first", "prepare second", "release second", "release first"]);
     expect(await output(A)).toEqual(["$first %i", "second"]);
     expect(states(A).slice(0, 2)).toEqual(["preparing", "start"]);
@@ -66,7 +66,7 @@ describe("the preparation phase", () => {
     for (let percent = 0; percent <= 50; percent++) call.progress(`Pulling\u001b ${percent}%`);
     clock.pass(250);
     await expect
-      .poll(() => supervisor.status(A), PATIENT)
+      .poll(() => supervisor.status(A), WAIT_OPTIONS)
       .toMatchObject({ active: "activating", sub: "preparing", statusText: "Pulling  50%" });
     clock.pass(3_600_000);
     call.resolve();
@@ -88,7 +88,7 @@ describe("the preparation phase", () => {
     await supervisor.unload(A);
     await supervisor.load(A, "[Service]\nType=oneshot\nExecStart=/usr/bin/printenv RUN\n");
     const started = supervisor.start(A);
-    await expect.poll(() => supervisor.list()[0]?.sub, PATIENT).toBe("preparing");
+    await expect.poll(() => supervisor.list()[0]?.sub, WAIT_OPTIONS).toBe("preparing");
     expect(calls).toEqual(["prepare images"]);
     stuck.resolve({ environment: { RUN: "stale" } });
     (await next()).resolve({ environment: { RUN: "fresh" } });
@@ -121,7 +121,7 @@ describe("the preparation phase", () => {
     const started = supervisor.start(A);
     const old = await next();
     await supervisor.load(A, `${SLEEPS}Nice=1\n`);
-    await expect.poll(() => old.signal.aborted, PATIENT).toBe(true);
+    await expect.poll(() => old.signal.aborted, WAIT_OPTIONS).toBe(true);
     old.reject(new Error("aborted"));
     const call = await next();
     expect(call.content).toContain("Nice=1");

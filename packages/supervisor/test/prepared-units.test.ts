@@ -9,7 +9,7 @@ import { CANNOT_SHARE } from "./support/real.js";
 
 const A = "a.service";
 const SLEEPS = "[Service]\nExecStart=/bin/sleep 60\n";
-const PATIENT = { timeout: 20_000, interval: 5 };
+const WAIT_OPTIONS = { timeout: 20_000, interval: 5 };
 const signal = new AbortController().signal;
 
 const openRuntime = (directory: string) =>
@@ -92,7 +92,7 @@ ExecStart=/usr/bin/stat -c "%%U %%a" ${path}\n`,
     expect([...runtime.remains!.notes.values()].join()).toContain("sleep");
     expect([...runtime.remains!.notes.values()].join()).not.toContain("hunter2");
     await supervisor.stop(A);
-    await expect.poll(() => calls, PATIENT).toEqual(["prepare", "adopt", "release"]);
+    await expect.poll(() => calls, WAIT_OPTIONS).toEqual(["prepare", "adopt", "release"]);
   });
 
   it.each([
@@ -120,10 +120,10 @@ ExecStart=/usr/bin/stat -c "%%U %%a" ${path}\n`,
     const before = await open(directory, [{ name: "slow", prepare: () => new Promise(() => {}) }]);
     await before.supervisor.load(A, SLEEPS);
     before.supervisor.start(A).catch(() => {});
-    await expect.poll(() => before.supervisor.list()[0]?.sub, PATIENT).toBe("preparing");
+    await expect.poll(() => before.supervisor.list()[0]?.sub, WAIT_OPTIONS).toBe("preparing");
     await before.supervisor.detach();
     const { supervisor } = await open(directory, [{ name: "slow", prepare: async () => ({}) }]);
-    await expect.poll(() => supervisor.list()[0]?.sub, PATIENT).toBe("running");
+    await expect.poll(() => supervisor.list()[0]?.sub, WAIT_OPTIONS).toBe("running");
   });
 });
 

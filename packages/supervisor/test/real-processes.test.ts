@@ -254,14 +254,14 @@ describe.skipIf(CANNOT_RUN)("over @flotilla/container", () => {
   });
 
   it("a unit that forks and detaches is stopped whole", async () => {
-    const { supervisor, output, said, runtime } = await startReal();
+    const { supervisor, output, logged, runtime } = await startReal();
     if (runtime.cgroups === "none") return;
     await supervisor.load(
       A,
       '[Service]\nExecStart=/usr/bin/perl -l -e \'use POSIX; $|=1; if (!fork) { setsid; if (!fork) { print "pid $$$$"; print "ready"; sleep 60 } exit } sleep 60\'\n',
     );
     await supervisor.start(A);
-    await said(A, "ready");
+    await logged(A, "ready");
     const pid = Number((await output(A)).find((line) => line.startsWith("pid "))?.slice(4));
     expect(isAlive(pid)).toBe(true);
     await supervisor.stop(A);
@@ -280,13 +280,13 @@ describe.skipIf(CANNOT_RUN)("over @flotilla/container", () => {
 
   it("SIGTERM ignored: SIGKILL after TimeoutStopSec=", async () => {
     const clock = new FakeClock(0);
-    const { supervisor, states, said, reached } = await startReal(undefined, {}, clock);
+    const { supervisor, states, logged, reached } = await startReal(undefined, {}, clock);
     await supervisor.load(
       A,
       "[Service]\nTimeoutStopSec=10\nExecStart=/bin/sh -c 'trap \"\" TERM; echo ready; while :; do sleep 0.1; done'\n",
     );
     await supervisor.start(A);
-    await said(A, "ready");
+    await logged(A, "ready");
     const stopped = supervisor.stop(A);
     await reached(A, ({ sub }) => sub === "stop-sigterm");
     clock.pass(10_000);

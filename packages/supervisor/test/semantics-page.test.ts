@@ -18,15 +18,12 @@ it.each(["semantics.md", "settings.md"])(
   (page) => {
     const named = rowsOf(page).flatMap((row) => [...row.matchAll(/`([a-z/-]+(?:\.test\.ts)?)`/g)]);
     const paths = named.map(([, name = ""]) =>
-      name.endsWith(".ts") ? name : `test/conformance/stories/${name}.story`,
+      name.endsWith(".ts") ? name : `test/conformance/scenarios/${name}.scenario`,
     );
     expect(paths.length).toBeGreaterThan(50);
     expect(paths.filter((path) => !existsSync(join(HOME, path)))).toEqual([]);
   },
 );
-
-/** The page's word for an effect. */
-const wordFor = (effect: string): string => (effect === "told" ? "reported" : effect);
 
 const PAGE = readFileSync(join(HOME, "docs/settings.md"), "utf8");
 
@@ -40,24 +37,24 @@ function rowsOfTables(part: string): readonly (readonly [keys: readonly string[]
 
 it("docs/settings.md lists every service setting under its effect", () => {
   const [services = ""] = PAGE.split(/^# /m).slice(1);
-  const told = services.split(/^## /m).flatMap((part) => {
+  const documented = services.split(/^## /m).flatMap((part) => {
     const [title = ""] = part.split("\n");
     const keys = rowsOfTables(part).flatMap(([names]) => names);
     return keys.map((key) => `${key}: ${title.toLowerCase()}`);
   });
   const keys = Object.keys(findSection("Service")?.keys ?? {});
-  expect(told.sort()).toEqual(keys.map((key) => `${key}: ${wordFor(effectOf(key))}`).sort());
+  expect(documented.sort()).toEqual(keys.map((key) => `${key}: ${effectOf(key)}`).sort());
 });
 
 it.each(Object.entries(SECTION_EFFECTS))(
   "docs/settings.md has every setting of [%s] that is not one of a service",
   (section, effects) => {
     const part = PAGE.split(/^## /m).find((one) => one.startsWith(`[${section}]\n`)) ?? "";
-    const told = rowsOfTables(part).flatMap(([keys, effect]) =>
+    const documented = rowsOfTables(part).flatMap(([keys, effect]) =>
       keys.map((key) => `${key}: ${effect}`),
     );
-    expect(told.sort()).toEqual(
-      [...effects].map(([key, effect]) => `${key}: ${wordFor(effect)}`).sort(),
+    expect(documented.sort()).toEqual(
+      [...effects].map(([key, effect]) => `${key}: ${effect}`).sort(),
     );
     const services = findSection("Service")?.keys ?? {};
     const keys = Object.keys(findSection(section)?.keys ?? {});

@@ -55,8 +55,8 @@ describe("simple", () => {
     const text = "PrivateUsers=yes\nIgnoreSIGPIPE=yes\nNice=1\nExecStart=/bin/true\n";
     await supervisor.load(A, `[Service]\nRootDirectory=/\n${text}`);
     await supervisor.start(A);
-    const told = "Not enforced by this supervisor: PrivateUsers, IgnoreSIGPIPE.";
-    expect(await notes(A)).toContain(told);
+    const reported = "Not enforced by this supervisor: PrivateUsers, IgnoreSIGPIPE.";
+    expect(await notes(A)).toContain(reported);
   });
 
   it("fails with the exit code of its process", async () => {

@@ -127,11 +127,11 @@ describe.skipIf(CANNOT_RUN ?? process.geteuid?.() !== 0)("protection of real pro
       `RuntimeDirectory=${own}\nReadWritePaths=-/not/there`,
     ];
     const write = `touch /etc/x 2>/dev/null || echo etc is read-only; touch /tmp/${own} $$RUNTIME_DIRECTORY/x && echo rest is not`;
-    const look =
+    const script =
       "ls -A /tmp; cat /proc/self/oom_score_adj; grep NoNewPrivs /proc/self/status | cut -f2; grep CapBnd /proc/self/status | cut -f2";
     await supervisor.load(
       "p.service",
-      `[Service]\n${settings.join("\n")}\nExecStart=/bin/sh -c "${write}"\nExecStart=/bin/sh -c "${look}"\nExecStart=+/bin/sh -c "test -e /tmp/${own} || echo not outside"\n`,
+      `[Service]\n${settings.join("\n")}\nExecStart=/bin/sh -c "${write}"\nExecStart=/bin/sh -c "${script}"\nExecStart=+/bin/sh -c "test -e /tmp/${own} || echo not outside"\n`,
     );
     expect(await supervisor.start("p.service")).toBe("done");
     const lines = await output("p.service");

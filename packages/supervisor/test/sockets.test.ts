@@ -100,8 +100,8 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
     await supervisor.load("other.service", `[Service]\nExecStart=${server(1)}\n`);
     await supervisor.load("e.socket", `[Socket]\nListenStream=${old}\nListenStream=${kept}\n`);
     await supervisor.start("e.socket");
-    const anew = `[Socket]\nListenStream=${kept}\nListenStream=${added}\nService=other.service\nFileDescriptorName=door\n`;
-    await supervisor.load("e.socket", anew);
+    const changedText = `[Socket]\nListenStream=${kept}\nListenStream=${added}\nService=other.service\nFileDescriptorName=door\n`;
+    await supervisor.load("e.socket", changedText);
     await expect.poll(() => isOpen(old!)).toBe(false);
     expect(isOpen(added!)).toBe(false);
     expect(await ask(kept!)).toMatch(/^\d+ door$/);
@@ -204,9 +204,9 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
     );
     expect(await first.supervisor.start("e.socket")).toBe("done");
     expect(statSync(path).gid).toBe(65_534);
-    const said = async (socket: Socket) => String((await once(socket, "data"))[0]).trim();
+    const nextReply = async (socket: Socket) => String((await once(socket, "data"))[0]).trim();
     const [one, two] = [connect(path), connect(path)];
-    expect(await said(one)).not.toBe(await said(two));
+    expect(await nextReply(one)).not.toBe(await nextReply(two));
     await expect.poll(() => instances(first).map(({ sub }) => sub)).toEqual(["running", "running"]);
     const dropped = connect(path);
     dropped.resume();
@@ -214,19 +214,19 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
     await first.supervisor.detach();
     const second = await startReal(directory, { adoptMs: 60_000 });
     one.write("bye\n");
-    expect(await said(one)).toBe("bye");
+    expect(await nextReply(one)).toBe("bye");
     await expect.poll(() => instances(second).length).toBe(1);
-    expect(await said(connect(path))).toMatch(/^\d+$/);
+    expect(await nextReply(connect(path))).toMatch(/^\d+$/);
   });
 
   it("hands sockets over that block, unless NonBlocking=yes", async () => {
     const { supervisor, output } = await startReal();
     const path = join(await temporaryDirectory(), "s");
     await supervisor.load("e.socket", `[Socket]\nListenStream=${path}\n`);
-    const look =
+    const script =
       ':/usr/bin/perl -MFcntl -e \'open my $l, "+<&=", 3; print fcntl($l, F_GETFL, 0) & O_NONBLOCK ? 1 : 0, "\\n"\'';
     for (const more of ["", "NonBlocking=yes\n"]) {
-      await supervisor.load("e.service", `[Service]\nType=oneshot\n${more}ExecStart=${look}\n`);
+      await supervisor.load("e.service", `[Service]\nType=oneshot\n${more}ExecStart=${script}\n`);
       await supervisor.start("e.socket");
       expect(await supervisor.start("e.service")).toBe("done");
     }
@@ -258,9 +258,9 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
       `[Socket]\nListenStream=${path}\nTCPCongestion=cubic\nSmackLabel=x\n`,
     );
     expect(await supervisor.start("e.socket")).toBe("done");
-    const told = (await notes("e.socket")).join("\n");
-    expect(told).toContain("Ignoring a socket option that could not be set: TCP_CONGESTION: ");
-    expect(told).toContain("Not enforced by this supervisor: SmackLabel.");
+    const reported = (await notes("e.socket")).join("\n");
+    expect(reported).toContain("Ignoring a socket option that could not be set: TCP_CONGESTION: ");
+    expect(reported).toContain("Not enforced by this supervisor: SmackLabel.");
   });
 
   it("TimeoutSec= ends a command of a socket, and a stop does so at once", async () => {

@@ -48,13 +48,13 @@ export function addressProgram(rules: AddressRules, direction: Direction): strin
   const program: readonly Instruction[] = [
     [COPY, PACKET, CONTEXT, 0, 0],
     [LOAD, PROTOCOL, CONTEXT, PROTOCOL_AT, 0],
-    ...FAMILIES.flatMap((family) => judge(family, rules, direction)),
+    ...FAMILIES.flatMap((family) => matchRanges(family, rules, direction)),
     ...answer(1),
   ];
   return encode(direction, program);
 }
 
-function judge(
+function matchRanges(
   family: Family,
   { allowed, denied }: AddressRules,
   direction: Direction,

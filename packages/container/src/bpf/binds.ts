@@ -40,14 +40,14 @@ export function bindProgram({ allowed, denied }: BindRules, place: "bind4" | "bi
   // Rules after a catch-all rule are unreachable, which the verifier rejects.
   const last = rules.findIndex(({ tests }) => tests.length === 0);
   const reached = last < 0 ? rules : rules.slice(0, last + 1);
-  const judged = reached.flatMap(({ tests, verdict }) => [
+  const checks = reached.flatMap(({ tests, verdict }) => [
     ...tests.map(([code, register, value], index): Instruction => {
       const behind = tests.length - index - 1 + answer(verdict).length;
       return [code, register, 0, behind, value];
     }),
     ...answer(verdict),
   ]);
-  return encode(place, [...PROLOGUE, ...judged, ...(last < 0 ? answer(1) : [])]);
+  return encode(place, [...PROLOGUE, ...checks, ...(last < 0 ? answer(1) : [])]);
 }
 
 type Test = readonly [code: number, register: number, value: number];

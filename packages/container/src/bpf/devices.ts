@@ -14,7 +14,7 @@ import {
 
 /** Registers for the fields of the access request. */
 const TYPE = 2;
-const ASKED = 3;
+const REQUESTED = 3;
 const MAJOR = 4;
 const MINOR = 5;
 
@@ -26,9 +26,9 @@ const ALL = 7;
 /** Loads `struct bpf_cgroup_dev_ctx`. Its first word has the type (low) and the access (high). */
 const PROLOGUE: readonly Instruction[] = [
   [LOAD, TYPE, CONTEXT, 0, 0],
-  [COPY, ASKED, TYPE, 0, 0],
+  [COPY, REQUESTED, TYPE, 0, 0],
   [AND, TYPE, 0, 0, 0xffff],
-  [SHIFT_RIGHT, ASKED, 0, 0, 16],
+  [SHIFT_RIGHT, REQUESTED, 0, 0, 16],
   [LOAD, MAJOR, CONTEXT, 4, 0],
   [LOAD, MINOR, CONTEXT, 8, 0],
 ];
@@ -52,7 +52,7 @@ function allow({ type, major, minor, rights }: DeviceAccess): readonly Instructi
   if (minor !== undefined) tests.push([MINOR, minor]);
   return [
     // Compute the requested rights that the rule does not grant.
-    [COPY, RESULT, ASKED, 0, 0],
+    [COPY, RESULT, REQUESTED, 0, 0],
     [AND, RESULT, 0, 0, ALL & ~given],
     ...tests.map(([register, value], index): Instruction => {
       const behind = tests.length - index - 1 + answer(1).length;

@@ -21,7 +21,7 @@ export async function disksOf(paths: readonly string[]): Promise<DeviceNumbers> 
 async function diskOf(path: string): Promise<string | undefined> {
   let device = /^\/dev\/block\/(\d+:\d+)$/.exec(path)?.[1] ?? (await deviceAt(path));
   for (let depth = 0; device !== undefined && depth < DEPTH_MAX; depth++) {
-    const below = await carrierOf(device);
+    const below = await underlyingDevice(device);
     if (below === undefined) break;
     device = below;
   }
@@ -47,7 +47,7 @@ function deviceMinor(number: number): number {
 }
 
 /** Returns the device under a device-mapper device, if there is exactly one. */
-async function carrierOf(device: string): Promise<string | undefined> {
+async function underlyingDevice(device: string): Promise<string | undefined> {
   const directory = `/sys/dev/block/${device}/slaves`;
   const [only, another] = await readdir(directory).catch((): string[] => []);
   if (only === undefined || another !== undefined) return undefined;

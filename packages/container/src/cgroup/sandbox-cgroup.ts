@@ -98,7 +98,7 @@ export class SandboxCgroup {
   followOom(report: () => void, polls: () => boolean = () => false): void {
     if (this.#oomWatch !== undefined || this.#oomPoll !== undefined) return;
     let seen = this.#oomBaseline;
-    const look = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       const kills = await this.#oomKills();
       if (kills <= seen) return;
       seen = kills;
@@ -106,18 +106,18 @@ export class SandboxCgroup {
     };
     if (this.accounting !== this.track) {
       if (this.limitsMemory)
-        this.#oomPoll = setInterval(() => polls() && look(), OOM_POLL_MS).unref();
+        this.#oomPoll = setInterval(() => polls() && poll(), OOM_POLL_MS).unref();
       return;
     }
     try {
       // It changes for other reasons, too, at most every 10 ms.
-      this.#oomWatch = watch(join(this.track, "memory.events"), { persistent: false }, look);
+      this.#oomWatch = watch(join(this.track, "memory.events"), { persistent: false }, poll);
       this.#oomWatch.on("error", () => {});
     } catch {
       // No controller for memory here, or the cgroup is gone.
       return;
     }
-    void look();
+    void poll();
   }
 
   /** Stops {@link followOom}. */

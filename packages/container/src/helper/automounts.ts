@@ -1,13 +1,13 @@
 import type { Automount, AutomountEvents, AutomountSpec } from "../runtime.js";
-import type { Ask } from "./protocol.js";
+import type { SendRequest } from "./protocol.js";
 
 /** The automounts that a helper holds. */
 export class Automounts {
-  readonly #ask: Ask;
+  readonly #send: SendRequest;
   readonly #events = new Map<string, AutomountEvents>();
 
-  constructor(ask: Ask) {
-    this.#ask = ask;
+  constructor(send: SendRequest) {
+    this.#send = send;
   }
 
   async open(spec: AutomountSpec, events: AutomountEvents): Promise<Automount> {
@@ -15,16 +15,16 @@ export class Automounts {
     // Register before the reply, because a mount request may follow it immediately.
     this.#events.set(id, events);
     try {
-      await this.#ask("automount", id, [path, options, String(Math.ceil(idleMs / 1000))]);
+      await this.#send("automount", id, [path, options, String(Math.ceil(idleMs / 1000))]);
     } catch (error) {
       this.#events.delete(id);
       throw error;
     }
     return {
-      expire: async () => void (await this.#ask("expire", id, [])),
+      expire: async () => void (await this.#send("expire", id, [])),
       close: async () => {
         this.#events.delete(id);
-        await this.#ask("unautomount", id, []);
+        await this.#send("unautomount", id, []);
       },
     };
   }
@@ -34,7 +34,7 @@ export class Automounts {
     this.#events.get(id)?.wanted({
       wants: kind === "mount" ? "mount" : "unmount",
       pid: Number(pid),
-      settle: async (isTrue) => void (await this.#ask("settle", id, [token, isTrue ? "1" : ""])),
+      settle: async (isTrue) => void (await this.#send("settle", id, [token, isTrue ? "1" : ""])),
     });
   }
 

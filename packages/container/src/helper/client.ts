@@ -3,7 +3,7 @@ import { ContainerError } from "../errors.js";
 import { Automounts } from "./automounts.js";
 import { refusal, requestError, versionError } from "./errors.js";
 import { type ProcessEvents, type SandboxEvents, toFailure } from "./events.js";
-import { KeptThings } from "./kept.js";
+import { KeptState } from "./kept.js";
 import { KeptDescriptors } from "./kept-descriptors.js";
 import { connectHelper, type HelperLink, type HelperOptions, spawnHelper } from "./link.js";
 import { Listeners } from "./listeners.js";
@@ -55,7 +55,7 @@ export class Helper {
   readonly #held: (() => void)[] = [];
   readonly #sandboxes = new Map<string, SandboxEvents>();
   readonly #processes = new Map<number, ProcessEvents>();
-  readonly #kept: KeptThings = new KeptThings();
+  readonly #kept: KeptState = new KeptState();
   #pid: number;
   #features: readonly string[] = [];
   #nextRequest = 1;
@@ -71,12 +71,12 @@ export class Helper {
         for (const message of reader.push(chunk)) this.#receive(message);
       } catch (error) {
         link.kill();
-        this.#lose(`helper protocol error: ${String(error)}`);
+        this.#reportLoss(`helper protocol error: ${String(error)}`);
       }
     });
     // Ignore EPIPE and similar errors: `ended` reports the disconnect.
     link.input.on("error", () => {});
-    this.ended = link.ended.then((reason) => this.#lose(reason));
+    this.ended = link.ended.then((reason) => this.#reportLoss(reason));
   }
 
   /** Starts a helper and waits until it holds its locks. */
@@ -170,7 +170,7 @@ export class Helper {
   }
 
   /** Returns an earlier daemon's adoptable state. Call it once, right after `takeOver`. */
-  async adopt(): Promise<KeptThings> {
+  async adopt(): Promise<KeptState> {
     await this.#send("adopt");
     return this.#kept;
   }
@@ -365,7 +365,7 @@ export class Helper {
   }
 
   /** Reports the helper's loss to all waiters. Its processes are dead or dying (see `Sandbox`). */
-  #lose(reason: string): void {
+  #reportLoss(reason: string): void {
     if (this.#lost !== undefined) return;
     const error = new ContainerError("helper-lost", reason);
     this.#lost = error;

@@ -2,7 +2,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { ContainerError } from "../errors.js";
 import type { KeptDescriptor } from "../runtime.js";
 import { Helper } from "./client.js";
-import type { KeptThings } from "./kept.js";
+import type { KeptState } from "./kept.js";
 import { helperScript } from "./script.js";
 
 const TAKE_OVER_PAUSE_MS = 20;
@@ -79,7 +79,7 @@ export class HelperHost {
   /**
    * Adopts an earlier daemon's helper, or stops it if adoption is off. Starts a new one if needed.
    */
-  async open(): Promise<KeptThings | undefined> {
+  async open(): Promise<KeptState | undefined> {
     const left = await this.#takeOver();
     if (left === undefined || this.#options.adoptMs === 0) {
       await left?.close();
@@ -88,7 +88,7 @@ export class HelperHost {
     }
     this.#own(left);
     this.#current = left;
-    let kept: KeptThings;
+    let kept: KeptState;
     try {
       kept = await left.adopt();
     } catch (error) {

@@ -14,7 +14,7 @@ export interface KeptProcess {
 }
 
 /** The adoptable state that a helper has kept from an earlier daemon. */
-export class KeptThings {
+export class KeptState {
   readonly sandboxes: Map<string, KeptProcess[]> = new Map();
   readonly notes: Map<string, string> = new Map();
 

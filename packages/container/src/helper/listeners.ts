@@ -1,22 +1,22 @@
 import type { Connection, ListenerSpec } from "../runtime.js";
 import { listenerSettings } from "./listener-settings.js";
-import type { Ask } from "./protocol.js";
+import type { SendRequest } from "./protocol.js";
 
 /** The listeners that a helper holds, and the connections accepted from them. */
 export class Listeners {
-  readonly #ask: Ask;
+  readonly #send: SendRequest;
   /** The callbacks of armed listeners. */
   readonly #incoming = new Map<string, () => void>();
   /** The callbacks for the loss of each listener. */
   readonly #lost = new Map<string, () => void>();
 
-  constructor(ask: Ask) {
-    this.#ask = ask;
+  constructor(send: SendRequest) {
+    this.#send = send;
   }
 
   /** Creates a listener or reuses the existing one. Returns its port and the refused options. */
   async open(spec: ListenerSpec, lost: () => void): Promise<[number, readonly string[]]> {
-    const [port, ...refused] = await this.#ask("listen", spec.id, listenerSettings(spec));
+    const [port, ...refused] = await this.#send("listen", spec.id, listenerSettings(spec));
     this.#lost.set(spec.id, lost);
     return [Number(port), refused];
   }
@@ -24,12 +24,12 @@ export class Listeners {
   /** Calls back once when a connection or data is pending. */
   async arm(id: string, incoming: () => void, flush: boolean): Promise<void> {
     this.#incoming.set(id, incoming);
-    await this.#ask("arm", id, flush ? ["1"] : []);
+    await this.#send("arm", id, flush ? ["1"] : []);
   }
 
   /** Accepts a connection under the ID `as`. Returns undefined if none is pending. */
   async accept(id: string, as: string): Promise<Connection["peer"] | undefined> {
-    const [family, one = "", two, host = "", port] = await this.#ask("accept", id, [as]);
+    const [family, one = "", two, host = "", port] = await this.#send("accept", id, [as]);
     if (family === undefined) return undefined;
     if (family === "unix") return { family, pid: Number(one), uid: Number(two) };
     if (family === "vsock") {
@@ -49,7 +49,7 @@ export class Listeners {
   async close(id: string): Promise<void> {
     this.#incoming.delete(id);
     this.#lost.delete(id);
-    await this.#ask("unlisten", id, []);
+    await this.#send("unlisten", id, []);
   }
 
   /** Handles a pending event on an armed listener. */

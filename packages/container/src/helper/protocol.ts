@@ -38,7 +38,11 @@ export function compatibilityWith(version: number, oldestDaemon: number = versio
 export const FRAME_BYTES_MAX: number = 8 << 20;
 
 /** Sends the helper a request about one object, and resolves to the values of the reply. */
-export type Ask = (name: string, id: string, fields: readonly string[]) => Promise<string[]>;
+export type SendRequest = (
+  name: string,
+  id: string,
+  fields: readonly string[],
+) => Promise<string[]>;
 
 /** Encodes one message. */
 export function encodeFrame(fields: readonly string[]): Buffer {

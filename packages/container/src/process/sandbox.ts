@@ -166,7 +166,7 @@ export class HelperSandbox implements Sandbox {
       const over = deferred<ProcessExit>();
       void exited.then((status) => {
         this.#processes--;
-        this.#tellExit(true, () => over.resolve(exitOf(status)), pid);
+        this.#reportExit(true, () => over.resolve(exitOf(status)), pid);
       });
       return { pid, tag, executed, exited: over.promise };
     });
@@ -219,7 +219,7 @@ export class HelperSandbox implements Sandbox {
         executed: (failure) => executed.resolve(failure),
         exited: (status) => {
           this.#processes--;
-          this.#tellExit(writesOutput, () => exited.resolve(exitOf(status)), pid);
+          this.#reportExit(writesOutput, () => exited.resolve(exitOf(status)), pid);
         },
       });
       return this.#running(pid, launch, executed.promise, exited.promise);
@@ -274,7 +274,7 @@ export class HelperSandbox implements Sandbox {
     const exited = deferred<ProcessExit>();
     const events = {
       executed: () => {},
-      exited: (status: number) => this.#tellExit(true, () => exited.resolve(exitOf(status))),
+      exited: (status: number) => this.#reportExit(true, () => exited.resolve(exitOf(status))),
     };
     await helper.watch(this.id, pid, events);
     return { pid, exited: exited.promise };
@@ -334,12 +334,12 @@ export class HelperSandbox implements Sandbox {
   }
 
   /** Reports an exit once the readers have what the process sent before it. */
-  #tellExit(writesOutput: boolean, tell: () => void, pid = 0): void {
+  #reportExit(writesOutput: boolean, report: () => void, pid = 0): void {
     const messages = this.#notifications.delivered();
     const output = writesOutput ? this.#pipesRead() : undefined;
     const rest = this.#parts.launcher.exiting?.(pid);
     if (messages === undefined && output === undefined && rest === undefined) {
-      tell();
+      report();
       return;
     }
     const held: Promise<void> = Promise.all([
@@ -348,7 +348,7 @@ export class HelperSandbox implements Sandbox {
       rest?.then(() => this.#outputAfter()),
     ]).then(() => {
       this.#heldExits.delete(held);
-      tell();
+      report();
     });
     this.#heldExits.add(held);
   }
@@ -369,7 +369,7 @@ export class HelperSandbox implements Sandbox {
       .then(() => this.#output.delivered());
   }
 
-  #tellEmpty(): void {
+  #reportEmpty(): void {
     if (this.#heldExits.size === 0) {
       this.onEmpty?.();
       return;
@@ -481,10 +481,10 @@ export class HelperSandbox implements Sandbox {
       },
       warning: (pid, step, message) => this.#parts.warn({ sandbox: this.id, pid, step, message }),
       // Run after the continuations of the earlier `exited` event.
-      empty: () => queueMicrotask(() => this.#tellEmpty()),
+      empty: () => queueMicrotask(() => this.#reportEmpty()),
       lost: () => {
         const killed = this.#parts.cgroup?.kill() ?? Promise.resolve();
-        void killed.then(() => this.#tellEmpty());
+        void killed.then(() => this.#reportEmpty());
       },
     };
   }

@@ -7,7 +7,7 @@ import { type Instruction, type Program, RETURN, returns } from "./program.js";
 const VALUE = 0x00;
 const RECALL = 0x60;
 const REMEMBER = 0x02;
-const RETURN_REMEMBERED = 0x16;
+const RETURN_RECORDED = 0x16;
 const JUMP = 0x05;
 const IF_EQUAL = 0x15;
 
@@ -28,9 +28,9 @@ export function combine(programs: readonly Program[]): Program {
   const combined: Program = [
     [VALUE, 0, 0, ALLOW],
     [REMEMBER, 0, 0, 0],
-    ...programs.flatMap(remembering),
+    ...programs.flatMap(recordingReturns),
     [RECALL, 0, 0, 0],
-    [RETURN_REMEMBERED, 0, 0, 0],
+    [RETURN_RECORDED, 0, 0, 0],
   ];
   if (combined.length <= INSTRUCTIONS_MAX) return combined;
   const message = `the system call filters have ${combined.length} instructions; the limit is ${INSTRUCTIONS_MAX}`;
@@ -40,7 +40,7 @@ export function combine(programs: readonly Program[]): Program {
 /**
  * Rewrites each return to record its action and fall through. KILL, the strictest, still returns.
  */
-function remembering(program: Program): Program {
+function recordingReturns(program: Program): Program {
   const isReturn = ([code, , , k]: Instruction): boolean => code === RETURN && k !== KILL;
   const answers = [...new Set(program.filter(isReturn).map(([, , , k]) => k))];
   const steps = answers.map(stepFor);

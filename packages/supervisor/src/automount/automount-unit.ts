@@ -2,13 +2,13 @@ import { strict as assert } from "node:assert";
 import type { AutomountSection } from "@flotilla/units";
 import { makeDirectory } from "../make-directory.js";
 import { assertRealPath } from "../mount/real-path.js";
-import type { Automount, AutomountWish } from "../runtime.js";
-import { forgetEntry, noteEntry } from "../table/left-entries.js";
+import type { Automount, AutomountRequest } from "../runtime.js";
+import { forgetEntry, recordEntry } from "../table/stale-entries.js";
 import { TriggeringUnit } from "../triggering-unit.js";
 import type { ActiveState, ServiceResult } from "../types.js";
 
 /** As in systemd, idleness is checked three times per TimeoutIdleSec=, but at most this often. */
-const LOOK_MS_MIN = 1_000;
+const POLL_MS_MIN = 1_000;
 
 /**
  * An automount unit (systemd.automount(5)). Access to its path blocks until its mount has started.
@@ -18,16 +18,16 @@ export class AutomountUnit extends TriggeringUnit {
   protected override readonly limitResult = "mount-start-limit-hit";
   #automount: Automount | undefined;
   /** Kernel requests that have not been answered yet. */
-  #wishes: readonly AutomountWish[] = [];
+  #requests: readonly AutomountRequest[] = [];
   /** Setup is in progress. systemd does it synchronously and has no state for it. */
   #isOpening = false;
   #isClosing = false;
   /** The unit has been handed over to another supervisor. */
-  #isLeft = false;
+  #isHandedOver = false;
   /** Incremented on each open and close, to detect stale results. */
   #turn = 0;
   #work: Promise<void> = Promise.resolve();
-  #cancelLook: (() => void) | undefined;
+  #cancelExpiryTimer: (() => void) | undefined;
 
   override get active(): ActiveState {
     if (this.#isClosing) return "deactivating";
@@ -64,7 +64,7 @@ export class AutomountUnit extends TriggeringUnit {
       if (!isOpen) return;
       this.#isOpening = false;
       this.setState("waiting");
-      this.#pursueAll();
+      this.#handleRequests();
     });
   }
 
@@ -86,7 +86,7 @@ export class AutomountUnit extends TriggeringUnit {
   }
 
   override async abandon(): Promise<void> {
-    this.#isLeft = true;
+    this.#isHandedOver = true;
     await super.abandon();
   }
 
@@ -97,62 +97,63 @@ export class AutomountUnit extends TriggeringUnit {
   }
 
   protected retire(): void {
-    this.#cancelLook?.();
+    this.#cancelExpiryTimer?.();
   }
 
   /** Answers pending requests once the mount unit is stable, whatever started or stopped it. */
-  override lookAtTriggered(): void {
+  override checkTriggered(): void {
     const { triggering } = this.context;
     const state = triggering.activeOf(this.triggers);
     const isUnderWay = state === "activating" || state === "deactivating";
     if (this.active !== "active" || isUnderWay || triggering.hasJob(this.triggers)) return;
     const isThere = state === "active" || state === "reloading";
-    for (const wish of this.#wishes) this.#settle(wish, isThere === (wish.wants === "mount"));
-    this.#wishes = [];
+    for (const request of this.#requests)
+      this.#settle(request, isThere === (request.wants === "mount"));
+    this.#requests = [];
     const sub = isThere ? "running" : "waiting";
     if (this.sub !== sub) this.setState(sub);
-    this.#cancelLook?.();
+    this.#cancelExpiryTimer?.();
     if (isThere) this.#awaitIdleness();
   }
 
-  protected rested(): void {}
+  protected onTriggeredDown(): void {}
 
   // ── Kernel requests ────────────────────────────────────────────────────────────────────────────
 
-  #wanted(wish: AutomountWish): void {
-    if (this.#isLeft || this.#isClosing) return;
-    this.#wishes = [...this.#wishes, wish];
-    if (this.active === "active" && this.#automount) this.#pursue(wish);
+  #wanted(request: AutomountRequest): void {
+    if (this.#isHandedOver || this.#isClosing) return;
+    this.#requests = [...this.#requests, request];
+    if (this.active === "active" && this.#automount) this.#handleRequest(request);
   }
 
   /** Handles the requests that arrived before the unit became active. */
-  #pursueAll(): void {
-    for (const wish of this.#wishes) this.#pursue(wish);
-    this.lookAtTriggered();
+  #handleRequests(): void {
+    for (const request of this.#requests) this.#handleRequest(request);
+    this.checkTriggered();
   }
 
-  #pursue(wish: AutomountWish): void {
+  #handleRequest(request: AutomountRequest): void {
     const { triggering, willStop } = this.context;
-    const ended = (): void => this.lookAtTriggered();
-    if (wish.wants === "unmount") {
+    const ended = (): void => this.checkTriggered();
+    if (request.wants === "unmount") {
       if (!triggering.stop(this.triggers, this.name, ended)) ended();
       return;
     }
-    this.log(`Process ${wish.pid} requested a mount of ${this.#section.where}.`);
+    this.log(`Process ${request.pid} requested a mount of ${this.#section.where}.`);
     // The blocked process may belong to a unit that must stop before this one.
-    if (willStop()) this.#settle(wish, false);
+    if (willStop()) this.#settle(request, false);
     else this.trigger();
   }
 
-  #settle(wish: AutomountWish, isTrue: boolean): void {
-    wish.settle(isTrue).catch((error: Error) => this.log(error.message));
+  #settle(request: AutomountRequest, isTrue: boolean): void {
+    request.settle(isTrue).catch((error: Error) => this.log(error.message));
   }
 
   #awaitIdleness(): void {
     const idleMs = this.#idleMs;
     if (idleMs === undefined) return;
-    const ms = Math.max(idleMs / 3, LOOK_MS_MIN);
-    this.#cancelLook = this.context.clock.setTimer(ms, () => {
+    const ms = Math.max(idleMs / 3, POLL_MS_MIN);
+    this.#cancelExpiryTimer = this.context.clock.setTimer(ms, () => {
       this.#automount?.expire().catch((error: Error) => this.log(error.message));
       this.#awaitIdleness();
     });
@@ -167,7 +168,7 @@ export class AutomountUnit extends TriggeringUnit {
 
   /** Reopens the automount point after adoption, or after the runtime lost it. */
   async #resume(): Promise<void> {
-    if (await this.#open(false)) this.#pursueAll();
+    if (await this.#open(false)) this.#handleRequests();
   }
 
   /** Resolves to false if opening failed or the unit was stopped meanwhile. */
@@ -182,7 +183,7 @@ export class AutomountUnit extends TriggeringUnit {
           await makeDirectory(where, directoryMode);
           // An automount left by a killed runtime would block this process.
           if (!tables.automounts.has(where)) await assertRealPath(where);
-          await noteEntry(triggering.directory, this.name, where);
+          await recordEntry(triggering.directory, this.name, where);
         }
         const idleMs = this.#idleMs;
         const spec = {
@@ -191,7 +192,7 @@ export class AutomountUnit extends TriggeringUnit {
           ...(idleMs !== undefined && { idleMs }),
         };
         this.#automount = await runtime.automount(spec, {
-          wanted: (wish) => this.#wanted(wish),
+          wanted: (request) => this.#wanted(request),
           unmounted: () => this.#unmounted(),
           lost: () => this.#lost(),
         });
@@ -204,14 +205,14 @@ export class AutomountUnit extends TriggeringUnit {
   }
 
   #unmounted(): void {
-    if (!this.#isLeft && this.active === "active")
+    if (!this.#isHandedOver && this.active === "active")
       this.fail("unmounted", "Automount point was unmounted by another process.");
   }
 
   #lost(): void {
     this.#automount = undefined;
-    this.#wishes = [];
-    if (this.#isLeft || this.active !== "active") return;
+    this.#requests = [];
+    if (this.#isHandedOver || this.active !== "active") return;
     this.log("The runtime lost the automount point; recreating it.");
     void this.#resume();
   }
@@ -221,12 +222,12 @@ export class AutomountUnit extends TriggeringUnit {
     await this.#inTurn(async () => {
       const automount = this.#automount;
       this.#automount = undefined;
-      this.#wishes = [];
+      this.#requests = [];
       await automount?.close();
       await forgetEntry(this.context.triggering.directory, this.name);
     }).catch((error: Error) => this.log(error.message));
     // Closing the automount also removed its mount.
-    this.context.tables.mounts.look();
+    this.context.tables.mounts.refresh();
   }
 
   #inTurn(run: () => Promise<void>): Promise<void> {

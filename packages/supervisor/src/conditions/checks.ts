@@ -41,7 +41,7 @@ export const CHECKS: Readonly<Record<string, Check>> = {
   User: (user) => isUser(user),
   Group: (group) => isGroup(group),
   ControlGroupController: (argument) => splitWords(argument).every(hasController),
-  ACPower: (argument) => parseBoolean(argument) === onMains(),
+  ACPower: (argument) => parseBoolean(argument) === isOnAcPower(),
   Virtualization: isVirtualized,
   Capability: (name) => hasCapability(name),
   Security: (name) => SECURITY[name]?.() ?? false,
@@ -183,7 +183,7 @@ function hasController(name: string): boolean {
 }
 
 /** As in systemd, a machine that reports no mains supply counts as being on AC power. */
-function onMains(): boolean {
+function isOnAcPower(): boolean {
   const root = "/sys/class/power_supply";
   const mains = entriesOf(root).filter((name) => text(join(root, name, "type")).trim() === "Mains");
   return (

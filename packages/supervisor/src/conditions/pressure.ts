@@ -24,10 +24,11 @@ export function pressureHolds(
     /^\s*(?:([^:]*?)\s*:)?\s*([^/\s]+)\s*(?:\/\s*(10sec|1min|5min).*)?$/.exec(argument) ?? [];
   const most = parsePercent(percent);
   if (most === undefined || most > 100) return undefined;
-  const told = slice === undefined ? text(`/proc/pressure/${resource}`) : ofSlice(slice, resource);
+  const content =
+    slice === undefined ? text(`/proc/pressure/${resource}`) : ofSlice(slice, resource);
   // The kernel reports a system-wide `full` line for CPU too, but it is meaningless.
-  const whole = resource === "cpu" && slice === undefined ? undefined : lineOf("full", told);
-  const line = whole ?? lineOf("some", told);
+  const whole = resource === "cpu" && slice === undefined ? undefined : lineOf("full", content);
+  const line = whole ?? lineOf("some", content);
   const [, average] = new RegExp(`\\b${AVERAGES[span]}=([\\d.]+)`).exec(line ?? "") ?? [];
   return average === undefined || Number(average) <= most;
 }
@@ -36,6 +37,6 @@ function ofSlice(slice: string, resource: string): string {
   return text([CGROUPS, ...slicesAround(slice), `${resource}.pressure`].join("/"));
 }
 
-function lineOf(kind: "some" | "full", told: string): string | undefined {
-  return told.split("\n").find((line) => line.startsWith(`${kind} `));
+function lineOf(kind: "some" | "full", content: string): string | undefined {
+  return content.split("\n").find((line) => line.startsWith(`${kind} `));
 }

@@ -40,11 +40,11 @@ export function isVirtualized(argument: string): boolean {
 }
 
 function containerName(): string | undefined {
-  const told =
+  const content =
     text("/run/host/container-manager") ||
     text("/run/systemd/container") ||
     (/(?:^|\0)container=([^\0]*)/.exec(text("/proc/1/environ"))?.[1] ?? "");
-  const name = told.trim();
+  const name = content.trim();
   const file = CONTAINER_FILES.find(([path]) => existsSync(path))?.[1];
   // OCI runtimes set only the generic value "oci".
   if (name !== "" && name !== "oci") return name;

@@ -12,7 +12,7 @@ export class DeviceUnit implements ManagedUnit {
   readonly #context: UnitContext;
   readonly #path: string;
   readonly #leaveTable: () => void;
-  #isThere: boolean;
+  #isPresent: boolean;
   #stateChangedAt = 0;
 
   constructor({ model }: UnitDefinition, context: UnitContext) {
@@ -20,21 +20,21 @@ export class DeviceUnit implements ManagedUnit {
     this.#context = context;
     this.#path = pathOf(model.name.prefix);
     const { devices } = context.tables;
-    this.#isThere = devices.has(this.#path);
-    this.#leaveTable = devices.add((has) => this.#look(has(this.#path)));
+    this.#isPresent = devices.has(this.#path);
+    this.#leaveTable = devices.add((has) => this.#setPresent(has(this.#path)));
   }
 
   get active(): ActiveState {
-    return this.#isThere ? "active" : "inactive";
+    return this.#isPresent ? "active" : "inactive";
   }
 
   get state(): UnitState {
-    return stateOf(this.#isThere ? "plugged" : "dead", this.#stateChangedAt);
+    return stateOf(this.#isPresent ? "plugged" : "dead", this.#stateChangedAt);
   }
 
   start(accepted: () => void): void {
     accepted();
-    this.#look(this.#context.tables.devices.has(this.#path));
+    this.#setPresent(this.#context.tables.devices.has(this.#path));
   }
 
   stop(accepted: () => void): void {
@@ -43,7 +43,7 @@ export class DeviceUnit implements ManagedUnit {
 
   reload(accepted: () => void): void {
     accepted();
-    this.#tell(this.active);
+    this.#reportChange(this.active);
   }
 
   resetFailed(): void {}
@@ -62,15 +62,15 @@ export class DeviceUnit implements ManagedUnit {
     this.#leaveTable();
   }
 
-  #look(isThere: boolean): void {
-    if (isThere === this.#isThere) return;
+  #setPresent(isPresent: boolean): void {
+    if (isPresent === this.#isPresent) return;
     const before = this.active;
-    this.#isThere = isThere;
+    this.#isPresent = isPresent;
     this.#stateChangedAt = this.#context.clock.now();
-    this.#tell(before);
+    this.#reportChange(before);
   }
 
-  #tell(before: ActiveState): void {
+  #reportChange(before: ActiveState): void {
     this.#context.onChange(changeOf(this, before));
   }
 }

@@ -75,7 +75,7 @@ export class JobEngine {
   }
 
   /** Makes the unit's job ask again, instead of finishing, if permission to start is denied. */
-  insist(unit: string): void {
+  retryIfDenied(unit: string): void {
     const job = this.#queue.get(unit);
     if (job) job.insists = true;
   }

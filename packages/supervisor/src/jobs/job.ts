@@ -10,7 +10,7 @@ export interface Job {
   /** The state of the `mayStart` check; undefined until it begins. */
   permission: "asked" | "given" | undefined;
   /** Cancels the pending `mayStart` check, or the delay before its retry. */
-  endAsking: (() => void) | undefined;
+  cancelPermissionCheck: (() => void) | undefined;
   /** Retry if permission is denied, because nothing else would start the unit. */
   insists: boolean;
   /** Conflicting jobs are refused instead of replacing this one. */

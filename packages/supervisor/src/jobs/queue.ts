@@ -62,7 +62,7 @@ export class JobQueue {
   add(unit: string, type: JobType): Job {
     const job: Job = {
       ...{ unit, type, request: undefined },
-      ...{ permission: undefined, endAsking: undefined, insists: false },
+      ...{ permission: undefined, cancelPermissionCheck: undefined, insists: false },
       ...{ irreversible: false, ignoresOrder: false, waiters: [], timers: [] },
     };
     this.#jobs.set(unit, job);
@@ -149,7 +149,7 @@ export class JobQueue {
 
 function endTimers(job: Job): void {
   for (const cancel of job.timers) cancel();
-  job.endAsking?.();
+  job.cancelPermissionCheck?.();
 }
 
 function isStart({ type }: Job): boolean {

@@ -1,3 +1,4 @@
+import type { HandoverWriter } from "../adoption/handover-state.js";
 import type { Clock } from "../clock.js";
 import { type Admission, checkConditions } from "../conditions/conditions.js";
 import { SupervisorError } from "../errors.js";
@@ -5,7 +6,6 @@ import { isUp, type LoadedUnits } from "../loaded-units.js";
 import type { SupervisorOptions } from "../options.js";
 import { orAborted } from "../or-aborted.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
-import type { HandoverWriter } from "../survival/remembrance.js";
 import type { JobMode, JobOptions, JobResult } from "../types.js";
 import type { UnitChange } from "../unit.js";
 import type { UnitEntry } from "../unit-entry.js";
@@ -132,10 +132,10 @@ export class JobRequests {
     const refusal = entry
       ? (entry.definition.refusal ?? this.#misuseOf(type, name, mode))
       : `${name} is not loaded`;
-    const submitted = refusal ? undefined : this.#submitOrSpare(type, name, mode);
+    const submitted = refusal ? undefined : this.#submitSkippingUnloaded(type, name, mode);
     if (Array.isArray(submitted)) {
       // This job comes from Restart=, and the caller that started the unit relies on it.
-      if (type === "restart") this.#engine.insist(name);
+      if (type === "restart") this.#engine.retryIfDenied(name);
       log(name, `Queued ${type} job: ${why}.`);
       if (ended) void Promise.all(submitted).then(ended);
       return true;
@@ -148,7 +148,7 @@ export class JobRequests {
   }
 
   /** Stops a unit, and retries if a start job replaces the stop job before it finishes. */
-  async stopWholly(entry: UnitEntry): Promise<void> {
+  async stopWithRetry(entry: UnitEntry): Promise<void> {
     for (let stops = 0; stops < STOPS_MAX && isStoppable(entry); stops += 1) {
       const result = await this.submit("stop", entry.name).catch((): JobResult => "failed");
       if (result !== "canceled" || this.#options.isEnding()) return;
@@ -182,7 +182,7 @@ export class JobRequests {
   }
 
   /** Submits a job. A restart goes ahead without a required unit that has since been unloaded. */
-  #submitOrSpare(
+  #submitSkippingUnloaded(
     type: JobType,
     name: string,
     mode: JobMode | undefined,

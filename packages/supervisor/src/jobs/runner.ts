@@ -6,7 +6,7 @@ import { isDown, isRedundant } from "./job-type.js";
 import type { JobQueue } from "./queue.js";
 
 /** The delay before a restart job that was denied permission asks again. */
-const ASK_AGAIN_MS = 10_000;
+const PERMISSION_RETRY_MS = 10_000;
 
 /** Runs jobs by asking their units to start, stop or reload, if needed. */
 export class JobRunner {
@@ -77,10 +77,10 @@ export class JobRunner {
     const answer = this.#options.mayStart(job.unit, end.signal);
     if (answer === true) return true;
     job.permission = "asked";
-    job.endAsking = () => end.abort();
+    job.cancelPermissionCheck = () => end.abort();
     void Promise.resolve(answer).then((may) => {
       if (!may && job.insists) {
-        this.#askLater(job);
+        this.#retryPermissionLater(job);
         return;
       }
       job.permission = "given";
@@ -90,9 +90,9 @@ export class JobRunner {
     return false;
   }
 
-  #askLater(job: Job): void {
+  #retryPermissionLater(job: Job): void {
     if (this.#queue.get(job.unit) !== job) return;
-    job.endAsking = this.#options.clock.setTimer(ASK_AGAIN_MS, () => {
+    job.cancelPermissionCheck = this.#options.clock.setTimer(PERMISSION_RETRY_MS, () => {
       job.permission = undefined;
       this.#queue.schedule();
     });
@@ -135,7 +135,7 @@ export class JobRunner {
     this.#queue.limit(job, this.#options.limitsOf(job.unit).runningMs);
     request(() => {
       own.accepted = true;
-      if (job.request === own) this.#lookAgain(job);
+      if (job.request === own) this.#recheckState(job);
     });
   }
 
@@ -143,7 +143,7 @@ export class JobRunner {
    * Rechecks the state on acceptance. The unit may have reached the target state while the request
    * waited, and no later change would report that.
    */
-  #lookAgain(job: Job): void {
+  #recheckState(job: Job): void {
     if (this.#queue.get(job.unit) !== job) return;
     const active = this.#options.unit(job.unit)?.active ?? "inactive";
     const down = isDown(active);

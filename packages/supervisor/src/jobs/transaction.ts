@@ -115,7 +115,7 @@ class TransactionBuilder {
     for (const unit of this.#input.units) this.#add(unit, this.#input.type, undefined, true);
     if (this.#input.mode === "triggering") this.#stopTriggering();
     this.#stopOthers(this.#input.others ?? []);
-    if (this.#input.mode === "fail") this.#spareOthers();
+    if (this.#input.mode === "fail") this.#dropDisruptiveJobs();
     let jobs = this.#merge();
     jobs = this.#dropRedundant(jobs);
     jobs = this.#breakCycles(jobs);
@@ -132,8 +132,8 @@ class TransactionBuilder {
       if (type === "stop") return;
       // A propagated restart goes ahead without a required unit that has been unloaded.
       if (by?.type === "restart" && !by.anchor) return;
-      const whom = by ? `${by.unit} requires ${unit}, which` : unit;
-      throw new Refusal("missing", `${whom} is not loaded on this machine`);
+      const subject = by ? `${by.unit} requires ${unit}, which` : unit;
+      throw new Refusal("missing", `${subject} is not loaded on this machine`);
     }
     if (type === "reload" && this.#input.canReload?.(unit) === false) {
       throw new Refusal("refused", `${unit} does not support reloading`);
@@ -236,7 +236,7 @@ class TransactionBuilder {
     this.#remove(gone);
   }
 
-  #mattering(): ReadonlySet<Node> {
+  #essentialJobs(): ReadonlySet<Node> {
     const found = new Set(this.#nodes.filter(({ anchor }) => anchor));
     for (const node of found) {
       for (const [other, matters] of node.pulls) if (matters) found.add(other);
@@ -252,9 +252,9 @@ class TransactionBuilder {
   }
 
   /** Drops optional jobs that would stop a running unit or replace a queued job. */
-  #spareOthers(): void {
-    const mattering = this.#mattering();
-    for (const node of this.#nodes.filter((one) => !mattering.has(one))) {
+  #dropDisruptiveJobs(): void {
+    const essential = this.#essentialJobs();
+    for (const node of this.#nodes.filter((one) => !essential.has(one))) {
       const { unit, type } = node;
       const state = this.#activeOf(unit);
       const queued = this.#input.jobOf(unit);
@@ -268,7 +268,7 @@ class TransactionBuilder {
 
   #merge(): PlannedJob[] {
     while (this.#dropContradiction()) this.#collectGarbage();
-    const mattering = this.#mattering();
+    const essential = this.#essentialJobs();
     return [...this.#byUnit()].map(([unit, nodes]) => {
       const type = nodes
         .map((node) => node.type)
@@ -280,7 +280,7 @@ class TransactionBuilder {
       return {
         unit,
         type,
-        matters: nodes.some((node) => mattering.has(node)),
+        matters: nodes.some((node) => essential.has(node)),
         anchor: nodes.some((node) => node.anchor),
       };
     });
@@ -295,15 +295,15 @@ class TransactionBuilder {
   }
 
   #dropContradiction(): boolean {
-    const mattering = this.#mattering();
+    const essential = this.#essentialJobs();
     for (const [unit, nodes] of this.#byUnit()) {
       const stop = nodes.find(({ type }) => type === "stop");
       const other = nodes.find(({ type }) => type !== "stop");
       if (!stop || !other) continue;
-      if (mattering.has(stop) && mattering.has(other)) {
+      if (essential.has(stop) && essential.has(other)) {
         throw new Refusal("conflict", `${unit} has conflicting start and stop jobs`);
       }
-      const loser = this.#loser(unit, stop, other, mattering);
+      const loser = this.#jobToDrop(unit, stop, other, essential);
       this.notes.push(`Dropped the ${loser.type} job of ${unit}: it conflicts with another job.`);
       this.#removeWithDependents(loser);
       return true;
@@ -311,9 +311,9 @@ class TransactionBuilder {
     return false;
   }
 
-  #loser(unit: string, stop: Node, other: Node, mattering: ReadonlySet<Node>): Node {
-    if (mattering.has(stop)) return other;
-    if (mattering.has(other)) return stop;
+  #jobToDrop(unit: string, stop: Node, other: Node, essential: ReadonlySet<Node>): Node {
+    if (essential.has(stop)) return other;
+    if (essential.has(other)) return stop;
     // Prefer starting to stopping, unless another unit conflicts with this one.
     return this.#input.graph.get(unit, "conflictedBy").size > 0 ? other : stop;
   }

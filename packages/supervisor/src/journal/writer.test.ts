@@ -29,11 +29,11 @@ it("reports entries lost while the previous loss report was being written", asyn
   loseOne();
   await flushed;
   await writer.close();
-  const told: string[] = [];
+  const reported: string[] = [];
   for (const { path } of await listSegments(directory)) {
     for await (const { line } of readForward(path, 0)) {
-      told.push(decodeEntry("a.service", line)?.message ?? "");
+      reported.push(decodeEntry("a.service", line)?.message ?? "");
     }
   }
-  expect(told.filter((message) => / lost: /.test(message))).toHaveLength(2);
+  expect(reported.filter((message) => / lost: /.test(message))).toHaveLength(2);
 });

@@ -54,7 +54,7 @@ export class JournalWriter {
   #room: { readonly promise: Promise<void>; readonly make: () => void } | undefined;
   #work: Promise<void> | undefined;
   /** Ends the batching delay early. */
-  #hurry: () => void = () => {};
+  #endBatchDelay: () => void = () => {};
   #closed = false;
   #finished = false;
   #writes = 0;
@@ -124,7 +124,7 @@ export class JournalWriter {
    */
   room(): Promise<void> | undefined {
     if (this.#pendingBytes < BACKLOG_BYTES) return undefined;
-    this.#hurry();
+    this.#endBatchDelay();
     if (this.#room === undefined) {
       let make = (): void => {};
       const promise = new Promise<void>((resolve) => {
@@ -144,7 +144,7 @@ export class JournalWriter {
     // Wait only for the current write and the next. Under a flood, writes never stop.
     const enough = this.#writes + 2;
     while (this.#work && this.#writes < enough) {
-      this.#hurry();
+      this.#endBatchDelay();
       await this.nextWrite(this.#writes, undefined);
     }
   }
@@ -175,13 +175,13 @@ export class JournalWriter {
     await this.#file?.close().catch(() => {});
     this.#file = undefined;
     this.#finished = true;
-    this.#tellReaders();
+    this.#notifyReaders();
   }
 
   async #drain(): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, GATHER_MS);
-      this.#hurry = () => {
+      this.#endBatchDelay = () => {
         clearTimeout(timer);
         resolve();
       };
@@ -202,7 +202,7 @@ export class JournalWriter {
         await this.#file?.truncate(this.#size).catch(() => {});
       }
       this.#writes += 1;
-      this.#tellReaders();
+      this.#notifyReaders();
     }
     this.#work = undefined;
   }
@@ -263,7 +263,7 @@ export class JournalWriter {
     for (const { path } of segments.slice(0, excess)) await rm(path, { force: true });
   }
 
-  #tellReaders(): void {
-    for (const tell of [...this.#waiting]) tell();
+  #notifyReaders(): void {
+    for (const wake of [...this.#waiting]) wake();
   }
 }

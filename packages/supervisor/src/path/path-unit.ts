@@ -53,7 +53,7 @@ export class PathUnit extends ListeningUnit {
   }
 
   /** As in systemd, ignores changes made while the triggered unit ran, but rechecks existence. */
-  protected rested(): void {
+  protected onTriggeredDown(): void {
     if (this.#isReady) this.wait();
     else super.enterActive();
   }
@@ -69,20 +69,20 @@ export class PathUnit extends ListeningUnit {
   /** Triggers at once if a condition is already met, and otherwise waits. */
   protected override wait(): void {
     this.#isReady = false;
-    const there = this.#findThere();
+    const there = this.#findSatisfied();
     if (there) this.#triggerBy(there);
     else super.wait();
   }
 
   protected incoming({ id }: Listener): void {
     const watched = this.#watched()[Number(id.slice(this.name.length + 1))];
-    const due = watched && isMoment(watched.key) ? watched : this.#findThere();
+    const due = watched && isEdgeTriggered(watched.key) ? watched : this.#findSatisfied();
     if (due) this.#triggerBy(due);
-    else this.rested();
+    else this.onTriggeredDown();
   }
 
-  #findThere(): SettingValue | undefined {
-    return this.#watched().find(({ key, value }) => !isMoment(key) && CHECKS[key]?.(value));
+  #findSatisfied(): SettingValue | undefined {
+    return this.#watched().find(({ key, value }) => !isEdgeTriggered(key) && CHECKS[key]?.(value));
   }
 
   #triggerBy({ value }: SettingValue): void {
@@ -118,7 +118,7 @@ export class PathUnit extends ListeningUnit {
 }
 
 /** True for the edge-triggered settings, which have no state to check. */
-function isMoment(key: string): boolean {
+function isEdgeTriggered(key: string): boolean {
   return key === "PathChanged" || key === "PathModified";
 }
 

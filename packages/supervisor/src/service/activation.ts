@@ -26,16 +26,16 @@ import type { HandedListener } from "../socket/socket-unit.js";
 import type { ExecOptions } from "../types.js";
 import type { UnitContext } from "../unit.js";
 import { type Account, accountOf } from "./account.js";
+import type { CleanupPath, CleanupPaths } from "./cleanup-paths.js";
 import { Credentials, credentialCleanupPaths } from "./credentials.js";
 import { runtimeCleanupPaths } from "./directories.js";
-import type { CleanupPath, CleanupPaths } from "./leavings.js";
 import { guessMain, readPidFile } from "./main-process.js";
 import { type NamespaceGroups, sharesNamespaces } from "./namespace-groups.js";
 import { OutputLog } from "./output-log.js";
 import { PrivateTmp } from "./private-tmp.js";
 import { type CommandContext, canProtect, processSpec } from "./process-spec.js";
 import type { ExecSection, ServiceEvent, ServiceSnapshot, SpawnAction } from "./protocol.js";
-import { runBeside } from "./run-beside.js";
+import { runInSandbox } from "./run-in-sandbox.js";
 import { mayUseRealTime } from "./scheduling.js";
 
 /** The polling interval for PID files and for processes that are not our children. */
@@ -83,7 +83,7 @@ export interface ActivationOptions {
 }
 
 /** The saved state that a successor needs to adopt an activation's processes. */
-export interface ActivationImage {
+export interface SavedActivation {
   readonly invocationId: string;
   /** The journal identifier of each process, by PID. */
   readonly identifiers: readonly (readonly [number, string])[];
@@ -176,14 +176,14 @@ export class Activation {
   }
 
   /** Adopts the sandbox of an earlier activation. */
-  adopt(sandbox: Sandbox, image: ActivationImage | undefined): void {
+  adopt(sandbox: Sandbox, saved: SavedActivation | undefined): void {
     this.#isAdopted = true;
-    for (const [pid, identifier] of image?.identifiers ?? []) {
+    for (const [pid, identifier] of saved?.identifiers ?? []) {
       this.#output.identify(pid, identifier);
     }
-    if (image?.group !== undefined) {
-      this.#group = image.group;
-      this.#options.groups.put(this.#options.name, image.group);
+    if (saved?.group !== undefined) {
+      this.#group = saved.group;
+      this.#options.groups.put(this.#options.name, saved.group);
     }
     this.#listen(sandbox);
     // If a PID was reused, only the newest process counts.
@@ -194,7 +194,7 @@ export class Activation {
     }
   }
 
-  image(): ActivationImage {
+  savedState(): SavedActivation {
     const { groups, invocationId, name } = this.#options;
     return {
       invocationId,
@@ -267,11 +267,15 @@ export class Activation {
     if (!sandbox || pod) return undefined;
     if (container) {
       if (snapshot.mainPid === 0) return undefined;
-      return runBeside(sandbox, await enteringProcess(this.#options, container, command), options);
+      return runInSandbox(
+        sandbox,
+        await enteringProcess(this.#options, container, command),
+        options,
+      );
     }
     const settings = this.#options.settings.with("Service", NO_STREAMS);
     const spec = await this.#specOf(sandbox, "ExecReload", command, snapshot, settings);
-    return runBeside(sandbox, spec, options);
+    return runInSandbox(sandbox, spec, options);
   }
 
   async #specOf(
@@ -336,9 +340,9 @@ export class Activation {
     const sent = signals.flatMap((signal) =>
       pids ? pids.map((pid) => sandbox.signal(pid, signal)) : [sandbox.signalAll(signal)],
     );
-    const looked = sandbox.pids().catch(() => undefined);
+    const listing = sandbox.pids().catch(() => undefined);
     await Promise.allSettled(sent);
-    const left = await looked;
+    const left = await listing;
     if (left?.length === 0) this.#options.post({ type: "empty" });
   }
 
@@ -489,13 +493,13 @@ export class Activation {
       this.#options.post(event);
       return undefined;
     }
-    const told: Promise<void> = this.#tellChecked(sandbox, event, before).finally(() => {
-      if (this.#notified === told) this.#notified = undefined;
+    const emitted: Promise<void> = this.#emitChecked(sandbox, event, before).finally(() => {
+      if (this.#notified === emitted) this.#notified = undefined;
     });
-    return told;
+    return emitted;
   }
 
-  async #tellChecked(
+  async #emitChecked(
     sandbox: Sandbox,
     event: NotifyEvent,
     before: Promise<void> | undefined,

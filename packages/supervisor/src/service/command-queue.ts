@@ -10,13 +10,13 @@ export interface CommandQueue {
 }
 
 /** A queue's position, without its commands. */
-export interface QueueImage {
+export interface SavedQueue {
   readonly section: ExecSection;
   readonly index: number;
   readonly length: number;
 }
 
-export function imageOf({ section, index, commands }: CommandQueue): QueueImage {
+export function saveQueue({ section, index, commands }: CommandQueue): SavedQueue {
   return { section, index, length: commands.length };
 }
 

@@ -92,10 +92,10 @@ function decrypt(name: string, sealed: string | Buffer): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const options = { encoding: "buffer", timeout: DECRYPTION_MS_MAX } as const;
     const given = ["decrypt", `--name=${name}`, "-", "-"];
-    const program = execFile("systemd-creds", given, options, (error, content, complaint) => {
+    const program = execFile("systemd-creds", given, options, (error, content, stderr) => {
       if (!error) return resolve(content);
       const isMissing = error.code === "ENOENT";
-      const why = isMissing ? "systemd-creds is not installed" : String(complaint).trim();
+      const why = isMissing ? "systemd-creds is not installed" : String(stderr).trim();
       reject(new Error(`Credential ${name} cannot be decrypted: ${why || error.message}`));
     });
     // It may exit before reading all its input.

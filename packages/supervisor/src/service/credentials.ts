@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { makeDirectory } from "../make-directory.js";
 import type { MountRule } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
+import type { CleanupPath } from "./cleanup-paths.js";
 import { CREDENTIAL_KEYS, readCredentials } from "./credential-sources.js";
-import type { CleanupPath } from "./leavings.js";
 
 /** The parent of each service's credentials directory (`%d`). */
 export const CREDENTIALS = "/run/credentials";

@@ -17,9 +17,9 @@ import { setImmediate } from "node:timers/promises";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { UnitSettings } from "../settings/unit-settings.js";
+import { CleanupPaths } from "./cleanup-paths.js";
 import { directoryPaths, makeDirectories, runtimeCleanupPaths } from "./directories.js";
 import { removeBelow } from "./folders.js";
-import { CleanupPaths } from "./leavings.js";
 
 function settings(...lines: readonly string[]): UnitSettings {
   const file = parseUnitFile(`[Service]\n${lines.join("\n")}\n`);

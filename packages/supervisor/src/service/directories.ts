@@ -3,8 +3,8 @@ import { dirname, join, relative } from "node:path";
 import { makeDirectory } from "../make-directory.js";
 import type { MountRule } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
-import { giveFolder, type Owner, openFolder, PRIVATE } from "./folders.js";
-import type { CleanupPath } from "./leavings.js";
+import type { CleanupPath } from "./cleanup-paths.js";
+import { chownFolder, type Owner, openFolder, PRIVATE } from "./folders.js";
 
 /** The kinds of directories that systemd.exec(5) makes for a service, and where. */
 const KINDS = [
@@ -158,7 +158,7 @@ async function settle(path: string, mode: number, owner: Owner | undefined): Pro
     const found = await folder.stat();
     if ((found.mode & 0o7777) !== mode) await folder.chmod(mode);
     if (!owner || (found.uid === owner.uid && found.gid === owner.gid)) return;
-    await giveFolder(folder, owner);
+    await chownFolder(folder, owner);
   } finally {
     await folder.close();
   }

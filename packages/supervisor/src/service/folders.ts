@@ -31,7 +31,7 @@ export async function openFolder(path: string): Promise<FileHandle | undefined> 
 }
 
 /** Changes the owner of a folder recursively. */
-export async function giveFolder(folder: FileHandle, { uid, gid }: Owner): Promise<void> {
+export async function chownFolder(folder: FileHandle, { uid, gid }: Owner): Promise<void> {
   await visit(folder, (path, inner) => (inner ? inner.chown(uid, gid) : lchown(path, uid, gid)));
   // Do this last, so that the next start repeats an interrupted walk.
   await folder.chown(uid, gid);

@@ -292,7 +292,7 @@ export abstract class StartingMachine extends StoppingMachine {
       at === undefined ? undefined : Math.max(0, at - this.now.steady);
     this.timer("state", left(this.deadline));
     this.timer("watchdog", left(this.watchdogAt));
-    if (this.pending) this.askForPending();
+    if (this.pending) this.requestPending();
     else if (this.sub === "preparing") this.push({ type: "prepare" });
     // The supervisor may have been killed before it sent the signal.
     else if (isKillState(this.sub)) this.kill(this.sub);

@@ -3,7 +3,7 @@ import type { ExecCommand } from "@flotilla/units";
 import type { Moment } from "../clock.js";
 import type { ProcessExit } from "../runtime.js";
 import type { ServiceResult, ServiceSubState } from "../types.js";
-import { type CommandQueue, imageOf, type QueueImage } from "./command-queue.js";
+import { type CommandQueue, type SavedQueue, saveQueue } from "./command-queue.js";
 import { type CleanMode, exitResult } from "./exit-status.js";
 import type { NotifyState } from "./notify.js";
 import {
@@ -15,7 +15,7 @@ import {
   type TimerName,
 } from "./protocol.js";
 import type { ServiceSettings } from "./service-settings.js";
-import type { StartLimit, StartLimitImage } from "./start-limit.js";
+import type { SavedStartLimit, StartLimit } from "./start-limit.js";
 
 /** A requested process that has not been spawned yet. */
 interface PendingSpawn {
@@ -25,12 +25,12 @@ interface PendingSpawn {
 }
 
 /** The saved state of a state machine, as plain data, from which another can resume. */
-export interface MachineImage {
+export interface SavedMachine {
   readonly fields: Readonly<Record<string, unknown>>;
-  readonly main?: QueueImage;
-  readonly control?: QueueImage;
+  readonly main?: SavedQueue;
+  readonly control?: SavedQueue;
   readonly pending?: PendingSpawn;
-  readonly limit: StartLimitImage;
+  readonly limit: SavedStartLimit;
 }
 
 /** The fields that are saved verbatim. Deadlines are monotonic times, and absent if unset. */
@@ -147,20 +147,20 @@ export abstract class MachineState {
     };
   }
 
-  image(): MachineImage {
+  savedState(): SavedMachine {
     const fields = Object.fromEntries(KEPT.map((name) => [name, this[name]]));
     return {
       fields,
-      ...(this.main && { main: imageOf(this.main) }),
-      ...(this.control && { control: imageOf(this.control) }),
+      ...(this.main && { main: saveQueue(this.main) }),
+      ...(this.control && { control: saveQueue(this.control) }),
       ...(this.pending && { pending: this.pending }),
-      limit: this.limit.image(),
+      limit: this.limit.savedState(),
     };
   }
 
   /** Restores the saved state of the same definition. Pass `resume` to `handle` afterwards. */
   restore(
-    { fields, main, control, pending, limit }: MachineImage,
+    { fields, main, control, pending, limit }: SavedMachine,
     service: ServiceSettings = this.service,
   ): void {
     this.service = service;
@@ -171,7 +171,7 @@ export abstract class MachineState {
     this.limit.restore(limit);
   }
 
-  #queueOf({ section, index, length }: QueueImage): CommandQueue {
+  #queueOf({ section, index, length }: SavedQueue): CommandQueue {
     return { section, index, commands: this.commands(section).slice(0, length) };
   }
 
@@ -215,10 +215,10 @@ export abstract class MachineState {
     assert(!this.pending, "one spawn at a time");
     this.pending = { role, ...(enter && { enter }) };
     this.spawns += 1;
-    this.askForPending();
+    this.requestPending();
   }
 
-  protected askForPending(): void {
+  protected requestPending(): void {
     const role = this.pending?.role;
     const queue = role === "main" ? this.main : this.control;
     const command = queue?.commands[queue.index];
@@ -257,7 +257,7 @@ export abstract class MachineState {
   /** A command of the section could not be run at all. */
   protected abstract notRunnable(section: ExecSection): void;
 
-  protected judge(exit: ProcessExit, mode: CleanMode): ServiceResult {
+  protected classifyExit(exit: ProcessExit, mode: CleanMode): ServiceResult {
     return exitResult(exit, mode, this.service.successExitStatus);
   }
 

@@ -1,6 +1,6 @@
 import type { ServiceResult, ServiceSubState } from "../types.js";
 import { MachineState } from "./machine-state.js";
-import { restartDelay, shallRestart } from "./restart.js";
+import { restartDelay, shouldRestart } from "./restart.js";
 import type { TimeoutMode } from "./service-settings.js";
 
 /** States in which the service's processes have been sent a signal and their end is awaited. */
@@ -174,7 +174,7 @@ export abstract class StoppingMachine extends MachineState {
     this.populated = false;
     this.willRestart =
       mayRestart &&
-      shallRestart(this.service, {
+      shouldRestart(this.service, {
         result: this.result,
         exit: this.exit,
         stopped: this.stopAsked || this.stopPending,

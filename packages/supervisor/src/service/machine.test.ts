@@ -243,7 +243,7 @@ describe("notifications while a control command runs", () => {
     const before = new Bench(notifying).send({ type: "start" }).notify({ READY: "1" });
     const after = new Bench(notifying);
     after.machine.restore(
-      JSON.parse(JSON.stringify(before.notify({ STOPPING: "1" }).machine.image())),
+      JSON.parse(JSON.stringify(before.notify({ STOPPING: "1" }).machine.savedState())),
     );
     after.send({ type: "resume" }).exit(101);
     expect(after.machine.snapshot()).toMatchObject({ sub: "stop-sigterm", result: "success" });

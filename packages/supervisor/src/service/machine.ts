@@ -127,7 +127,7 @@ export class ServiceMachine extends StartingMachine {
     const mode = this.service.type === "oneshot" ? "command" : "daemon";
     // The prefix of the command that forked a daemon also applies to the daemon.
     const command = this.main ? this.main.commands[this.main.index] : this.service.execStart[0];
-    let result = this.judge(exit, mode);
+    let result = this.classifyExit(exit, mode);
     this.log(`Main process exited, ${describeExit(exit)}`);
     this.mainPid = 0;
     this.exit = exit;
@@ -192,7 +192,7 @@ export class ServiceMachine extends StartingMachine {
   protected controlExited(exit: ProcessExit): void {
     const queue = this.control;
     const daemon = queue?.section === "ExecStart" && this.service.type !== "oneshot";
-    let result = this.judge(exit, daemon ? "daemon" : "command");
+    let result = this.classifyExit(exit, daemon ? "daemon" : "command");
     if (queue?.section === "ExecCondition" && exit.type === "exited" && result === "exit-code") {
       if (exit.code < 255) result = "exec-condition";
     }
@@ -349,27 +349,27 @@ export class ServiceMachine extends StartingMachine {
   protected notified(message: NotifyMessage, { pid, descriptors = [] }: NotifyEvent): void {
     if (this.idle || message.barrier || !this.mayNotify(pid)) return;
     const live = ["start", "start-post", "running", "reload"].includes(this.sub);
-    let told = false;
+    let isChanged = false;
     if (message.mainPid !== undefined && live && message.mainPid !== this.mainPid) {
       this.mainPid = message.mainPid;
       this.mainKnown = true;
       this.push({ type: "watch-main", pid: message.mainPid });
-      told = true;
+      isChanged = true;
     }
     if (message.status !== undefined && message.status !== this.statusText) {
       this.statusText = message.status;
-      told = true;
+      isChanged = true;
     }
     if (message.errno !== undefined && message.errno !== this.statusErrno) {
       this.statusErrno = message.errno;
-      told = true;
+      isChanged = true;
     }
     if (message.extendTimeoutMs !== undefined) this.extend(message.extendTimeoutMs);
     if (message.watchdogMs !== undefined) this.watchdogMs = message.watchdogMs;
     if (message.watchdog === "ping" || message.watchdogMs !== undefined) {
       if (live && this.sub !== "start") this.watchdog();
     }
-    if (told) this.changed(false);
+    if (isChanged) this.changed(false);
     if (message.store) this.push({ type: "store", descriptors, ...message.store });
     if (message.unstore !== undefined) this.push({ type: "unstore", name: message.unstore });
     if (message.watchdog === "trigger") {

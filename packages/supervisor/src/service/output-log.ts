@@ -49,11 +49,11 @@ export class OutputLog {
   constructor(options: OutputLogOptions) {
     this.#options = options;
     this.#lines = new LineSplitter((key, message) => this.#line(key, message));
-    const tell = (message: string): void => {
+    const report = (message: string): void => {
       options.log({ source: "supervisor", identifier: "supervisor", pid: process.pid, message });
     };
-    this.#copies = new OutputCopies(standardSettings(options.settings), tell);
-    this.#limit = RateLimit.of(options.settings, tell);
+    this.#copies = new OutputCopies(standardSettings(options.settings), report);
+    this.#limit = RateLimit.of(options.settings, report);
     this.#defaultPriority = this.#levelOf("SyslogLevel", "info");
     this.#priorityMax = this.#levelOf("LogLevelMax", "debug");
     this.#readsPrefix = options.settings.flag("Service", "SyslogLevelPrefix", !options.container);

@@ -3,7 +3,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 
 /** The timeout for an account lookup, which may query a server. */
-const ASKING_MS_MAX = 30_000;
+const LOOKUP_TIMEOUT_MS = 30_000;
 
 /** getent(1)'s exit code for an unknown key. */
 const NOT_FOUND = 2;
@@ -49,16 +49,16 @@ async function findLine(
     const [name, , id] = line.split(":");
     return name === key || id === key;
   });
-  return found ?? (root === undefined ? askMachine(database, key) : undefined);
+  return found ?? (root === undefined ? lookUpInNss(database, key) : undefined);
 }
 
 /**
  * Looks up an account through nsswitch.conf(5), such as in LDAP, as the runtime does when it starts
  * a process. This can be slow, so it runs in a subprocess. Rejects if the lookup fails.
  */
-function askMachine(database: string, key: string): Promise<string | undefined> {
+function lookUpInNss(database: string, key: string): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
-    execFile("getent", [database, key], { timeout: ASKING_MS_MAX }, (error, answer) => {
+    execFile("getent", [database, key], { timeout: LOOKUP_TIMEOUT_MS }, (error, answer) => {
       if (!error) resolve(answer.trimEnd());
       else if (error.code === NOT_FOUND) resolve(undefined);
       else reject(new Error(`Cannot look up ${key}: ${error.message}`, { cause: error }));

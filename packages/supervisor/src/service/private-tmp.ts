@@ -2,7 +2,7 @@ import { chmod, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { MountRule } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
-import type { CleanupPath } from "./leavings.js";
+import type { CleanupPath } from "./cleanup-paths.js";
 import { sharesNamespaces } from "./namespace-groups.js";
 
 const PLACES = ["/tmp", "/var/tmp"];

@@ -5,20 +5,20 @@ import { RateLimit } from "./rate-limit.js";
 
 const [ERROR, INFORMATION] = [3, 6];
 
-function limitOf(section: string, told: string[] = []): RateLimit | undefined {
+function limitOf(section: string, reported: string[] = []): RateLimit | undefined {
   const file = parseUnitFile(`[Service]\n${section}`);
   const settings = new UnitSettings(parseUnitName("a.service"), file, {});
-  return RateLimit.of(settings, (message) => told.push(message));
+  return RateLimit.of(settings, (message) => reported.push(message));
 }
 
 it("limits lines per interval, counts errors separately, and reports suppressed lines", () => {
-  const told: string[] = [];
-  const limit = limitOf("LogRateLimitIntervalSec=10\nLogRateLimitBurst=2\n", told);
+  const reported: string[] = [];
+  const limit = limitOf("LogRateLimitIntervalSec=10\nLogRateLimitBurst=2\n", reported);
   const admitted = [0, 1, 2, 3].map((now) => limit?.admit(INFORMATION, now));
   expect(admitted).toEqual([true, true, false, false]);
   expect(limit?.admit(ERROR, 4)).toBe(true);
   expect(limit?.admit(INFORMATION, 10_001)).toBe(true);
-  expect(told).toEqual(["Suppressed 2 messages."]);
+  expect(reported).toEqual(["Suppressed 2 messages."]);
 });
 
 it("applies only if configured, with journald's defaults for unset values", () => {

@@ -17,23 +17,23 @@ interface Count {
 export class RateLimit {
   readonly #intervalMs: number;
   readonly #burst: number;
-  readonly #tell: (message: string) => void;
+  readonly #report: (message: string) => void;
   readonly #counts = new Map<number, Count>();
 
-  private constructor(intervalMs: number, burst: number, tell: (message: string) => void) {
+  private constructor(intervalMs: number, burst: number, report: (message: string) => void) {
     this.#intervalMs = intervalMs;
     this.#burst = burst;
-    this.#tell = tell;
+    this.#report = report;
   }
 
   /**
-   * Returns undefined if the unit sets no limit. `tell` reports dropped lines when output resumes.
+   * Returns undefined if the unit sets no limit. `report` reports dropped lines when output resumes.
    */
-  static of(settings: UnitSettings, tell: (message: string) => void): RateLimit | undefined {
+  static of(settings: UnitSettings, report: (message: string) => void): RateLimit | undefined {
     const interval = settings.typed<number>("Service", ["LogRateLimitIntervalSec"]).at(-1);
     const burst = settings.typed<number>("Service", ["LogRateLimitBurst"]).at(-1);
     if ((interval ?? burst) === undefined || interval === 0 || burst === 0) return undefined;
-    return new RateLimit(interval ?? INTERVAL_MS, burst ?? BURST, tell);
+    return new RateLimit(interval ?? INTERVAL_MS, burst ?? BURST, report);
   }
 
   /** Returns false if the line exceeds the limit. `now` is monotonic, in milliseconds. */
@@ -41,7 +41,7 @@ export class RateLimit {
     const key = CLASSES[priority] ?? 0;
     let count = this.#counts.get(key);
     if (!count || now - count.since > this.#intervalMs) {
-      if (count && count.dropped > 0) this.#tell(`Suppressed ${count.dropped} messages.`);
+      if (count && count.dropped > 0) this.#report(`Suppressed ${count.dropped} messages.`);
       count = { since: now, admitted: 0, dropped: 0 };
       this.#counts.set(key, count);
     }

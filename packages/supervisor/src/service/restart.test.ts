@@ -2,7 +2,7 @@ import type { ExitStatusSet, RestartPolicy } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import type { ProcessExit } from "../runtime.js";
 import type { ServiceResult } from "../types.js";
-import { restartDelay, shallRestart } from "./restart.js";
+import { restartDelay, shouldRestart } from "./restart.js";
 
 const NONE: ExitStatusSet = { codes: [], signals: [] };
 const RESULTS: readonly ServiceResult[] = [
@@ -47,21 +47,21 @@ describe("Restart=", () => {
   for (const [policy, restarts] of Object.entries(TABLE) as [RestartPolicy, ServiceResult[]][]) {
     it.each(RESULTS)(`${policy} after %s`, (result) => {
       const end = { result, exit: undefined, stopped: false };
-      expect(shallRestart(service(policy), end)).toBe(restarts.includes(result));
-      expect(shallRestart(service(policy), { ...end, stopped: true })).toBe(false);
+      expect(shouldRestart(service(policy), end)).toBe(restarts.includes(result));
+      expect(shouldRestart(service(policy), { ...end, stopped: true })).toBe(false);
     });
   }
 
   it("gives way to RestartPreventExitStatus=, which wins over RestartForceExitStatus=", () => {
     const set = { codes: [9], signals: ["SIGUSR1"] };
     const end = { result: "exit-code" as const, exit: exited(9), stopped: false };
-    expect(shallRestart(service("always", set), end)).toBe(false);
-    expect(shallRestart(service("no", NONE, set), end)).toBe(true);
-    expect(shallRestart(service("always", set, set), end)).toBe(false);
-    expect(shallRestart(service("no", NONE, set), { ...end, stopped: true })).toBe(false);
-    expect(shallRestart(service("no", NONE, set), { ...end, exit: exited(8) })).toBe(false);
+    expect(shouldRestart(service("always", set), end)).toBe(false);
+    expect(shouldRestart(service("no", NONE, set), end)).toBe(true);
+    expect(shouldRestart(service("always", set, set), end)).toBe(false);
+    expect(shouldRestart(service("no", NONE, set), { ...end, stopped: true })).toBe(false);
+    expect(shouldRestart(service("no", NONE, set), { ...end, exit: exited(8) })).toBe(false);
     const killed: ProcessExit = { type: "signaled", signal: "SIGUSR1", coreDumped: false };
-    expect(shallRestart(service("no", NONE, set), { ...end, exit: killed })).toBe(true);
+    expect(shouldRestart(service("no", NONE, set), { ...end, exit: killed })).toBe(true);
   });
 });
 

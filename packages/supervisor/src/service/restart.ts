@@ -17,7 +17,7 @@ export interface ServiceEnd {
  * Decides whether to restart, from Restart=, RestartPreventExitStatus= and RestartForceExitStatus=:
  * systemd.service(5), the table "Exit causes and the effect of the Restart= settings".
  */
-export function shallRestart(
+export function shouldRestart(
   service: Pick<ServiceSection, "restart" | "restartPreventExitStatus" | "restartForceExitStatus">,
   end: ServiceEnd,
 ): boolean {
@@ -63,3 +63,6 @@ function policyRestarts(policy: RestartPolicy, result: ServiceResult): boolean {
       return result === "watchdog";
   }
 }
+
+/** @deprecated Use {@link shouldRestart}. */
+export const shallRestart: typeof shouldRestart = (service, end) => shouldRestart(service, end);

@@ -8,7 +8,7 @@ import type { UnitDefinition } from "../unit.js";
 import type { ExecSection } from "./protocol.js";
 
 /** The outcome of a preparation, or its progress. */
-export type PreparationNews =
+export type PreparationEvent =
   | { readonly type: "progress"; readonly text: string }
   | { readonly type: "prepared"; readonly image: ImageSettings | undefined }
   | { readonly type: "prepare-failed"; readonly message: string };
@@ -38,7 +38,7 @@ export class ServicePreparation {
   /** Runs the hooks for a start. `isCurrent` turns false once this preparation is over. */
   prepare(
     { model, content }: UnitDefinition,
-    post: (news: PreparationNews, isCurrent: () => boolean) => void,
+    post: (event: PreparationEvent, isCurrent: () => boolean) => void,
   ): void {
     this.release();
     const isCurrent = (): boolean => this.#current === preparation;
@@ -49,7 +49,7 @@ export class ServicePreparation {
     this.#current = preparation;
     const isBatch = model.service?.type === "oneshot";
     void preparation.result
-      .then(({ image, network, volumes }): PreparationNews => {
+      .then(({ image, network, volumes }): PreparationEvent => {
         if (model.pod) return { type: "prepared", image: podSettings(model.pod, network, volumes) };
         if (model.container === undefined) return { type: "prepared", image: undefined };
         if (image === undefined) throw new Error("this machine cannot provide container images");
@@ -67,9 +67,9 @@ export class ServicePreparation {
         };
       })
       .catch(
-        (error): PreparationNews => ({ type: "prepare-failed", message: describeFailure(error) }),
+        (error): PreparationEvent => ({ type: "prepare-failed", message: describeFailure(error) }),
       )
-      .then((news) => post(news, isCurrent));
+      .then((event) => post(event, isCurrent));
   }
 
   /** Runs the hooks for a service that an earlier supervisor left running. */

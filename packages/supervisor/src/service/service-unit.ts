@@ -1,6 +1,8 @@
 import { strict as assert } from "node:assert";
 import { randomUUID } from "node:crypto";
 import type { ExecCommand, UnitModel } from "@flotilla/units";
+import { isForeignState, runningState } from "../adoption/foreign-state.js";
+import { STATE_VERSION } from "../adoption/handover-state.js";
 import { type BusName, systemBusAddress, watchBusName } from "../bus/bus-name.js";
 import { momentOf } from "../clock.js";
 import { withIdleContainer } from "../container/idle-container.js";
@@ -11,19 +13,17 @@ import { SupervisorError } from "../errors.js";
 import { isDown } from "../jobs/job-type.js";
 import type { ServiceControl } from "../local-supervisor.js";
 import type { ProcessExit, ResourceUsage, Sandbox } from "../runtime.js";
-import { isForeignState, runningImage } from "../survival/foreign-state.js";
-import { STATE_VERSION } from "../survival/remembrance.js";
 import type { ActiveState, ExecOptions } from "../types.js";
 import type { ManagedUnit, UnitContext, UnitDefinition, UnitState } from "../unit.js";
-import { Activation, type ActivationImage } from "./activation.js";
+import { Activation, type SavedActivation } from "./activation.js";
+import { CleanupPaths } from "./cleanup-paths.js";
 import { Credentials } from "./credentials.js";
 import { DescriptorStore } from "./descriptor-store.js";
 import { withImplied } from "./dynamic-user.js";
-import { CleanupPaths } from "./leavings.js";
 import { ServiceMachine } from "./machine.js";
-import type { MachineImage } from "./machine-state.js";
+import type { SavedMachine } from "./machine-state.js";
 import type { ServiceAction, ServiceEvent, ServiceSnapshot, TimerName } from "./protocol.js";
-import { type PreparationNews, ServicePreparation } from "./service-preparation.js";
+import { type PreparationEvent, ServicePreparation } from "./service-preparation.js";
 import { readServiceSettings, type ServiceSettings } from "./service-settings.js";
 import { StartLimit } from "./start-limit.js";
 
@@ -31,18 +31,18 @@ import { StartLimit } from "./start-limit.js";
 const NOTIFY_QUEUE_MAX = 256;
 
 /** The saved state that a successor needs to adopt a service. */
-export interface ServiceImage {
+export interface SavedService {
   /** Absent in format 1. */
   readonly version?: number;
   /** The unit file that the service runs with. */
   readonly content: string;
-  readonly machine: MachineImage;
-  readonly activation?: ActivationImage;
+  readonly machine: SavedMachine;
+  readonly activation?: SavedActivation;
   readonly container?: ImageSettings;
 }
 
 interface Mail {
-  readonly event: ServiceEvent | PreparationNews;
+  readonly event: ServiceEvent | PreparationEvent;
   /** Returns false once the activation or preparation that sent the event has ended. */
   readonly isCurrent: (() => boolean) | undefined;
   readonly accepted: (() => void) | undefined;
@@ -128,26 +128,26 @@ export class ServiceUnit implements ManagedUnit {
    * immediately after construction.
    */
   adopt(given: unknown, sandbox: Sandbox | undefined): void {
-    const image = this.#readImage(given);
-    this.#container = image.container;
+    const saved = this.#readSavedState(given);
+    this.#container = saved.container;
     this.#service = this.#serviceOf(this.#definition);
-    this.#machine.restore(image.machine, this.#service);
+    this.#machine.restore(saved.machine, this.#service);
     this.#snapshot = this.#machine.snapshot();
     // A preparation that had not finished is begun again by `resume`.
     const isPrepared = !this.#machine.idle && this.#snapshot.sub !== "preparing";
-    if (this.#service.prepares && (isPrepared || image.machine.pending)) {
+    if (this.#service.prepares && (isPrepared || saved.machine.pending)) {
       this.#preparation.adopt(this.#definition);
     }
     if (sandbox) {
-      this.#activation = this.#newActivation(image.activation?.invocationId ?? newInvocationId());
-      this.#activation.adopt(sandbox, image.activation);
+      this.#activation = this.#newActivation(saved.activation?.invocationId ?? newInvocationId());
+      this.#activation.adopt(sandbox, saved.activation);
     }
     this.#post({ type: "resume" });
     if (sandbox) {
       this.#watchBusName().catch((error: Error) => this.#log(`BusName=: ${error.message}`));
     }
     if (!sandbox) this.#loseProcesses();
-    else if (this.#snapshot.sub === "start" && !image.machine.pending) this.#awaitHealth();
+    else if (this.#snapshot.sub === "start" && !saved.machine.pending) this.#awaitHealth();
     // Jobs are adopted after units: one may be about to start it.
     queueMicrotask(() => this.#emptyStoreIfDown());
   }
@@ -158,9 +158,9 @@ export class ServiceUnit implements ManagedUnit {
    */
   get active(): ActiveState {
     const { active } = this.#snapshot;
-    const isAsked = (type: string) => this.#mail.some(({ event }) => event.type === type);
-    if (isDown(active) && !this.#isStarting && !isAsked("start")) return active;
-    if (this.#isStopping || isAsked("stop")) return "deactivating";
+    const isQueued = (type: string) => this.#mail.some(({ event }) => event.type === type);
+    if (isDown(active) && !this.#isStarting && !isQueued("start")) return active;
+    if (this.#isStopping || isQueued("stop")) return "deactivating";
     return isDown(active) ? "activating" : active;
   }
 
@@ -231,10 +231,12 @@ export class ServiceUnit implements ManagedUnit {
     this.#preparation.abandon();
   }
 
-  #readImage(given: unknown): Omit<ServiceImage, "content"> {
-    if (!isForeignState(given)) return given as ServiceImage;
+  #readSavedState(given: unknown): Omit<SavedService, "content"> {
+    if (!isForeignState(given)) return given as SavedService;
     this.#isForeign = true;
-    return { machine: runningImage(this.#machine.image(), given, momentOf(this.#options.clock)) };
+    return {
+      machine: runningState(this.#machine.savedState(), given, momentOf(this.#options.clock)),
+    };
   }
 
   #serviceOf({ model, settings }: UnitDefinition): ServiceSettings {
@@ -369,15 +371,15 @@ export class ServiceUnit implements ManagedUnit {
   async #handle(event: ServiceEvent): Promise<void> {
     const { clock, willStop } = this.#options;
     const actions = this.#machine.handle(event, momentOf(clock), willStop());
-    const image: ServiceImage = {
+    const saved: SavedService = {
       version: STATE_VERSION,
       content: this.#definition.content,
-      machine: this.#machine.image(),
-      ...(this.#activation && { activation: this.#activation.image() }),
+      machine: this.#machine.savedState(),
+      ...(this.#activation && { activation: this.#activation.savedState() }),
       ...(this.#container && { container: this.#container }),
     };
     if (this.#machine.idle) this.#isForeign = false;
-    if (!this.#isForeign) this.#options.onImage(image);
+    if (!this.#isForeign) this.#options.onSavedState(saved);
     for (const action of actions) {
       if (this.#disposed) return;
       await this.#perform(action);

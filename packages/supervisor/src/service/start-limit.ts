@@ -1,5 +1,5 @@
 /** The current window, as plain data. Times are monotonic. */
-export interface StartLimitImage {
+export interface SavedStartLimit {
   readonly windowStart: number;
   readonly count: number;
 }
@@ -36,11 +36,11 @@ export class StartLimit {
     return true;
   }
 
-  image(): StartLimitImage {
+  savedState(): SavedStartLimit {
     return { windowStart: this.#windowStart, count: this.#count };
   }
 
-  restore({ windowStart, count }: StartLimitImage): void {
+  restore({ windowStart, count }: SavedStartLimit): void {
     this.#windowStart = windowStart;
     this.#count = count;
   }

@@ -10,7 +10,7 @@ export type Effect =
   /** The unit fails to load, because ignoring the setting would run the wrong thing. */
   | "refused"
   /** Not enforced, which the journal reports at each start. */
-  | "told";
+  | "reported";
 
 /** Splits a whitespace-separated list of names. */
 export function keys(list: string): ReadonlySet<string> {
@@ -92,7 +92,7 @@ const REFUSED: ReadonlySet<string> = keys(`
 export function effectOf(key: string): Effect {
   if (HONOURED.has(key) || PROTECTING.has(key)) return "honoured";
   if (HARMLESS.has(key)) return "harmless";
-  return REFUSED.has(key) ? "refused" : "told";
+  return REFUSED.has(key) ? "refused" : "reported";
 }
 
 /**
@@ -109,6 +109,6 @@ export function missedSettings(
     const value = settings.last("Service", key);
     if (!(key in known) || value === undefined || parseBoolean(value) === false) return false;
     if (contained && OUTSIDE_CONTAINERS.has(key)) return true;
-    return PROTECTING.has(key) ? !protects : effectOf(key) === "told";
+    return PROTECTING.has(key) ? !protects : effectOf(key) === "reported";
   });
 }

@@ -41,7 +41,7 @@ export const SECTION_EFFECTS: Readonly<Record<string, ReadonlyMap<string, Effect
       ExecStartPre ExecStartPost ExecStopPre ExecStopPost TimeoutSec
     `,
     refused: "ListenUSBFunction PrivateNetwork",
-    told: `
+    reported: `
       SmackLabel SmackLabelIPIn SmackLabelIPOut SELinuxContextFromNet
       IPAddressAllow IPAddressDeny IPIngressFilterPath IPEgressFilterPath BPFProgram
       SocketBindAllow SocketBindDeny RestrictNetworkInterfaces
@@ -53,7 +53,7 @@ export const SECTION_EFFECTS: Readonly<Record<string, ReadonlyMap<string, Effect
       OnClockChange OnTimezoneChange Persistent RandomizedDelaySec FixedRandomDelay
       RemainAfterElapse Unit
     `,
-    told: "WakeSystem",
+    reported: "WakeSystem",
     harmless: "AccuracySec",
   }),
   Path: effects({
@@ -82,7 +82,7 @@ export function refusedKeys(settings: UnitSettings): readonly string[] {
 
 /** Returns the journal message for unenforced settings, other than process settings, if any. */
 export function describeMissed(settings: UnitSettings): string | undefined {
-  const missed = keysWith("told", settings, () => settings.name.type === "slice");
+  const missed = keysWith("reported", settings, () => settings.name.type === "slice");
   if (missed.length === 0) return undefined;
   return `Not enforced by this supervisor: ${missed.join(", ")}.`;
 }
@@ -101,8 +101,8 @@ function keysWith(
   const known = keysOf(section);
   return [...settings.keys(section)].filter((key) => {
     const value = settings.last(section, key);
-    const isAsked = value !== undefined && parseBoolean(value) !== false;
-    if (!isAsked || !(key in known)) return false;
+    const isRequested = value !== undefined && parseBoolean(value) !== false;
+    if (!isRequested || !(key in known)) return false;
     const own = SECTION_EFFECTS[section]?.get(key);
     return own === undefined ? isShared(key) && effectOf(key) === effect : own === effect;
   });

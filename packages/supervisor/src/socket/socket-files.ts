@@ -6,7 +6,7 @@ import type { UnitSettings } from "../settings/unit-settings.js";
 import { nodeOf, type Place } from "./listen-address.js";
 
 /** Applies SocketUser= and SocketGroup= to a new file. Throws for an unknown account. */
-export async function giveAway(path: string, settings: UnitSettings): Promise<void> {
+export async function chownSocketFile(path: string, settings: UnitSettings): Promise<void> {
   const user = settings.last("Socket", "SocketUser");
   const group = settings.last("Socket", "SocketGroup");
   const owner = user === undefined ? undefined : await findUser(user);

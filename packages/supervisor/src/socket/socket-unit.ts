@@ -12,7 +12,7 @@ import type { UnitChange, UnitContext, UnitDefinition } from "../unit.js";
 import { commandsOf, type SocketCommandKey, SocketCommands } from "./commands.js";
 import { countFromSource, handConnection, instanceOf } from "./connection.js";
 import { nodeOf, type Place, placeOf } from "./listen-address.js";
-import { directoryMode, giveAway, makeLinks, removeFiles } from "./socket-files.js";
+import { chownSocketFile, directoryMode, makeLinks, removeFiles } from "./socket-files.js";
 import { optionsOf } from "./socket-options.js";
 
 /** systemd's TriggerLimitIntervalSec= and TriggerLimitBurst= of sockets. */
@@ -32,7 +32,7 @@ const BEFORE_COMMANDS: Readonly<Partial<Record<UnitSubState, UnitSubState>>> = {
 };
 
 /** The service states in which it holds no sockets. */
-const RESTING: ReadonlySet<UnitSubState> = new Set(["dead", "failed", "auto-restart"] as const);
+const DOWN_STATES: ReadonlySet<UnitSubState> = new Set(["dead", "failed", "auto-restart"] as const);
 
 /** A listener to pass to a service, and its name there (FileDescriptorName=). */
 export interface HandedListener {
@@ -57,7 +57,7 @@ export class SocketUnit extends ListeningUnit {
   /** Incremented by anything that cancels a start. */
   #activity = 0;
   /** The unit was stopped while its start commands ran. */
-  #isCalledOff = false;
+  #isStartCancelled = false;
 
   constructor(definition: UnitDefinition, context: UnitContext) {
     super(definition, context, limitOf);
@@ -95,10 +95,10 @@ export class SocketUnit extends ListeningUnit {
   /** As in systemd, removed addresses close at once, and added ones open at the next start. */
   override replace(definition: UnitDefinition): void {
     super.replace(definition);
-    if (!isDown(this.active)) void this.#heedAddresses();
+    if (!isDown(this.active)) void this.#reconcileListeners();
   }
 
-  async #heedAddresses(): Promise<void> {
+  async #reconcileListeners(): Promise<void> {
     try {
       for (const id of await this.leaveUnnamed()) {
         const address = id.slice(this.name.length + 1);
@@ -109,9 +109,9 @@ export class SocketUnit extends ListeningUnit {
     }
   }
 
-  protected override image(): Readonly<Record<string, unknown>> {
+  protected override savedState(): Readonly<Record<string, unknown>> {
     const sub = BEFORE_COMMANDS[this.sub] ?? this.sub;
-    return { ...super.image(), sub, accepted: this.#accepted };
+    return { ...super.savedState(), sub, accepted: this.#accepted };
   }
 
   protected override enterActive(): void {
@@ -120,14 +120,19 @@ export class SocketUnit extends ListeningUnit {
 
   async #begin(): Promise<void> {
     // Do not await if there are no commands, so that the unit stays `activating` throughout.
-    if (this.#has("ExecStartPre") && !(await this.#rises("ExecStartPre", "start-pre"))) return;
+    if (this.#has("ExecStartPre") && !(await this.#runStartCommands("ExecStartPre", "start-pre")))
+      return;
     if (!(await this.listen())) return;
-    if (this.#has("ExecStartPost") && !(await this.#rises("ExecStartPost", "start-post"))) return;
+    if (
+      this.#has("ExecStartPost") &&
+      !(await this.#runStartCommands("ExecStartPost", "start-post"))
+    )
+      return;
     this.wait({ flush: !this.#accepts && this.#socket.flushPending });
   }
 
   /** Runs the start commands of a key. Resolves to false if the start must not continue. */
-  async #rises(key: SocketCommandKey, sub: UnitSubState): Promise<boolean> {
+  async #runStartCommands(key: SocketCommandKey, sub: UnitSubState): Promise<boolean> {
     const activity = ++this.#activity;
     const result = await this.#run(key, sub);
     if (activity !== this.#activity) return false;
@@ -145,7 +150,7 @@ export class SocketUnit extends ListeningUnit {
   protected override retire(): void {
     super.retire();
     this.#activity += 1;
-    this.#isCalledOff = this.#commands !== undefined;
+    this.#isStartCancelled = this.#commands !== undefined;
     this.#commands?.end();
   }
 
@@ -155,7 +160,7 @@ export class SocketUnit extends ListeningUnit {
   }
 
   protected override async end(): Promise<ServiceResult> {
-    const wasUp = !this.#isCalledOff;
+    const wasUp = !this.#isStartCancelled;
     await this.#ran;
     const first = wasUp ? await this.#run("ExecStopPre", "stop-pre") : "success";
     const closed = await super.end();
@@ -188,11 +193,11 @@ export class SocketUnit extends ListeningUnit {
   get refusal(): string | undefined {
     if (this.#accepts) return undefined;
     const sub = this.context.triggering.subOf(this.triggers);
-    if (sub === undefined || RESTING.has(sub)) return undefined;
+    if (sub === undefined || DOWN_STATES.has(sub)) return undefined;
     return `${this.triggers} is already active, without this socket.`;
   }
 
-  protected rested(): void {
+  protected onTriggeredDown(): void {
     this.wait({ flush: !this.#accepts && this.#socket.flushPending });
   }
 
@@ -220,7 +225,7 @@ export class SocketUnit extends ListeningUnit {
       return;
     }
     const instance = instanceOf(this.#accepted++, connection);
-    this.context.onImage(this.image());
+    this.context.onSavedState(this.savedState());
     triggering.serve(this.triggers, instance, handConnection(connection));
   }
 
@@ -241,7 +246,7 @@ export class SocketUnit extends ListeningUnit {
     for (const option of listener.refusedOptions)
       this.log(`Ignoring a socket option that could not be set: ${option}`);
     if (node) {
-      await giveAway(node, this.settings);
+      await chownSocketFile(node, this.settings);
       await makeLinks(node, this.settings, (message) => this.log(message));
     }
     return listener;
@@ -267,7 +272,7 @@ export class SocketUnit extends ListeningUnit {
   #specOf(place: Place, id: string): ListenerSpec {
     const { socketMode: mode, backlog } = this.#socket;
     const protocol = PROTOCOLS[place.type];
-    const isAsked = this.settings.last("Socket", "SocketProtocol") === protocol;
+    const isRequested = this.settings.last("Socket", "SocketProtocol") === protocol;
     const namespace = this.settings.last("Socket", "NetworkNamespacePath");
     const messages = this.settings.number("Socket", "MessageQueueMaxMessages", 0);
     const messageBytes = this.settings.number("Socket", "MessageQueueMessageSize", 0);
@@ -275,7 +280,7 @@ export class SocketUnit extends ListeningUnit {
       ...place,
       ...{ id, mode, backlog: Math.min(backlog, BACKLOG_MAX) },
       options: optionsOf(this.settings, place),
-      ...(protocol && isAsked && { protocol }),
+      ...(protocol && isRequested && { protocol }),
       ...(namespace !== undefined && { networkNamespace: namespace }),
       ...(this.settings.flag("Socket", "Writable") && { writable: true }),
       ...(messages > 0 && messageBytes > 0 && { queue: { messages, messageBytes } }),

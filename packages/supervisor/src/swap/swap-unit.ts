@@ -66,9 +66,9 @@ export class SwapUnit extends TableUnit<SwapSubState, SwapCommand> {
     return swap;
   }
 
-  protected override look(isOn: boolean): void {
+  protected override refresh(isOn: boolean): void {
     if (this.isDown && isOn) this.enterOn();
-    else super.look(isOn);
+    else super.refresh(isOn);
   }
 
   /** Keeps watching while inactive, because the swap can be enabled externally. */

@@ -112,7 +112,7 @@ export class SystemdBus {
       if (code === undefined) throw error;
       throw new SupervisorError(code, why, { cause: error });
     } finally {
-      this.#over();
+      this.#releaseSlot();
     }
   }
 
@@ -131,7 +131,7 @@ export class SystemdBus {
   }
 
   /** Passes a finished call's slot to the oldest queued call. */
-  #over(): void {
+  #releaseSlot(): void {
     const next = this.#waiting.shift();
     if (next) next();
     else this.#calls -= 1;

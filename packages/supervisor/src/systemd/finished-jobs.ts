@@ -38,8 +38,8 @@ export class FinishedJobs {
     });
   }
 
-  finish(job: string, told: string): void {
-    const result = KNOWN.has(told) ? (told as JobResult) : "failed";
+  finish(job: string, reported: string): void {
+    const result = KNOWN.has(reported) ? (reported as JobResult) : "failed";
     for (const { resolve } of this.#waiting.get(job) ?? []) resolve(result);
     this.#waiting.delete(job);
     this.#ended.set(job, result);

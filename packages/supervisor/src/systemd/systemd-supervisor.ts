@@ -46,7 +46,7 @@ const TEMPLATE: Properties = { LoadState: "loaded", ActiveState: "inactive", Sub
  */
 interface Reading {
   readonly path: string;
-  readonly told: Record<string, unknown>;
+  readonly signalled: Record<string, unknown>;
 }
 
 interface KnownUnit {
@@ -109,7 +109,7 @@ class SystemdSupervisor implements LocalSupervisor {
     await mkdir(this.#file(""), { recursive: true });
     await mkdir(join(this.#root, RUNTIME_UNITS), { recursive: true });
     for (const name of await readdir(this.#file(""))) {
-      await this.#know(name, await readFile(this.#file(name), "utf8"));
+      await this.#register(name, await readFile(this.#file(name), "utf8"));
     }
   }
 
@@ -126,7 +126,7 @@ class SystemdSupervisor implements LocalSupervisor {
     await writeFile(this.#file(`.${name}`), content);
     await rename(this.#file(`.${name}`), this.#file(name));
     await this.#reload();
-    return this.#status(await this.#know(name, content));
+    return this.#status(await this.#register(name, content));
   }
 
   async unload(name: string): Promise<void> {
@@ -280,7 +280,7 @@ class SystemdSupervisor implements LocalSupervisor {
     return target === join(this.#directory, name);
   }
 
-  async #know(name: string, content: string): Promise<KnownUnit> {
+  async #register(name: string, content: string): Promise<KnownUnit> {
     const { diagnostics } = readDefinition(name, content, this.#options.specifiers ?? {});
     // systemd has unit objects only for instances, not templates.
     const path = name.includes("@.")
@@ -298,12 +298,12 @@ class SystemdSupervisor implements LocalSupervisor {
     const kind = name.slice(name.lastIndexOf(".") + 1);
     const own = `${kind[0]?.toUpperCase()}${kind.slice(1)}`;
     const bus = this.#connected;
-    const reading: Reading = { path, told: {} };
+    const reading: Reading = { path, signalled: {} };
     this.#readings.add(reading);
     try {
       const both = [bus.properties(path, own), bus.properties(path, "Unit")];
       const [special, common] = await Promise.all(both);
-      return { ...special, ...common, ...reading.told };
+      return { ...special, ...common, ...reading.signalled };
     } finally {
       this.#readings.delete(reading);
     }
@@ -361,7 +361,7 @@ class SystemdSupervisor implements LocalSupervisor {
       const unit = this.#units.get(this.#names.get(path) ?? "");
       const [kind, changed] = body;
       for (const reading of this.#readings) {
-        if (reading.path === path) Object.assign(reading.told, changed);
+        if (reading.path === path) Object.assign(reading.signalled, changed);
       }
       if (unit) this.#changed(unit, String(kind), changed as Properties);
     }

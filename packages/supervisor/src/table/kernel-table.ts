@@ -3,7 +3,7 @@ import type { Clock } from "../clock.js";
 import { isDevicePath } from "../device/device-of.js";
 
 /** The polling interval for external changes. Node cannot wait for these tables to change. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 
 /** A kernel table of paths, polled while it has listeners. */
 export interface KernelTable {
@@ -12,7 +12,7 @@ export interface KernelTable {
   /** Adds a listener, which is called every second. Returns a function that removes it. */
   add(listener: (has: KernelTable["has"]) => void): () => void;
   /** Calls the listeners now, after a known change. */
-  look(): void;
+  refresh(): void;
 }
 
 /** The tables of mounts (proc_pid_mountinfo(5)), swaps (proc_swaps(5)) and devices. */
@@ -63,13 +63,13 @@ class PolledTable implements KernelTable {
   }
 
   #arm(): void {
-    this.#cancel = this.#clock.setTimer(LOOK_MS, () => {
+    this.#cancel = this.#clock.setTimer(POLL_MS, () => {
       this.#arm();
-      this.look();
+      this.refresh();
     });
   }
 
-  look(): void {
+  refresh(): void {
     if (this.#listeners.size === 0) return;
     const has = this.#read();
     for (const listener of [...this.#listeners]) listener(has);

@@ -3,16 +3,16 @@ import { randomUUID } from "node:crypto";
 import type { ExecCommand, ServiceSection } from "@flotilla/units";
 import type { ProcessExit, ResourceUsage, Sandbox } from "../runtime.js";
 import { Activation } from "../service/activation.js";
+import { CleanupPaths } from "../service/cleanup-paths.js";
 import { Credentials } from "../service/credentials.js";
 import { exitResult } from "../service/exit-status.js";
-import { CleanupPaths } from "../service/leavings.js";
 import type { ServiceEvent, ServiceSnapshot } from "../service/protocol.js";
 import { StartLimit } from "../service/start-limit.js";
 import { stateOf } from "../target-unit.js";
 import type { ActiveState, MountSubState, ServiceResult, SwapSubState } from "../types.js";
 import type { ManagedUnit, UnitContext, UnitDefinition, UnitState } from "../unit.js";
 import type { KernelTable } from "./kernel-table.js";
-import { forgetEntry, noteEntry } from "./left-entries.js";
+import { forgetEntry, recordEntry } from "./stale-entries.js";
 
 /** systemd's DefaultTimeoutStartSec=. */
 const TIMEOUT_MS = 90_000;
@@ -36,7 +36,7 @@ export interface TableStates<Sub extends TableSubState> {
 }
 
 /** The saved state that a successor needs to adopt the unit. */
-interface TableUnitImage {
+interface SavedTableUnit {
   readonly content: string;
   readonly sub: TableSubState;
   readonly result: ServiceResult;
@@ -56,7 +56,7 @@ function withoutPrefixes(argv: readonly string[]): ExecCommand {
 
 /** True if the saved `state` shows that a unit was up when the earlier supervisor ended. */
 export function wasUp(state: unknown): boolean {
-  const { sub = "dead" } = (state ?? {}) as Partial<TableUnitImage>;
+  const { sub = "dead" } = (state ?? {}) as Partial<SavedTableUnit>;
   return sub !== "dead" && sub !== "failed";
 }
 
@@ -157,12 +157,12 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   }
 
   adopt(given: unknown, sandbox: Sandbox | undefined): void {
-    const image = given as TableUnitImage;
-    const sub = image.sub as Sub;
+    const saved = given as SavedTableUnit;
+    const sub = saved.sub as Sub;
     this.sub = sub;
-    this.#result = image.result;
-    this.#command = image.command as Command;
-    this.#number = image.number;
+    this.#result = saved.result;
+    this.#command = saved.command as Command;
+    this.#number = saved.number;
     if (sandbox) {
       this.#activation = this.#newActivation(true);
       this.#activation.adopt(sandbox, undefined);
@@ -220,7 +220,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   // ── the kernel's table ────────────────────────────────────────────────────────────────────────
 
   protected follow(): void {
-    this.#leaveTable ??= this.table.add((has) => this.look(has(this.place)));
+    this.#leaveTable ??= this.table.add((has) => this.refresh(has(this.place)));
   }
 
   protected unfollow(): void {
@@ -228,7 +228,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     this.#leaveTable = undefined;
   }
 
-  protected look(isThere: boolean): void {
+  protected refresh(isThere: boolean): void {
     const { begins, appears, on } = this.#states;
     if (this.sub === on && !isThere) this.enterDead("success");
     else if (this.sub === begins && isThere) this.#setState(appears);
@@ -254,11 +254,11 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
       try {
         if (name === this.beginning) await this.#prepare();
         this.#activation ??= await this.#activate();
-        const asked = { section: "ExecStart", command, number } as const;
-        this.#pid = await this.#activation.spawn(asked, SNAPSHOT);
+        const request = { section: "ExecStart", command, number } as const;
+        this.#pid = await this.#activation.spawn(request, SNAPSHOT);
       } catch (error) {
         this.log(`Failed to run ${command.path}: ${(error as Error).message}`);
-        this.#over("resources");
+        this.#onCommandExit("resources");
       }
     });
   }
@@ -267,7 +267,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     await this.prepare();
     const { directory } = this.context.triggering;
     // A full disk must not prevent the mount.
-    await noteEntry(directory, this.name, this.place).catch((error: Error) =>
+    await recordEntry(directory, this.name, this.place).catch((error: Error) =>
       this.log(error.message),
     );
   }
@@ -317,14 +317,14 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
       const how = exit.type === "exited" ? `status ${exit.code}` : exit.signal;
       this.log(`${this.#command} exited with ${how}.`);
     }
-    this.#over(result);
+    this.#onCommandExit(result);
   }
 
   /** Checks the kernel table after the command has finished. */
-  #over(result: ServiceResult): void {
+  #onCommandExit(result: ServiceResult): void {
     this.#pid = 0;
     const { isThere } = this;
-    this.look(isThere);
+    this.refresh(isThere);
     this.ended(result, isThere);
   }
 
@@ -429,11 +429,11 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     this.sub = sub;
     this.#stateChangedAt = this.context.clock.now();
     const { content } = this.definition;
-    const image: TableUnitImage = {
+    const saved: SavedTableUnit = {
       ...{ content, sub, result: this.#result },
       ...{ command: this.#command ?? this.beginning, number: this.#number },
     };
-    this.context.onImage(image);
+    this.context.onSavedState(saved);
     this.context.onChange({
       name: this.name,
       before,

@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { FakeClock } from "../../test/support/fake-clock.js";
 import { type ClockChange, ClockWatch } from "./clock-watch.js";
 
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 
 async function putZone(file: string, zone: string): Promise<void> {
   await symlink(`/usr/share/zoneinfo/${zone}`, `${file}.new`);
@@ -25,18 +25,18 @@ it("reports clock and time zone changes while it has a listener", async () => {
   const watch = new ClockWatch(clock, { zoneFile });
   const changes: ClockChange[] = [];
   const leave = watch.add((change) => changes.push(change));
-  clock.pass(LOOK_MS * 10);
+  clock.pass(POLL_MS * 10);
   expect(changes).toEqual([]);
   clock.set(clock.now() + 100);
-  clock.pass(LOOK_MS * 2);
+  clock.pass(POLL_MS * 2);
   expect(changes).toEqual([{ clock: true, zone: false }]);
   await putZone(zoneFile, "Asia/Tokyo");
-  clock.pass(LOOK_MS * 2);
+  clock.pass(POLL_MS * 2);
   expect(changes.slice(1)).toEqual([{ clock: false, zone: true }]);
   expect(noonOf(watch)).toBe("2026-01-01T03:00:00.000Z");
   leave();
   clock.set(0);
-  clock.pass(LOOK_MS * 2);
+  clock.pass(POLL_MS * 2);
   expect(changes).toHaveLength(2);
   // A caller sees the new zone even before it adds a listener again.
   await putZone(zoneFile, "UTC");

@@ -4,7 +4,7 @@ import { systemTimeZones } from "@flotilla/units/node";
 import type { Clock } from "../clock.js";
 
 /** The polling interval for clock changes. Node has no timer that reports them immediately. */
-const LOOK_MS = 2_000;
+const POLL_MS = 2_000;
 
 /** A smaller step cannot be distinguished from the delay between reading the two clocks. */
 const STEP_MS_MIN = 50;
@@ -31,7 +31,7 @@ export class ClockWatch {
   readonly #listeners = new Set<(change: ClockChange) => void>();
   #cancel: (() => void) | undefined;
   /** The last offset of the wall clock from the monotonic clock. */
-  #ahead: number | undefined;
+  #wallOffset: number | undefined;
   #zoneMark: string | undefined;
   #zones: TimeZones | undefined;
 
@@ -48,7 +48,7 @@ export class ClockWatch {
   /** The current time zones. The JavaScript engine itself keeps the local zone it started with. */
   get zones(): TimeZones {
     // Without listeners there is no polling, so check now.
-    if (this.#listeners.size === 0) this.#lookAtZone();
+    if (this.#listeners.size === 0) this.#checkZone();
     this.#zones ??= intlTimeZones();
     return this.#zones;
   }
@@ -56,8 +56,8 @@ export class ClockWatch {
   /** Adds a listener and returns a function that removes it. */
   add(listener: (change: ClockChange) => void): () => void {
     if (this.#listeners.size === 0) {
-      this.#ahead = this.#readAhead();
-      this.#lookAtZone();
+      this.#wallOffset = this.#readAhead();
+      this.#checkZone();
       this.#arm();
     }
     this.#listeners.add(listener);
@@ -68,21 +68,21 @@ export class ClockWatch {
   }
 
   #arm(): void {
-    this.#cancel = this.#clock.setTimer(LOOK_MS, () => this.#look());
+    this.#cancel = this.#clock.setTimer(POLL_MS, () => this.#poll());
   }
 
-  #look(): void {
+  #poll(): void {
     this.#arm();
-    const change = { clock: this.#lookAtClock(), zone: this.#lookAtZone() };
+    const change = { clock: this.#checkClock(), zone: this.#checkZone() };
     if (!change.clock && !change.zone) return;
     for (const listener of [...this.#listeners]) listener(change);
   }
 
-  #lookAtClock(): boolean {
-    const before = this.#ahead;
-    this.#ahead = this.#readAhead() ?? before;
-    if (before === undefined || this.#ahead === undefined) return false;
-    return Math.abs(this.#ahead - before) >= STEP_MS_MIN;
+  #checkClock(): boolean {
+    const before = this.#wallOffset;
+    this.#wallOffset = this.#readAhead() ?? before;
+    if (before === undefined || this.#wallOffset === undefined) return false;
+    return Math.abs(this.#wallOffset - before) >= STEP_MS_MIN;
   }
 
   /** Returns undefined if the process was delayed between the two reads; the next poll retries. */
@@ -92,7 +92,7 @@ export class ClockWatch {
     return this.#clock.steady() - before < STEP_MS_MIN / 2 ? ahead : undefined;
   }
 
-  #lookAtZone(): boolean {
+  #checkZone(): boolean {
     const mark = this.#readZoneMark();
     if (mark === this.#zoneMark) return false;
     this.#zoneMark = mark;

@@ -4,12 +4,12 @@ import {
   isSpent,
   nextCalendarTime,
   nextSpanEnd,
-  type SpanPast,
+  type SpanBases,
   type TimerValue,
 } from "./schedule.js";
 
 const NOW = 2_000_000;
-const past = (known: Partial<SpanPast> = {}): SpanPast => ({
+const past = (known: Partial<SpanBases> = {}): SpanBases => ({
   now: NOW,
   bootedAt: NOW - 1_000_000,
   startedAt: NOW - 500_000,

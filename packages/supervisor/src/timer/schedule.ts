@@ -34,7 +34,7 @@ export interface TimerSettings {
 }
 
 /** The base times of spans, in monotonic milliseconds; undefined if the event has not occurred. */
-export interface SpanPast {
+export interface SpanBases {
   readonly now: number;
   readonly bootedAt: number;
   /** When the supervisor began. */
@@ -48,7 +48,7 @@ export interface SpanPast {
 }
 
 /** The base times of calendar events, in milliseconds since the epoch. */
-export interface CalendarPast {
+export interface CalendarBases {
   /** When the supervisor began. */
   readonly startedAt: number;
   /** The last elapse, even under an earlier supervisor, or else the timer's start. */
@@ -95,12 +95,12 @@ function readValue(key: string, value: string): TimerValue | undefined {
  * Returns the end of the earliest span on the clock of `past`, or undefined if none applies. A past
  * end is due now. It is pure, and follows systemd's `timer_enter_waiting`.
  */
-export function nextSpanEnd(values: readonly TimerValue[], past: SpanPast): number | undefined {
+export function nextSpanEnd(values: readonly TimerValue[], past: SpanBases): number | undefined {
   return soonest(values.map((value) => spanEnd(value, past)));
 }
 
 /** True for a one-time span that has already elapsed. */
-export function isSpent(value: TimerValue, past: SpanPast): boolean {
+export function isSpent(value: TimerValue, past: SpanBases): boolean {
   if (value.base === "OnUnitActiveSec" || value.base === "OnUnitInactiveSec") return false;
   const end = spanEnd(value, past);
   return past.triggeredAt !== undefined && end !== undefined && end < past.now;
@@ -109,7 +109,7 @@ export function isSpent(value: TimerValue, past: SpanPast): boolean {
 /** Returns the next calendar event in milliseconds since the epoch, or undefined for never. */
 export function nextCalendarTime(
   values: readonly TimerValue[],
-  { startedAt, after }: CalendarPast,
+  { startedAt, after }: CalendarBases,
   zones?: TimeZones,
 ): number | undefined {
   const times = values.map((value) => {
@@ -135,13 +135,13 @@ function elapseAfter(
   }
 }
 
-function spanEnd(value: TimerValue, past: SpanPast): number | undefined {
+function spanEnd(value: TimerValue, past: SpanBases): number | undefined {
   if (value.base === "OnCalendar") return undefined;
   const from = baseTime(value.base, past);
   return from === undefined ? undefined : from + value.ms;
 }
 
-function baseTime(base: TimerBase, past: SpanPast): number | undefined {
+function baseTime(base: TimerBase, past: SpanBases): number | undefined {
   switch (base) {
     case "OnActiveSec":
       return past.activatedAt;

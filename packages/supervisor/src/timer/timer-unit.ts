@@ -8,13 +8,13 @@ import {
   nextCalendarTime,
   nextSpanEnd,
   readTimer,
-  type SpanPast,
+  type SpanBases,
   type TimerSettings,
   type TimerValue,
 } from "./schedule.js";
 import { readStamp, writeStamp } from "./stamp.js";
 
-interface TimerImage {
+interface SavedTimer {
   readonly sub: "dead" | "waiting" | "running" | "elapsed" | "failed";
   /** Absent in state saved by an older supervisor. */
   readonly activated?: Moment;
@@ -67,18 +67,18 @@ export class TimerUnit extends TriggeringUnit {
   }
 
   adopt(given: unknown): void {
-    const image = given as TimerImage;
-    this.sub = image.sub;
-    this.#activated = image.activated ?? this.#activated;
-    this.#triggered = image.triggered;
-    this.#lastTriggerAt = image.lastTriggerAt;
+    const saved = given as SavedTimer;
+    this.sub = saved.sub;
+    this.#activated = saved.activated ?? this.#activated;
+    this.#triggered = saved.triggered;
+    this.#lastTriggerAt = saved.lastTriggerAt;
     if (this.sub === "waiting") {
-      this.#spanEndsAt = image.spanEndsAt;
+      this.#spanEndsAt = saved.spanEndsAt;
       this.#calendarAt = this.#nextCalendarTime();
       this.#wait();
     }
     // The triggered unit may have stopped during the handover.
-    else if (this.sub === "running") queueMicrotask(() => this.lookAtTriggered());
+    else if (this.sub === "running") queueMicrotask(() => this.checkTriggered());
   }
 
   override triggeredChanged(change: UnitChange): void {
@@ -91,10 +91,10 @@ export class TimerUnit extends TriggeringUnit {
   override replace(definition: UnitDefinition): void {
     this.take(definition);
     if (this.sub === "waiting") this.#enterWaiting();
-    else this.lookAtTriggered();
+    else this.checkTriggered();
   }
 
-  protected rested(): void {
+  protected onTriggeredDown(): void {
     this.#enterWaiting();
   }
 
@@ -121,9 +121,9 @@ export class TimerUnit extends TriggeringUnit {
     this.#calendarAt = undefined;
   }
 
-  protected override image(): Readonly<Record<string, unknown>> {
+  protected override savedState(): Readonly<Record<string, unknown>> {
     return {
-      ...super.image(),
+      ...super.savedState(),
       activated: this.#activated,
       triggered: this.#triggered,
       lastTriggerAt: this.#lastTriggerAt,
@@ -170,13 +170,13 @@ export class TimerUnit extends TriggeringUnit {
     }
     this.#wait();
     if (this.sub !== "waiting") this.setState("waiting");
-    else this.context.onImage(this.image());
+    else this.context.onSavedState(this.savedState());
   }
 
   #nextSpanEnd(): number | undefined {
     const { clock, triggering } = this.context;
     const times = triggering.timesOf(this.triggers);
-    const past: SpanPast = {
+    const past: SpanBases = {
       now: clock.steady(),
       bootedAt: triggering.bootedAt,
       startedAt: triggering.startedAt,

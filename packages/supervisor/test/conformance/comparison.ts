@@ -5,51 +5,54 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { connectSystemd } from "../../src/systemd/index.js";
 import { startReal } from "../support/real.js";
+import { describeMismatch, type Outcome } from "./outcome.js";
 import { NO_SYSTEMD, RealSystemd } from "./real-systemd.js";
+import { runAll } from "./run-scenarios.js";
 import { MOUNTS_DIRECTORY, SCENARIOS, type Scenario } from "./scenarios.js";
-import { type Story, whatIsWrong } from "./story.js";
 import { unitsFromLog, withoutReadings } from "./systemd-log.js";
-import { tellAll } from "./telling.js";
 
 if (NO_SYSTEMD) console.warn(`skipped: ${NO_SYSTEMD}`);
 
-/** So many stories at once are told first; then those that went wrong again, each alone. */
+/** The concurrency of each round. Later rounds retry the mismatches one at a time. */
 const ROUNDS = [6, 1, 1, 1, 1];
-/** On a busy machine some stories are disturbed by others. More than that are no accident. */
-const AGAIN_MAX = 25;
+/** On a busy machine scenarios disturb each other. More mismatches than this are a real fault. */
+const RETRIED_MAX = 25;
 
-type Stories = ReadonlyMap<Scenario, Story>;
-type Tell = (scenarios: readonly Scenario[], atOnce: number) => Promise<Stories>;
+type Outcomes = ReadonlyMap<Scenario, Outcome>;
+type Run = (scenarios: readonly Scenario[], concurrency: number) => Promise<Outcomes>;
 
 /**
- * A reading of all files disturbs other stories, also those that are told: it forgets how often units were started,
- * and what paths have seen. So those with one are told apart, one by one; among few units it is quick, too.
+ * A daemon reload disturbs other scenarios, even finished ones: it resets start counts and the state
+ * of path units. Scenarios that reload therefore run separately, one at a time.
  */
-async function tellApart(
-  tell: Tell,
+async function runIsolatingReloads(
+  run: Run,
   scenarios: readonly Scenario[],
-  atOnce: number,
-): Promise<Stories> {
-  const loads = ({ anew }: Scenario): boolean => anew.size > 0;
-  const stories = new Map<Scenario, Story>();
+  concurrency: number,
+): Promise<Outcomes> {
+  const loads = ({ reloaded }: Scenario): boolean => reloaded.size > 0;
+  const outcomes = new Map<Scenario, Outcome>();
   for (const apart of [false, true]) {
     const some = scenarios.filter((scenario) => loads(scenario) === apart);
     if (some.length === 0) continue;
-    for (const [scenario, story] of await tell(some, apart ? 1 : atOnce)) {
-      stories.set(scenario, story);
+    for (const [scenario, outcome] of await run(some, apart ? 1 : concurrency)) {
+      outcomes.set(scenario, outcome);
     }
   }
-  return stories;
+  return outcomes;
 }
 
-/** A systemd of their own is told the stories. */
-async function tellSystemd(scenarios: readonly Scenario[], atOnce: number): Promise<Stories> {
+/** Runs the scenarios on a dedicated systemd. */
+async function runOnSystemd(
+  scenarios: readonly Scenario[],
+  concurrency: number,
+): Promise<Outcomes> {
   const directory = await mkdtemp(join(tmpdir(), "flotilla-systemd-"));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const systemd = await RealSystemd.boot(directory);
   const supervisor = await connectSystemd({ root: directory });
   try {
-    const listener = {
+    const subject = {
       supervisor,
       kill: (pid: number) => systemd.inside("kill", "-KILL", `${pid}`),
       units: async (some: readonly Scenario[]) => {
@@ -57,26 +60,29 @@ async function tellSystemd(scenarios: readonly Scenario[], atOnce: number): Prom
         return new Map(some.map((scenario) => [scenario, unitsFromLog(log, scenario)]));
       },
     };
-    return await tellAll(listener, scenarios, atOnce);
+    return await runAll(subject, scenarios, concurrency);
   } finally {
     await supervisor.detach();
     await systemd.stop();
   }
 }
 
-async function tellOurs(scenarios: readonly Scenario[], atOnce: number): Promise<Stories> {
+async function runOnSupervisor(
+  scenarios: readonly Scenario[],
+  concurrency: number,
+): Promise<Outcomes> {
   // Those of a run that was killed.
   await removeLeftovers(scenarios);
   // Fails if the path exists, so nothing that others made is ever removed.
   await mkdir(MOUNTS_DIRECTORY);
   const { supervisor, states } = await startReal();
-  const listener = {
+  const subject = {
     supervisor,
     kill: (pid: number) => process.kill(pid, "SIGKILL"),
     units: async (some: readonly Scenario[]) => {
-      const stories = new Map<Scenario, Story["units"]>();
+      const outcomes = new Map<Scenario, Outcome["units"]>();
       for (const scenario of some) {
-        const units: Record<string, Story["units"][string]> = {};
+        const units: Record<string, Outcome["units"][string]> = {};
         for (const unit of scenario.units.keys()) {
           const { result } = (await supervisor.status(unit))!;
           units[unit.slice(scenario.name.length + 1)] = {
@@ -85,13 +91,13 @@ async function tellOurs(scenarios: readonly Scenario[], atOnce: number): Promise
             result,
           };
         }
-        stories.set(scenario, units);
+        outcomes.set(scenario, units);
       }
-      return stories;
+      return outcomes;
     },
   };
   try {
-    return await tellAll(listener, scenarios, atOnce);
+    return await runAll(subject, scenarios, concurrency);
   } finally {
     await supervisor.shutdown();
     await removeLeftovers(scenarios);
@@ -130,40 +136,40 @@ export function comparisonTests(scenarios: readonly Scenario[]): void {
   const wrong = new Map<Scenario, string>();
   /** The mismatches after which a scenario was run again. */
   const retried = new Map<Scenario, string[]>();
-  let told = false;
+  let hasRun = false;
 
   it("runs the scenarios on both systemd and the supervisor", { timeout: 1_200_000 }, async () => {
     let left = scenarios;
-    for (const atOnce of ROUNDS) {
+    for (const concurrency of ROUNDS) {
       for (const [scenario, difference] of wrong) {
         retried.set(scenario, [...(retried.get(scenario) ?? []), difference]);
       }
       wrong.clear();
       const [theirs, ours] = await Promise.all([
-        tellApart(tellSystemd, left, atOnce),
-        tellApart(tellOurs, left, atOnce),
+        runIsolatingReloads(runOnSystemd, left, concurrency),
+        runIsolatingReloads(runOnSupervisor, left, concurrency),
       ]);
       for (const scenario of left) {
-        const difference = whatIsWrong(scenario, ours.get(scenario)!, theirs.get(scenario)!);
+        const difference = describeMismatch(scenario, ours.get(scenario)!, theirs.get(scenario)!);
         if (difference === undefined) continue;
         wrong.set(scenario, difference);
-        console.warn(`${scenario.title}, ${atOnce} at once: ${difference}`);
+        console.warn(`${scenario.title}, ${concurrency} at once: ${difference}`);
       }
       left = [...wrong.keys()];
-      if (left.length === 0 || left.length > AGAIN_MAX) break;
+      if (left.length === 0 || left.length > RETRIED_MAX) break;
     }
-    told = true;
+    hasRun = true;
     const counts = [...retried].map(([{ title }, { length }]) => `\n  ${title}: ${length}`);
     console.warn(
       `${retried.size} of ${scenarios.length} scenarios needed retries${counts.join("")}`,
     );
-    expect(left.length, "stories that went wrong").toBeLessThanOrEqual(AGAIN_MAX);
+    expect(left.length, "mismatched scenarios").toBeLessThanOrEqual(RETRIED_MAX);
   });
 
   it.for(scenarios)("$title", (scenario, { task }) => {
     // The JSON report carries this, and the summary of `npm test` lists it.
     if (retried.has(scenario)) Object.assign(task.meta, { retries: retried.get(scenario) });
-    expect(told, "whether the stories were told").toBe(true);
+    expect(hasRun, "whether the scenarios ran").toBe(true);
     const difference = wrong.get(scenario);
     if (difference !== undefined) throw new Error(difference);
   });

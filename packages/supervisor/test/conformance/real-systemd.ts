@@ -78,8 +78,8 @@ export class RealSystemd {
     // The first lines after the change get lost: wait until some do not.
     for (let tries = 0; tries < 50; tries += 1) {
       await systemd.inside("systemctl", "start", WARM_UP);
-      const told = (await systemd.log()).some((line) => line.startsWith(`${WARM_UP}: Changed`));
-      if (told) return systemd;
+      const isLogged = (await systemd.log()).some((line) => line.startsWith(`${WARM_UP}: Changed`));
+      if (isLogged) return systemd;
     }
     throw new Error("systemd does not log");
   }

@@ -16,7 +16,7 @@ export interface Step {
   readonly waits: boolean;
 }
 
-/** A story told to both systemd and this package. */
+/** A scenario to run on both systemd and this package. */
 export interface Scenario {
   /** The file's name without its extension. */
   readonly title: string;
@@ -25,7 +25,7 @@ export interface Scenario {
   /** Texts by the units' full names, the scenario's name in front. */
   readonly units: ReadonlyMap<string, string>;
   /** The unit texts to reload the units with. */
-  readonly anew: ReadonlyMap<string, string>;
+  readonly reloaded: ReadonlyMap<string, string>;
   readonly steps: readonly Step[];
   /** The unit whose end is waited for, and the sub state that it ends in. */
   readonly until: readonly [unit: string, sub: string];
@@ -33,7 +33,7 @@ export interface Scenario {
   readonly differs: string | undefined;
 }
 
-const FOLDER = join(import.meta.dirname, "stories");
+const FOLDER = join(import.meta.dirname, "scenarios");
 
 /**
  * Replaces `/tmp/mounts` in the scenarios, so that a run mounts and deletes only in a directory of its
@@ -41,35 +41,40 @@ const FOLDER = join(import.meta.dirname, "stories");
  */
 export const MOUNTS_DIRECTORY: string = `/tmp/mounts${randomBytes(6).toString("hex")}`;
 
-/** A pattern for the names of the stories to tell, while one works on some. */
+/** Selects scenarios by name, for debugging. */
 const CHOSEN = new RegExp(process.env["STORIES"] ?? "");
 
 /**
- * The stories of the folder `stories`, one a file: after `--- NAME.TYPE` the text of a unit, in which
- * `@` stands for the story's name and a dash, `@@` for itself; after `--- steps` what is done (`.service` is left
- * out), such as `stop a fail` with a job mode or `start a &` for what nobody waits for, and at the end
- * `until SUB`, the state that the first unit ends in. `load a` has a unit read anew, with the text after
- * `--- NAME.TYPE anew`; `await a SUB` waits for a state, and `reset-failed a` is systemctl's.
+ * The scenarios in `scenarios/`, one per file. `--- NAME.TYPE` starts a unit's text, in which `@`
+ * stands for the scenario's name and a dash, and `@@` for `@`. `--- steps` starts the steps, which
+ * omit `.service`: `stop a fail` gives a job mode, `start a &` does not wait, `load a` loads the text
+ * under `--- NAME.TYPE reloaded`, `await a SUB` waits for a state, and `reset-failed a` is as in
+ * systemctl. The last step, `until SUB`, names the first unit's final state.
  */
 export const SCENARIOS: readonly Scenario[] = readdirSync(FOLDER)
-  .filter((file) => file.endsWith(".story") && CHOSEN.test(file))
+  .filter((file) => file.endsWith(".scenario") && CHOSEN.test(file))
   .sort()
-  .map((file) => readStory(file.replace(/\.story$/, ""), readFileSync(join(FOLDER, file), "utf8")));
+  .map((file) =>
+    parseScenario(file.replace(/\.scenario$/, ""), readFileSync(join(FOLDER, file), "utf8")),
+  );
 
-function readStory(story: string, source: string): Scenario {
-  const name = story.replace(/^tmp-mounts/, MOUNTS_DIRECTORY.slice(1).replace("/", "-"));
+function parseScenario(fileName: string, source: string): Scenario {
+  const name = fileName.replace(/^tmp-mounts/, MOUNTS_DIRECTORY.slice(1).replace("/", "-"));
   const text = source.replaceAll("/tmp/mounts", MOUNTS_DIRECTORY);
   const full = (unit: string): string => `${name}-${unit.includes(".") ? unit : `${unit}.service`}`;
   const own = (mark: string): string => (mark === "@@" ? "@" : `${name}-`);
   const units = new Map<string, string>();
-  const anew = new Map<string, string>();
+  const reloaded = new Map<string, string>();
   let lines: readonly string[] = [];
   for (const part of text.split(/^--- /m).slice(1)) {
     const [title = "", ...body] = part.trimEnd().split("\n");
-    const unit = title.replace(/ anew$/, "");
+    const unit = title.replace(/ reloaded$/, "");
     if (title === "steps") lines = body;
     else
-      (unit === title ? units : anew).set(full(unit), `${body.join("\n").replace(/@@?/g, own)}\n`);
+      (unit === title ? units : reloaded).set(
+        full(unit),
+        `${body.join("\n").replace(/@@?/g, own)}\n`,
+      );
   }
   const [first = ""] = units.keys();
   const steps = lines.slice(0, -1).map((line): Step => {
@@ -84,5 +89,5 @@ function readStory(story: string, source: string): Scenario {
   });
   const sub = lines.at(-1)?.replace(/^until /, "") ?? "";
   const differs = /^differs: (.*)$/m.exec(text)?.[1];
-  return { title: story, name, units, anew, steps, until: [first, sub], differs };
+  return { title: fileName, name, units, reloaded, steps, until: [first, sub], differs };
 }

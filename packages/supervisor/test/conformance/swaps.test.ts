@@ -17,7 +17,7 @@ if (skip) console.warn(`skipped: ${skip}`);
 type Verb = "start" | "stop" | "restart" | "reload";
 
 /** Swap scenarios: the actions, the unit's settings and the backing store. */
-const STORIES: readonly {
+const SCENARIOS: readonly {
   readonly name: string;
   readonly settings?: string;
   readonly what?: "nothing" | "fifo";
@@ -33,10 +33,10 @@ const STORIES: readonly {
   { name: "timeout", what: "fifo", settings: "TimeoutSec=300ms", verbs: ["start", "stop"] },
 ];
 
-async function tell(
+async function run(
   supervisor: LocalSupervisor,
   unit: string,
-  { settings = "", verbs }: (typeof STORIES)[number],
+  { settings = "", verbs }: (typeof SCENARIOS)[number],
 ): Promise<readonly string[]> {
   await supervisor.load(unit, `[Swap]\n${settings}\n`);
   const results: string[] = [];
@@ -64,20 +64,20 @@ describe.skipIf(skip)("swap units compared with systemd", () => {
     await rm(directory, { recursive: true, force: true });
   }, 60_000);
 
-  it.each(STORIES)("$name", { timeout: 180_000 }, async (story) => {
+  it.each(SCENARIOS)("$name", { timeout: 180_000 }, async (scenario) => {
     const theirs = await connectSystemd({ root: directory });
     onTestFinished(() => theirs.shutdown());
     // Removed once the supervisor has switched off what is in it.
     const folder = await temporaryDirectory();
     const { supervisor, states } = await startReal();
     for (const place of [folder, join(directory, "run")]) {
-      if (story.what === undefined) makeSwapFile(join(place, story.name));
-      else if (story.what === "fifo") execFileSync("mkfifo", [join(place, story.name)]);
+      if (scenario.what === undefined) makeSwapFile(join(place, scenario.name));
+      else if (scenario.what === "fifo") execFileSync("mkfifo", [join(place, scenario.name)]);
     }
-    const unit = unitNameOfPath(join(folder, story.name), "swap");
-    const theirUnit = unitNameOfPath(`/run/${story.name}`, "swap");
-    const jobs = await tell(supervisor, unit, story);
-    expect(jobs).toEqual(await tell(theirs, theirUnit, story));
+    const unit = unitNameOfPath(join(folder, scenario.name), "swap");
+    const theirUnit = unitNameOfPath(`/run/${scenario.name}`, "swap");
+    const jobs = await run(supervisor, unit, scenario);
+    expect(jobs).toEqual(await run(theirs, theirUnit, scenario));
     const changes = (await systemd!.log()).flatMap((line) => {
       const [, to = ""] = /Changed \S+ -> (\S+)$/.exec(line) ?? [];
       return line.startsWith(`${theirUnit}: `) && to !== "" ? [to] : [];

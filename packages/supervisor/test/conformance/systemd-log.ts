@@ -1,25 +1,25 @@
+import type { Outcome } from "./outcome.js";
 import type { Scenario } from "./scenarios.js";
-import type { Story } from "./story.js";
 
 /** Taken from the log: systemd forgets a unit that is dead, and its result with it. */
-export function unitsFromLog(log: readonly string[], scenario: Scenario): Story["units"] {
-  const story: Record<string, { states: string[]; result: string }> = {};
+export function unitsFromLog(log: readonly string[], scenario: Scenario): Outcome["units"] {
+  const outcomes: Record<string, { states: string[]; result: string }> = {};
   for (const unit of scenario.units.keys()) {
     // Targets say it with a small letter and without a colon.
     const lines = log
       .filter((line) => line.startsWith(`${unit}: `) || line.startsWith(`${unit} changed`))
       .map((line) => line.slice(unit.length).replace(/^:? (c?)/, (_, c) => c.toUpperCase()));
     const stem = unit.slice(scenario.name.length + 1);
-    story[stem] = { states: lines.flatMap(changedTo), result: "success" };
+    outcomes[stem] = { states: lines.flatMap(changedTo), result: "success" };
     const end = lines.findLast((line) =>
       /^(Failed with|Skipped due|Deactivated|Changed (?:dead|failed) -> (?!failed|dead|auto-restart)|Changed failed -> dead)/.test(
         line,
       ),
     );
     const [, result] = /^(?:Failed|Skipped).*'(.*)'/.exec(end ?? "") ?? [];
-    if (result !== undefined) story[stem].result = result;
+    if (result !== undefined) outcomes[stem].result = result;
   }
-  return story;
+  return outcomes;
 }
 
 function changedTo(line: string): string[] {

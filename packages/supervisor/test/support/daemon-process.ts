@@ -12,13 +12,13 @@ const HELPER = join(import.meta.dirname, "../../../container/helper/spawner.pl")
 /** `daemon.ts` with all that it needs, from the sources, as a program for a plain `node`. */
 export interface DaemonProgram {
   /**
-   * Runs units in a process of its own until all are started, and the first has `said` its line in the
+   * Runs units in a process of its own until all are started, and the first has logged its line in the
    * journal, then kills that with SIGKILL.
    */
   runAndKill(
     directory: string,
     units: Readonly<Record<string, string>>,
-    said?: string,
+    logged?: string,
   ): Promise<void>;
   remove(): Promise<void>;
 }
@@ -40,8 +40,8 @@ export async function buildDaemon(): Promise<DaemonProgram> {
     },
   });
   return {
-    runAndKill: (directory, units, said) =>
-      runAndKill(join(folder, "main.mjs"), { directory, units, said }),
+    runAndKill: (directory, units, logged) =>
+      runAndKill(join(folder, "main.mjs"), { directory, units, logged }),
     remove: () => rm(folder, { recursive: true, maxRetries: 10 }),
   };
 }

@@ -9,10 +9,10 @@ export interface DaemonSettings {
   readonly helper: string;
   readonly units: Readonly<Record<string, string>>;
   /** A line of the first unit that is waited for. */
-  readonly said?: string | undefined;
+  readonly logged?: string | undefined;
 }
 
-const { directory, units, helper, said } = JSON.parse(process.argv[2] ?? "{}") as DaemonSettings;
+const { directory, units, helper, logged } = JSON.parse(process.argv[2] ?? "{}") as DaemonSettings;
 const runtime = await createRuntime({
   directory: join(directory, "runtime"),
   adoptMs: 60_000,
@@ -22,9 +22,9 @@ const supervisor = await createSupervisor({ runtime, directory: join(directory, 
 for (const [name, content] of Object.entries(units)) await supervisor.load(name, content);
 for (const name of Object.keys(units)) await supervisor.start(name);
 const [first = ""] = Object.keys(units);
-if (said !== undefined) {
+if (logged !== undefined) {
   for await (const { message } of supervisor.journal(first, { follow: true })) {
-    if (message === said) break;
+    if (message === logged) break;
   }
 }
 console.log("up");

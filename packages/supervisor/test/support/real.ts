@@ -30,7 +30,7 @@ export interface RealHarness {
   notes(unit: string): Promise<string[]>;
   reached(unit: string, wanted: (status: UnitStatus) => boolean): Promise<UnitStatus>;
   /** Resolves when the unit has written the line. */
-  said(unit: string, line: string): Promise<void>;
+  logged(unit: string, line: string): Promise<void>;
 }
 
 /** A supervisor over the process runtime of `@flotilla/container`. */
@@ -57,7 +57,7 @@ export async function startReal(
     output: async (unit) => messages(supervisor, unit, false),
     notes: async (unit) => messages(supervisor, unit, true),
     reached: (unit, wanted) => reached(supervisor, changes, unit, wanted),
-    said: (unit, line) => said(supervisor, unit, line),
+    logged: (unit, line) => logged(supervisor, unit, line),
   };
 }
 
@@ -66,7 +66,7 @@ async function messages(s: LocalSupervisor, unit: string, own: boolean): Promise
   return entries.filter(({ source }) => (source === "supervisor") === own).map((e) => e.message);
 }
 
-async function said(supervisor: LocalSupervisor, unit: string, line: string): Promise<void> {
+async function logged(supervisor: LocalSupervisor, unit: string, line: string): Promise<void> {
   const stop = new AbortController();
   const { signal } = stop;
   for await (const { message } of supervisor.journal(unit, { follow: true, signal })) {
