@@ -8,12 +8,12 @@ export function contextOf(
   api: { readonly [K in keyof Client]?: unknown },
   format: Format = "table",
   terminal = false,
-): { readonly context: UnitContext; readonly said: string[] } {
-  const said: string[] = [];
+): { readonly context: UnitContext; readonly printed: string[] } {
+  const printed: string[] = [];
   const output = new Output({
     format,
     terminal,
-    write: async (text) => void said.push(text.trimEnd()),
+    write: async (text) => void printed.push(text.trimEnd()),
   });
   const context = {
     api: { downMachines: async () => [], ...api },
@@ -21,7 +21,7 @@ export function contextOf(
     outcomes: output.outcomes(),
     failures: [],
     paint: (_: unknown, text: string) => text,
-    warn: (line: string) => void said.push(line),
+    warn: (line: string) => void printed.push(line),
   } as unknown as UnitContext;
-  return { context, said };
+  return { context, printed };
 }

@@ -58,7 +58,7 @@ describe("flotillad refuses", () => {
     const peers = cluster.members.map(
       ({ name, ports }) => `${name}=http://127.0.0.1:${ports.peer}`,
     );
-    const stranger = await flotillad(
+    const mismatch = await flotillad(
       "--dev",
       "--name=n3",
       "--cluster-id=other",
@@ -66,9 +66,9 @@ describe("flotillad refuses", () => {
       `--initial-cluster=${peers.join(",")}`,
       `--listen-peer=127.0.0.1:${third?.ports.peer}`,
     );
-    expect(stranger.code).toBe(1);
-    expect(stranger.stderr).toMatch(/cluster/);
-    expect(stranger.stderr).toMatch(
+    expect(mismatch.code).toBe(1);
+    expect(mismatch.stderr).toMatch(/cluster/);
+    expect(mismatch.stderr).toMatch(
       /hint: all members of a cluster must have the same --cluster-id/,
     );
     for (const member of [first, second]) expect(member?.running).toBe(true);

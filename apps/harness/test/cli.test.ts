@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { FLOTILLA, FlotillaCluster, waitFor } from "../src/index.js";
-import { cli, untilTold } from "./run.js";
-import { LONG_LEASES, PATIENT } from "./support.js";
+import { cli, untilReported } from "./run.js";
+import { LONG_LEASES, ONLY_WAITS } from "./support.js";
 
 const SLEEPER = `# kept byte for byte
 [Unit]
@@ -58,7 +58,7 @@ describe("flotilla against a cluster", () => {
     const content = (word: string): string =>
       `[Service]\nExecStart=/bin/sh -c 'echo ${word}; exec sleep 1000'\n[X-Flotilla]\nService=web\nPort=8080\n`;
     writeFileSync(path, content("old"));
-    expect(await flotilla("start", path)).toMatchObject({ code: 0, stderr: PATIENT });
+    expect(await flotilla("start", path)).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     const services = await waitFor("the service", async () => {
       const { stdout } = await flotilla("services");
       return stdout.includes("web") && stdout;
@@ -83,7 +83,7 @@ describe("flotilla against a cluster", () => {
       stdout: "Unit sleep@.service inactive\n",
     });
     const started = await flotilla("start", "sleep@1", "sleep@2", "sleep@3");
-    expect(started.stderr).toEqual(PATIENT);
+    expect(started.stderr).toEqual(ONLY_WAITS);
     expect(started.stdout).toMatch(
       /^(Unit sleep@\d\.service launched on [0-9a-f]{8}\.\.\.\/127\.0\.0\.1\n){3}$/,
     );
@@ -284,7 +284,7 @@ describe("flotilla against a cluster", () => {
       const { code, stdout, stderr } = await flotilla(...args, "-o", "json");
       expect({ code, stderr: stderr.replace(/^Success.*\n/m, "") }).toEqual({
         code: 0,
-        stderr: PATIENT,
+        stderr: ONLY_WAITS,
       });
       return JSON.parse(stdout);
     };
@@ -323,7 +323,7 @@ describe("flotilla against a cluster", () => {
       "[Unit]\nRequires=needed.service\nAfter=needed.service\n[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineOf=needed.service\n",
     );
     await flotilla("load", needed);
-    const started = await untilTold(flotilla, ["start", needing]);
+    const started = await untilReported(flotilla, ["start", needing]);
     expect(started).toMatchObject({ code: 1, stdout: "" });
     expect(started.stderr).toMatch(/needing\.service was not started on .*: dependency\n {2}Dep/);
     expect((await flotilla("destroy", "needing", "needed")).code).toBe(0);

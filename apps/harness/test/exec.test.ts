@@ -12,7 +12,7 @@ import { LONG_LEASES } from "./support.js";
 import { busyboxRoot, containers } from "./units/containers.js";
 
 /** A command's output and exit code. */
-interface Said {
+interface Output {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -75,7 +75,7 @@ describe("flotilla exec with input", () => {
     return child;
   }
 
-  async function result(child: ChildProcess, input?: string | Buffer): Promise<Said> {
+  async function result(child: ChildProcess, input?: string | Buffer): Promise<Output> {
     const said = { stdout: "", stderr: "" };
     child.stdout?.on("data", (text) => (said.stdout += text));
     child.stderr?.on("data", (text) => (said.stderr += text));

@@ -38,14 +38,14 @@ export type Cli = (...args: string[]) => Promise<RunResult>;
  * failure only
  * briefly, and a busy machine may miss that window.
  */
-export function untilTold(
+export function untilReported(
   flotilla: Cli,
   args: readonly string[],
-  isTold: (result: RunResult) => boolean = ({ code }) => code !== 0,
+  isReported: (result: RunResult) => boolean = ({ code }) => code !== 0,
 ): Promise<RunResult> {
   return waitFor(`${args.join(" ")} to tell`, async () => {
     const result = await flotilla(...args);
-    return isTold(result) && result;
+    return isReported(result) && result;
   });
 }
 

@@ -30,8 +30,8 @@ describe.skipIf(!has(ETCDCTL))("a store with mutual TLS", () => {
     const etcdctl = (...args: string[]): Promise<RunResult> =>
       run(ETCDCTL, ["--endpoints", endpoints, ...args], { env: { ETCDCTL_API: "3" } });
 
-    const stranger = await etcdctl("--cacert", certificates.ca, "--command-timeout=2s", "get", "a");
-    expect(stranger.code).not.toBe(0);
+    const noCert = await etcdctl("--cacert", certificates.ca, "--command-timeout=2s", "get", "a");
+    expect(noCert.code).not.toBe(0);
     expect(await etcdctl(...own, "put", "a", "1")).toMatchObject({ code: 0, stdout: "OK\n" });
 
     // Store authentication blocks other clients but not the cluster's own nodes.

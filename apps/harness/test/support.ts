@@ -24,7 +24,7 @@ export const LONG_LEASES = "--machine-ttl=30";
  * Matches the stderr of a successful command, which may print "waiting for" lines on a busy
  * machine.
  */
-export const PATIENT: unknown = expect.stringMatching(/^(waiting for .*\n)*$/);
+export const ONLY_WAITS: unknown = expect.stringMatching(/^(waiting for .*\n)*$/);
 
 export const has = (path: string): boolean => existsSync(path);
 export const ETCDCTL = "/usr/bin/etcdctl";

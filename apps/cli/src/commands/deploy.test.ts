@@ -37,8 +37,8 @@ it("reports only the failed run's output and exit status", () => {
   const failed = end("exited, status=1/FAILURE");
   const reverted = [started, line("stdout", "the old file works again")];
   expect(wordsOfFailed([...old, started, failed, ...reverted])).toEqual([failed.message]);
-  const said = line("stderr", "no such port");
-  expect(wordsOfFailed([...old, started, said, failed, ...reverted])).toEqual([
+  const printed = line("stderr", "no such port");
+  expect(wordsOfFailed([...old, started, printed, failed, ...reverted])).toEqual([
     ...["no such port", failed.message],
   ]);
   expect(wordsOfFailed([...old, ...reverted])).toEqual([]);

@@ -168,8 +168,8 @@ async function follow(
       const updated = now.units.filter((unit) => unit.updated).length;
       if (updated !== reported) await report(`${name}: ${updated} of ${total} updated\n`);
       reported = updated;
-      const goesOn = now.phase === "running" || now.phase === "reverting";
-      if (!goesOn) return { value: now };
+      const isActive = now.phase === "running" || now.phase === "reverting";
+      if (!isActive) return { value: now };
       const why = now.reason === "" ? "" : `: ${now.reason}`;
       return { waiting: `it is ${now.phase}${why}`, share: updated / total };
     },

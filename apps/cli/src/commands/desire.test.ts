@@ -9,7 +9,7 @@ import { lowerState, raiseState } from "./desire.js";
 import { destroy } from "./destroy.js";
 
 /** A cluster with only web.service, and the captured output. */
-function cluster(): { readonly context: UnitContext; readonly said: string[] } {
+function cluster(): { readonly context: UnitContext; readonly printed: string[] } {
   const unit = {
     name: "web.service",
     desired: "launched",
@@ -33,11 +33,11 @@ function cluster(): { readonly context: UnitContext; readonly said: string[] } {
 const UNKNOWN = "WARNING: unit gone.service is not in the cluster";
 
 it("skips missing units when stopping or unloading", async () => {
-  const { context, said } = cluster();
+  const { context, printed } = cluster();
   await lowerState(context, ["gone", "web"], "loaded", { block: false, verb: "stop" });
   await lowerState(context, ["gone", "web"], "inactive", { block: false, verb: "unload" });
   await destroy(context, ["gone", "web"], { block: false });
-  expect(said).toEqual([
+  expect(printed).toEqual([
     ...[UNKNOWN, "Triggered unit web.service stop"],
     ...[UNKNOWN, "Triggered unit web.service unload"],
     ...[UNKNOWN, "Destroyed web.service"],
@@ -53,23 +53,23 @@ function unitFile(name: string, command: string): string {
 }
 
 it("prints a summary after waiting for units to stop", async () => {
-  const { context, said } = cluster();
+  const { context, printed } = cluster();
   await lowerState(context, ["web"], "loaded", { block: true, verb: "stop" });
   await lowerState(context, ["web"], "inactive", { block: true, verb: "unload" });
-  expect(said).toEqual([
+  expect(printed).toEqual([
     ...["Unit web.service inactive", "Successfully stopped units [web.service]."],
     ...["Unit web.service inactive", "Successfully unloaded units [web.service]."],
   ]);
 });
 
 it("replaces a running unit's file only on start", async () => {
-  const { context, said } = cluster();
+  const { context, printed } = cluster();
   const file = unitFile("web.service", "/bin/new");
   const put = vi.spyOn(context.api, "put");
   const options = { block: false, replace: true };
   await raiseState(context, [file], "inactive", { ...options, verb: "submit" });
   expect(put).toHaveBeenLastCalledWith("web.service", { desired: "launched" });
-  expect(said).toEqual([
+  expect(printed).toEqual([
     `WARNING: unit web.service in the cluster differs from ${file}; use start --replace to apply the file`,
   ]);
   await raiseState(context, [file], "launched", { ...options, verb: "start" });
@@ -77,18 +77,18 @@ it("replaces a running unit's file only on start", async () => {
 });
 
 it("says that there is nothing to replace", async () => {
-  const { context, said } = cluster();
+  const { context, printed } = cluster();
   const options = { block: false, replace: true, verb: "start" };
   await raiseState(context, [unitFile("web.service", "/bin/old")], "launched", options);
-  expect(said[0]).toBe("Found same Unit(web.service) in Registry, nothing to do");
+  expect(printed[0]).toBe("Found same Unit(web.service) in Registry, nothing to do");
 });
 
 it("names the requested command in its output", async () => {
-  const { context, said } = cluster();
+  const { context, printed } = cluster();
   const file = unitFile("new.service", "/bin/true");
   const options = { block: false, replace: false, verb: "submit" };
   await raiseState(context, [file], "inactive", options);
-  expect(said).toEqual(["Triggered unit new.service submit"]);
+  expect(printed).toEqual(["Triggered unit new.service submit"]);
 });
 
 it("hints at stopping the instances when given a template", async () => {

@@ -4,7 +4,7 @@ import { destroy } from "./destroy.js";
 
 it("removes all units before it waits for one", async () => {
   const done: string[] = [];
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     destroy: async (name: string) => void done.push(name),
     states: async () => {
       done.push("looked");
@@ -13,5 +13,5 @@ it("removes all units before it waits for one", async () => {
   });
   await destroy(context, ["web@1", "web@2"], { block: true });
   expect(done).toEqual(["web@1.service", "web@2.service", "looked"]);
-  expect(said).toEqual(["Destroyed web@1.service", "Destroyed web@2.service"]);
+  expect(printed).toEqual(["Destroyed web@1.service", "Destroyed web@2.service"]);
 });

@@ -10,11 +10,11 @@ it("lists machines in wide format, including those that report no capacity", asy
     { id: "a", name: "old", ...of },
     { id: "b", name: "new", ...of, capacity },
   ];
-  const { context, said } = contextOf({ machines: async () => machines }, "wide");
+  const { context, printed } = contextOf({ machines: async () => machines }, "wide");
   const program = new Command();
   addLists(program, () => context);
   await program.parseAsync(["list-machines", "-o", "wide"], { from: "user" });
-  const rows = said.join("\n").split("\n");
+  const rows = printed.join("\n").split("\n");
   expect(rows).toHaveLength(3);
   expect(rows[1]).toMatch(/^a\s+old\s/);
   expect(rows[2]).toMatch(/^b\s+new\s+10\.0\.0\.1\s+active\s+4\s+1/);
@@ -22,11 +22,11 @@ it("lists machines in wide format, including those that report no capacity", asy
 
 it("warns about named units that do not exist", async () => {
   const states = [{ name: "web@1.service", machine: "a", hash: "", load: "", active: "", sub: "" }];
-  const { context, said } = contextOf({ states: async () => states, machines: async () => [] });
+  const { context, printed } = contextOf({ states: async () => states, machines: async () => [] });
   const program = new Command();
   addLists(program, () => context);
   await program.parseAsync(["list-units", "web@", "db"], { from: "user" });
-  expect(said).toEqual([
+  expect(printed).toEqual([
     "WARNING: unit db does not exist",
     expect.stringMatching(/\nweb@1\.service\t[^\n]*$/),
   ]);
@@ -49,11 +49,11 @@ it.each([
       units: async () => [{ name: "a.service", hash: "", desired: "launched", target: id }],
     };
     for (const terminal of [true, false]) {
-      const { context, said } = contextOf(api, "table", terminal);
+      const { context, printed } = contextOf(api, "table", terminal);
       const program = new Command();
       addLists(program, () => context);
       await program.parseAsync([verb], { from: "user" });
-      expect(said.join("\n")).toMatch(terminal ? named : fleet);
+      expect(printed.join("\n")).toMatch(terminal ? named : fleet);
     }
   },
 );

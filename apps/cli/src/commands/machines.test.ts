@@ -19,7 +19,7 @@ async function run(
   words: string,
   format: Format = "table",
   copyingLooks = 0,
-): Promise<[said: string[], looks: number, set: unknown[]]> {
+): Promise<[printed: string[], looks: number, set: unknown[]]> {
   const steps: (Partial<UnitInfo> & { readonly on?: string })[] = [
     { current: "inactive", unplaced: "it stops first", on: "a" },
     { current: "inactive", target: "b" },
@@ -27,7 +27,7 @@ async function run(
   ];
   let look = 0;
   const set: unknown[] = [];
-  const { context, said } = contextOf(
+  const { context, printed } = contextOf(
     {
       machines: async () => MACHINES,
       setAvailability: async (id: string, body: PutAvailability) =>
@@ -53,9 +53,9 @@ async function run(
   addAvailability(program, () => context);
   addRebalance(program, () => context);
   await program.parseAsync(words.split(" "), { from: "user" }).catch((error: Error) => {
-    said.push(error.message);
+    printed.push(error.message);
   });
-  return [said, look, set];
+  return [printed, look, set];
 }
 
 it("rebalance waits for moved units to run, unless --no-wait is given", async () => {
@@ -73,17 +73,17 @@ it("rebalance prints the moves as JSON even if the wait times out", async () => 
 });
 
 it("drain reports each unit that moves", async () => {
-  const [said] = await run("drain n-a");
-  expect(said).toEqual([
+  const [printed] = await run("drain n-a");
+  expect(printed).toEqual([
     "Unit web.service moves from n-a to n-b",
     "Machine a.../10.0.0.1 is drained",
   ]);
 });
 
 it("drain waits until the volume of a stopped unit has left", async () => {
-  const [said, looks] = await run("drain n-a", "table", 4);
+  const [printed, looks] = await run("drain n-a", "table", 4);
   expect(looks).toBe(5);
-  expect(said.slice(-2)).toEqual([
+  expect(printed.slice(-2)).toEqual([
     "Unit web.service moves from n-a to n-b",
     "Machine a.../10.0.0.1 is drained",
   ]);
@@ -105,20 +105,20 @@ it("prints the machine's new availability as JSON", async () => {
 });
 
 it("cordons the other machines first when draining several in turn", async () => {
-  const [said, , set] = await run("drain n-a n-b", "json");
+  const [printed, , set] = await run("drain n-a n-b", "json");
   expect(set).toEqual([
     ["b", "cordoned"],
     ["a", "draining"],
     ["b", "draining"],
   ]);
-  expect(JSON.parse(said[0] ?? "")).toMatchObject([{ machine: "a" }, { machine: "b" }]);
+  expect(JSON.parse(printed[0] ?? "")).toMatchObject([{ machine: "a" }, { machine: "b" }]);
   const [refused, , nothing] = await run("cordon n-a n-c");
   expect(refused).toEqual(['there is no machine "n-c"']);
   expect(nothing).toEqual([]);
 });
 
 it("reports the machines left cordoned when a drain fails", async () => {
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     machines: async () => MACHINES,
     setAvailability: async () => undefined,
     plan: async () => ({ moves: [] }),
@@ -134,7 +134,7 @@ it("reports the machines left cordoned when a drain fails", async () => {
     from: "user",
   });
   await expect(drained).rejects.toThrow("gave up waiting for n-a to be empty");
-  expect(said).toEqual([
+  expect(printed).toEqual([
     "cordoned but not drained: n-b. Continue with flotilla machine drain n-b, or undo it with flotilla machine uncordon n-b",
   ]);
 });

@@ -12,7 +12,7 @@ async function run(
   message = "Dependency failed: db.service (failed).",
 ): Promise<string[]> {
   const own = { name: UNIT.name, hash: UNIT.hash, machine: UNIT.target, ...state };
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     states: async () => [own],
     machines: async () => [],
     status: async () => [
@@ -26,7 +26,7 @@ async function run(
     ],
   });
   await withOutcomes(context, (own) => reportStarts(own, [UNIT]));
-  return said;
+  return printed;
 }
 
 it("does not report a unit as launched if it was not started", async () => {

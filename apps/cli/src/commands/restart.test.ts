@@ -8,9 +8,9 @@ import { restart } from "./restart.js";
 /** Restarts units with these desired states. Returns the output and the restarted units. */
 async function restarted(
   units: Readonly<Record<string, DesiredState>>,
-): Promise<{ readonly said: string[]; readonly done: string[] }> {
+): Promise<{ readonly printed: string[]; readonly done: string[] }> {
   const done: string[] = [];
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     unit: async (name: string) => ({ name, desired: units[name] }) as UnitInfo,
     restart: async (name: string) => {
       done.push(name);
@@ -19,12 +19,12 @@ async function restarted(
     machines: async () => [],
   });
   await restart(context, Object.keys(units), {});
-  return { said, done };
+  return { printed, done };
 }
 
 it("skips an inactive unit and continues", async () => {
-  const { said, done } = await restarted({ "a.service": "inactive", "b.service": "launched" });
-  expect(said).toEqual([
+  const { printed, done } = await restarted({ "a.service": "inactive", "b.service": "launched" });
+  expect(printed).toEqual([
     "WARNING: unit a.service is inactive and was not restarted; start it with flotilla start",
     "Unit b.service launched on 113f16a7...",
   ]);
@@ -33,7 +33,7 @@ it("skips an inactive unit and continues", async () => {
 
 it("does not wait for restarts with --no-wait", async () => {
   const asked: unknown[] = [];
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     unit: async (name: string) => ({ name, desired: name === "a.service" ? "loaded" : "launched" }),
     put: async (name: string, body: object) => asked.push([name, body]),
     restart: async (name: string, options: object) => asked.push([name, options]),
@@ -43,11 +43,11 @@ it("does not wait for restarts with --no-wait", async () => {
     ["a.service", { desired: "launched" }],
     ["b.service", { wait: false }],
   ]);
-  expect(said).toEqual(["a", "b"].map((name) => `Triggered unit ${name}.service restart`));
+  expect(printed).toEqual(["a", "b"].map((name) => `Triggered unit ${name}.service restart`));
 });
 
 it("restarts the other units if one is missing, then fails", async () => {
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     unit: async (name: string) => {
       if (name !== "b.service")
         throw new ClientError("unknown-unit", `no ${name}`, { status: 404 });
@@ -58,7 +58,7 @@ it("restarts the other units if one is missing, then fails", async () => {
   });
   const run = withOutcomes(context, (own) => restart(own, ["a", "b", "c"], {}));
   await expect(run).rejects.toThrow("no c.service");
-  expect(said).toEqual(["Unit b.service launched on 113f16a7...", "flotilla: no a.service"]);
+  expect(printed).toEqual(["Unit b.service launched on 113f16a7...", "flotilla: no a.service"]);
 });
 
 it("restarts nothing after the deadline and exits with 1", async () => {
@@ -67,7 +67,7 @@ it("restarts nothing after the deadline and exits with 1", async () => {
   // The clock advances only when the restart is aborted, so the first unit always gets its turn.
   const clock = vi.spyOn(performance, "now").mockReturnValue(0);
   onTestFinished(() => clock.mockRestore());
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     unit: async (name: string) => ({ name, desired: "launched" }),
     restart: (name: string, { signal }: { readonly signal: AbortSignal }) => {
       sent.push(name);
@@ -85,16 +85,16 @@ it("restarts nothing after the deadline and exits with 1", async () => {
     exitCode: 1,
   });
   expect(sent).toEqual(["a.service"]);
-  expect(said).toEqual([expect.stringContaining("gave up waiting for a.service to restart")]);
+  expect(printed).toEqual([expect.stringContaining("gave up waiting for a.service to restart")]);
 });
 
 it("prefers a permanent failure to a timeout for the exit code", async () => {
-  const { context, said } = contextOf({});
+  const { context, printed } = contextOf({});
   const run = withOutcomes(context, async ({ failures }) => {
     failures.push(new Error("a failed"), timedOut("b", "it is loaded"));
   });
   await expect(run).rejects.toThrow("a failed");
-  expect(said).toEqual([expect.stringContaining("gave up waiting for b")]);
+  expect(printed).toEqual([expect.stringContaining("gave up waiting for b")]);
 });
 
 it("shows progress on a terminal", async () => {

@@ -32,9 +32,9 @@ function clusterFor(count: number) {
 }
 
 it("makes no request for each instance", async () => {
-  const { api, context, said } = clusterFor(200);
+  const { api, context, printed } = clusterFor(200);
   await scale(context, "web@", "200", { block: true });
-  expect(said.filter((line) => line.includes("launched"))).toHaveLength(200);
+  expect(printed.filter((line) => line.includes("launched"))).toHaveLength(200);
   const calls = [api.scaling.scale, api.findUnit, api.units, api.machines, api.put];
   expect(calls.map(({ mock }) => mock.calls.length)).toEqual([1, 1, 1, 1, 0]);
 });

@@ -10,9 +10,9 @@ it("revokes tokens by ID or by unique name", async () => {
     { id: "d4", name: "a1" },
   ];
   const revokeToken = vi.fn(async () => {});
-  const { context, said } = contextOf({ tokens: async () => tokens, revokeToken });
+  const { context, printed } = contextOf({ tokens: async () => tokens, revokeToken });
   await revoke(context, ["ci", "a1", "c3", "gone"]);
-  expect(said).toEqual(["Revoked a1", "Revoked c3", "Revoked gone"]);
+  expect(printed).toEqual(["Revoked a1", "Revoked c3", "Revoked gone"]);
   revokeToken.mockClear();
   await expect(revoke(context, ["ci", "laptop"])).rejects.toMatchObject({
     message: "2 tokens have the name laptop",

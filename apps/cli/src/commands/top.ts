@@ -45,14 +45,14 @@ export function addTop(program: Command, context: (command: Command) => Context)
             exitCode: 2,
           });
         }
-        const goesOn = process.stdout.isTTY && !options.once && !output.isData;
+        const repeats = process.stdout.isTTY && !options.once && !output.isData;
         let before = await look(api);
         do {
           await sleep(pause);
           const now = await look(api);
           const rows = usage(before, now);
           const text = rowsText(rows, COLUMNS, Object.keys(COLUMNS), output);
-          if (!goesOn) return output.show(rows, () => text);
+          if (!repeats) return output.show(rows, () => text);
           const lines = [...now.reports.map(machineText), "", ...text.split("\n")];
           const shown = lines.slice(0, process.stdout.rows - 1).join("\n");
           // Turn auto-wrap off during the write, so that the terminal truncates long lines.
@@ -60,19 +60,19 @@ export function addTop(program: Command, context: (command: Command) => Context)
           // Not through `output`, which would show these escapes as text.
           await new Promise((resolve) => process.stdout.write(screen, resolve));
           before = now;
-        } while (goesOn);
+        } while (repeats);
       },
     );
 }
 
-type Look = Reports & { readonly at: number };
+type Sample = Reports & { readonly at: number };
 
-async function look(api: Context["api"]): Promise<Look> {
+async function look(api: Context["api"]): Promise<Sample> {
   return { ...(await api.reports()), at: performance.now() };
 }
 
 /** Computes the units' usage between two samples, busiest first. */
-export function usage(before: Look, now: Look): Row[] {
+export function usage(before: Sample, now: Sample): Row[] {
   const earlier = new Map<string, number>();
   for (const { machine, units } of before.reports) {
     for (const { unit, cpuUsec } of units) earlier.set(`${machine} ${unit}`, cpuUsec ?? 0);

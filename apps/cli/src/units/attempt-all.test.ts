@@ -24,7 +24,7 @@ function heldAttempts() {
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 it("processes units with bounded concurrency and reports them in order", async () => {
-  const { context, said } = contextOf({});
+  const { context, printed } = contextOf({});
   const { run, ends, order } = heldAttempts();
   const all = attemptAll(context, NAMES, async (own, { name: { name } }) => {
     await run(name);
@@ -40,7 +40,7 @@ it("processes units with bounded concurrency and reports them in order", async (
     for (const end of [...ends.values()].reverse()) end();
   }
   expect(await all).toEqual(NAMES);
-  expect(said).toEqual(NAMES.flatMap((name) => [`asked for ${name}`, name]));
+  expect(printed).toEqual(NAMES.flatMap((name) => [`asked for ${name}`, name]));
 });
 
 it("waits for earlier attempts on the same unit or its template", async () => {

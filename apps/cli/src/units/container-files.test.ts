@@ -42,10 +42,10 @@ it("matches instances by .container, but never every service", () => {
 });
 
 it("keeps the pins of a unit whose file is unchanged", async () => {
-  const { context, said } = cluster({ "web.service": PINNED });
+  const { context, printed } = cluster({ "web.service": PINNED });
   const unit = unitArgument(join(folder({ "web.container": TEXT }), "web"));
   const { body } = await putRequest(context, unit, "launched", { replace: true });
-  expect([body.content, said]).toEqual([PINNED, []]);
+  expect([body.content, printed]).toEqual([PINNED, []]);
 });
 
 it.each([

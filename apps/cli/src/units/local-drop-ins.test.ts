@@ -27,13 +27,13 @@ function folder(files: Record<string, string | null>): (name: string) => UnitArg
 }
 
 async function submitted(unit: UnitArgument, stored: Record<string, string> = {}) {
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     units: async () => [],
     findUnit: async (name: string) =>
       name in stored ? { name, content: stored[name], desired: "launched" } : undefined,
   });
   const { content = "" } = (await putRequest(context, unit, "launched", { replace: true })).body;
-  return { content, said, model: () => modelOf(unit.name.name, content) };
+  return { content, printed, model: () => modelOf(unit.name.name, content) };
 }
 
 it("applies drop-ins in systemd's order, and leaves out masked and other files", async () => {
@@ -98,8 +98,8 @@ it("gives an instance the drop-ins of its template and its own", async () => {
 
 it("warns about a drop-in without a unit file", async () => {
   const unit = folder({ "a.service.d/b.conf": sets("B=2") });
-  const { said } = await submitted(unit("a"), { "a.service": SERVICE });
-  expect(said.join()).toContain("a.service.d/b.conf is not applied");
+  const { printed } = await submitted(unit("a"), { "a.service": SERVICE });
+  expect(printed.join()).toContain("a.service.d/b.conf is not applied");
 });
 
 it.each(["\nEnvironment=A=1\n", "[Service]\n[Broken\n"])(

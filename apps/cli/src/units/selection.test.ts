@@ -30,9 +30,9 @@ it("matches units added later, and events about a selected template", () => {
 });
 
 it("expands patterns to units and leaves templates unchanged", async () => {
-  const { context, said } = contextOf({ units: async () => KNOWN });
+  const { context, printed } = contextOf({ units: async () => KNOWN });
   const isMeant = ({ desired }: { readonly desired: string }): boolean => desired !== "inactive";
   const units = await withoutPatterns(context, ["web@", "web@*", "db*", "web@1.service"], isMeant);
   expect(units).toEqual(["web@", "web@1.service", "web@22.service"]);
-  expect(said).toEqual(["WARNING: no unit matches db*"]);
+  expect(printed).toEqual(["WARNING: no unit matches db*"]);
 });

@@ -6,7 +6,7 @@ import { PATIENCE, waitFor } from "@flotilla/test-support";
 import { EtcdCluster } from "../cluster/etcd-cluster.js";
 import { ETCD } from "../cluster/executables.js";
 import { FlotillaCluster, type Member } from "../cluster/flotilla-cluster.js";
-import { Assassin } from "./assassin.js";
+import { EngineKiller } from "./engine-killer.js";
 import type { Moment } from "./store-proxy.js";
 
 export interface EngineSoakOptions {
@@ -62,11 +62,11 @@ export async function engineSoak(options: EngineSoakOptions): Promise<EngineAudi
     members: 3,
     command: [process.execPath, ETCD],
   });
-  await using assassin = await Assassin.before(store.endpoints, 4);
+  await using killer = await EngineKiller.before(store.endpoints, 4);
   await using cluster = await FlotillaCluster.start({
     directory,
     members: 4,
-    store: assassin.stores,
+    store: killer.stores,
     flags: [`--machine-ttl=${ttlSeconds}`],
   });
   await using admin = connect({ endpoints: store.endpoints });
@@ -103,7 +103,7 @@ export async function engineSoak(options: EngineSoakOptions): Promise<EngineAudi
    */
   const survives = async (plan: keyof typeof OPEN, step: number, moment: Moment) => {
     const open: readonly number[] = OPEN[plan];
-    const lower = assassin.aim(cluster.members, { step, moment });
+    const lower = killer.aim(cluster.members, { step, moment });
     await admin.delete("/flotilla/engine");
     await openTo(cluster, machines, open);
     await settled(open);

@@ -40,7 +40,7 @@ export class StoreProxy implements AsyncDisposable {
     this.#target = target;
     this.#watch = watch;
     this.#server = createServer();
-    this.#server.on("session", (session) => this.#meet(session));
+    this.#server.on("session", (session) => this.#accept(session));
     this.#server.on("stream", (stream, headers) => {
       this.#relay(stream, headers).catch(() => stream.close(constants.NGHTTP2_CANCEL));
     });
@@ -64,7 +64,7 @@ export class StoreProxy implements AsyncDisposable {
   }
 
   /** Ties both sessions together, so that the client notices when the member goes away. */
-  #meet(session: ServerHttp2Session): void {
+  #accept(session: ServerHttp2Session): void {
     const onward = connect(this.#target);
     this.#onward.set(session, onward);
     for (const [one, other] of [
@@ -83,8 +83,8 @@ export class StoreProxy implements AsyncDisposable {
     const isTransaction = headers[":path"] === "/etcdserverpb.KV/Txn";
     const body = isTransaction ? await bytesOf(stream) : undefined;
     const write = body && engineWrite(body);
-    const lives = write && this.#watch(write);
-    if (lives && !(await lives("before"))) return;
+    const survives = write && this.#watch(write);
+    if (survives && !(await survives("before"))) return;
     if (onward === undefined || stream.destroyed) return;
     const request = onward.request({ ...headers });
     request.on("error", () => undefined);
@@ -100,7 +100,7 @@ export class StoreProxy implements AsyncDisposable {
     });
     stream.on("wantTrailers", () => stream.sendTrailers(trailers));
     request.on("response", async (answer, flags) => {
-      if (lives && !(await lives("after"))) return;
+      if (survives && !(await survives("after"))) return;
       if (stream.destroyed) return;
       const isAll = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0;
       stream.respond(answer, isAll ? { endStream: true } : { waitForTrailers: true });

@@ -30,7 +30,7 @@ try {
   const run = async (name: string): Promise<void> => {
     const outcome = await suite.run(name);
     outcomes.set(name, outcome);
-    tell(outcome);
+    print(outcome);
   };
   for (const name of names) await run(name);
   const again = names.filter((name) => isUnexpectedFailure(outcomes.get(name)));
@@ -57,7 +57,7 @@ function isUnexpectedFailure(outcome: TestOutcome | undefined): boolean {
   return outcome?.result === "fail" && !isExpected(outcome);
 }
 
-function tell(outcome: TestOutcome): void {
+function print(outcome: TestOutcome): void {
   const { name, result, durationMs, output } = outcome;
   const reason = EXPECTED_FAILURES[name] ?? EXPECTED_SKIPS[name];
   const note = reason === undefined ? "" : ` (expected to ${expectedOf(name)}: ${reason})`;
@@ -73,11 +73,11 @@ function summarize(outcomes: readonly TestOutcome[], second: readonly string[]):
     `${outcomes.length} tests: ${count("pass")} pass, ${count("fail")} fail, ${count("skip")} skip`,
   );
   if (second.length > 0) console.log(`passed only the second time: ${second.join(", ")}`);
-  const surprises = outcomes.filter((outcome) => !isExpected(outcome));
-  for (const { name, result } of surprises) {
+  const unexpected = outcomes.filter((outcome) => !isExpected(outcome));
+  for (const { name, result } of unexpected) {
     console.log(
       result === "pass" ? `passes now, unlist it: ${name}` : `not listed: ${result} ${name}`,
     );
   }
-  return surprises.length === 0;
+  return unexpected.length === 0;
 }

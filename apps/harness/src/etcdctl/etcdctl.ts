@@ -56,7 +56,7 @@ export class RunningEtcdctl {
   }
 
   /** Waits until the output matches or the process has exited. */
-  async says(pattern: RegExp): Promise<void> {
+  async prints(pattern: RegExp): Promise<void> {
     await waitFor(`${pattern} of etcdctl, which said: ${this.output}`, () => {
       return pattern.test(this.output) || this.#over;
     });

@@ -9,13 +9,13 @@ export function lineDifferences(
   const longest = commonLengths(before, after);
   const at = (i: number, j: number): number => longest[i]?.[j] ?? 0;
   const differences: string[] = [];
-  let told = "";
+  let shown = "";
   let i = 0;
   let j = 0;
-  const tell = (sign: string, line: string, lines: readonly string[], place: number): void => {
+  const add = (sign: string, line: string, lines: readonly string[], place: number): void => {
     const command = lines.slice(0, place + 1).findLast((one) => !one.startsWith(" ")) ?? "";
-    if (command !== told && command !== line) differences.push(`  ${command}`);
-    told = command;
+    if (command !== shown && command !== line) differences.push(`  ${command}`);
+    shown = command;
     differences.push(`${sign} ${line}`);
   };
   while (i < before.length || j < after.length) {
@@ -23,10 +23,10 @@ export function lineDifferences(
       i++;
       j++;
     } else if (j >= after.length || (i < before.length && at(i + 1, j) >= at(i, j + 1))) {
-      tell("-", before[i] as string, before, i);
+      add("-", before[i] as string, before, i);
       i++;
     } else {
-      tell("+", after[j] as string, after, j);
+      add("+", after[j] as string, after, j);
       j++;
     }
   }

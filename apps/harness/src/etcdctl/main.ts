@@ -50,7 +50,7 @@ try {
       const outcome = await comparison
         .run(one)
         .catch((error: unknown) => brokenOff(one, setting, error));
-      tell(outcome);
+      print(outcome);
       outcomes.push(outcome);
       if (outcome.tried.size === 0) break;
     }
@@ -83,7 +83,7 @@ function brokenOff({ name }: EtcdctlCase, setting: Setting, error: unknown): Cas
   return { setting, name, differences, reason: undefined, durationMs: 0, tried: new Set() };
 }
 
-function tell(outcome: CaseOutcome): void {
+function print(outcome: CaseOutcome): void {
   const { name, differences, reason, durationMs } = outcome;
   const verdict = differences.length === 0 ? "same" : "differs";
   const note = reason === undefined ? "" : ` (expected: ${reason})`;

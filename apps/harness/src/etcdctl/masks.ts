@@ -75,8 +75,8 @@ function relative(revision: number, { baseRevision }: MaskContext): string {
  * lines.
  */
 export function maskLog(stderr: string): string {
-  const [told = ""] = stderr.split(/^goroutine |^\[signal /m);
-  const lines = told.split("\n").map((line) => {
+  const [head = ""] = stderr.split(/^goroutine |^\[signal /m);
+  const lines = head.split("\n").map((line) => {
     if (/^\d{4}-\d\d-\d\d /.test(line)) return line.replace(/^\S+ \S+/, "TIME");
     if (!line.startsWith("{")) return line;
     const entry = JSON.parse(line) as { level: string; msg: string; error?: string };

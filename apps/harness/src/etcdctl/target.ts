@@ -9,7 +9,7 @@ import type { Setting } from "./settings.js";
 const ROOT = "root:secret";
 
 /** etcdctl's default timeouts (2 s to connect, 5 s per command) are too short on a busy machine. */
-const PATIENT = ["--dial-timeout=20s", "--command-timeout=20s"];
+const TIMEOUTS = ["--dial-timeout=20s", "--command-timeout=20s"];
 
 export interface TargetOptions {
   readonly setting: Setting;
@@ -94,7 +94,7 @@ export class EtcdctlTarget implements AsyncDisposable {
   flags(options: CtlTarget): readonly string[] {
     const { endpoints = this.cluster.endpoints } = options;
     const user = options.user === undefined && this.setting.auth ? ROOT : options.user;
-    const flags = [`--endpoints=${endpoints.join(",")}`, ...PATIENT];
+    const flags = [`--endpoints=${endpoints.join(",")}`, ...TIMEOUTS];
     if (this.setting.tls) {
       const { cert, key } = this.certificates.client(user === "alice" ? "alice" : "harness");
       flags.push(`--cacert=${this.certificates.ca}`, `--cert=${cert}`, `--key=${key}`);

@@ -30,7 +30,7 @@ export interface Death {
 export interface FailoverReport {
   readonly deaths: readonly Death[];
   /** Work done by a service instance after it had been replaced. */
-  readonly trespasses: readonly string[];
+  readonly overlaps: readonly string[];
 }
 
 /** Kills machines of a cluster of three, and follows what their units do by their fencing tokens. */
@@ -51,7 +51,7 @@ export async function failoverRun(options: FailoverRunOptions): Promise<Failover
     deaths.push(death);
     onDeath(death);
   }
-  return { deaths, trespasses: services.flatMap((service) => service.trespasses()) };
+  return { deaths, overlaps: services.flatMap((service) => service.overlaps()) };
 }
 
 /** Rebalances the units, and waits until each is working on its target machine. */

@@ -53,7 +53,7 @@ export class FencedService {
    * Lists the work done under a token after a newer one was used. Any entry means that two copies
    * overlapped.
    */
-  trespasses(): string[] {
+  overlaps(): string[] {
     let newest = 0;
     const found = new Set<string>();
     for (const [token, pid] of this.#work()) {

@@ -14,7 +14,7 @@ async function main(): Promise<boolean> {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-failover-"));
   const roles: readonly Role[] = ["follower", "leader"];
   try {
-    const { deaths, trespasses } = await failoverRun({
+    const { deaths, overlaps } = await failoverRun({
       directory,
       deaths: roles.flatMap((role) => Array<Role>(ROUNDS).fill(role)),
       onDeath: ({ role, lost, seconds }) =>
@@ -32,8 +32,8 @@ async function main(): Promise<boolean> {
     }
     const disturbed = deaths.flatMap((death) => death.disturbed);
     console.log(`units of other machines that were started anew: ${disturbed.join(" ") || "none"}`);
-    console.log(`units that ran twice at once: ${trespasses.join(", ") || "none"}`);
-    return disturbed.length === 0 && trespasses.length === 0;
+    console.log(`units that ran twice at once: ${overlaps.join(", ") || "none"}`);
+    return disturbed.length === 0 && overlaps.length === 0;
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

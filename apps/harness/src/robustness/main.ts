@@ -28,7 +28,7 @@ const report = await runRobustness({
   command: ours ? [process.execPath, PROGRAM] : [DEBIAN_ETCD],
   ours,
   faults: FAULTS === "none" ? [] : FAULTS?.split(","),
-  tell: console.log,
+  log: console.log,
   signal: interrupted.signal,
 });
 const { violations, ok, failed, unknown, checked, unchecked, revisions, seconds } = report;

@@ -33,7 +33,7 @@ export interface RobustnessOptions {
   readonly ours: boolean;
   /** Names of faults to draw from; all by default, none for an empty list. */
   readonly faults?: readonly string[] | undefined;
-  readonly tell?: (line: string) => void;
+  readonly log?: (line: string) => void;
   /** Ends the run early and cleanly. */
   readonly signal?: AbortSignal;
 }
@@ -70,12 +70,12 @@ const END_MS = 45_000;
  * determines the faults and operations, but not their interleaving. A violation ends the run early.
  */
 export async function runRobustness(options: RobustnessOptions): Promise<RobustnessReport> {
-  const { seed, durationMs, directory, command, ours, tell = () => {} } = options;
+  const { seed, durationMs, directory, command, ours, log = () => {} } = options;
   const now = (): number => performance.now();
   const begunAt = now();
   const stop = new AbortController();
   options.signal?.addEventListener("abort", () => stop.abort(), { once: true });
-  const recorder = new Recorder({ now, tell, onViolation: () => stop.abort() });
+  const recorder = new Recorder({ now, log, onViolation: () => stop.abort() });
   const random = seededRandom(seed);
   const checker = new HistoryChecker({
     now,
@@ -104,7 +104,7 @@ export async function runRobustness(options: RobustnessOptions): Promise<Robustn
   setMaxListeners(0, signal, watching.signal);
   const watchers = new Watchers(traffic, watching.signal);
   const registers = ["a", "b", "c", "d"].map((name) => new RegisterTraffic(traffic, name));
-  const progress = setInterval(() => tell(line(recorder, checker, now() - begunAt)), PROGRESS_MS);
+  const progress = setInterval(() => log(line(recorder, checker, now() - begunAt)), PROGRESS_MS);
   try {
     watchers.start(12);
     const history = checker;

@@ -97,7 +97,7 @@ it.runIf(canRun)(
       if (code !== 0) throw new Error(stderr);
       return stdout.trim().split("\n");
     };
-    const patient = { timeoutMs: 240_000, intervalMs: 1_000 };
+    const longWait = { timeoutMs: 240_000, intervalMs: 1_000 };
     /** Waits until both replicas stream, one of them synchronously, and returns the leader's name. */
     const settled = () =>
       waitFor(
@@ -109,7 +109,7 @@ it.runIf(canRun)(
           expect(rows).toEqual([expect.stringMatching(/^async/), expect.stringMatching(/^sync/)]);
           return names.find((name) => !rows.join().includes(name));
         },
-        patient,
+        longWait,
       );
     const leader = await settled();
     await sql("create table rows (id int primary key)");

@@ -13,12 +13,12 @@ describe("machine failure", () => {
 
   it("moves its units and no others, and none runs twice, whether it led the store or not", async () => {
     const directory = temporaryDirectory();
-    const { deaths, trespasses } = await failoverRun({
+    const { deaths, overlaps } = await failoverRun({
       directory,
       flags: FLAGS,
       deaths: ["follower", "leader"],
     });
-    expect(trespasses).toEqual([]);
+    expect(overlaps).toEqual([]);
     for (const { lost, disturbed } of deaths) {
       expect(lost).toBe(3);
       expect(disturbed).toEqual([]);

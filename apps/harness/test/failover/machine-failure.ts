@@ -32,5 +32,5 @@ export async function restartAndCheck(
   expect(await activeOn(victim)).toBe(now);
   expect((await victim.api.unit(UNIT)).content).toBe(service.unit());
   expect(service.alive()).toHaveLength(1);
-  expect(service.trespasses()).toEqual([]);
+  expect(service.overlaps()).toEqual([]);
 }

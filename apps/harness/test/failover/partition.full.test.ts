@@ -10,5 +10,5 @@ it("a machine that reconnects in time starts its unit with WhenCutOff=stop again
   await waitFor("it to end", () => service.alive().length === 0);
   for (const other of others) other.process.resume();
   await waitFor("it to work again", () => service.alive().length === 1);
-  expect(service.trespasses()).toEqual([]);
+  expect(service.overlaps()).toEqual([]);
 });

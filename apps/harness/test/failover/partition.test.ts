@@ -19,7 +19,7 @@ describe("a partitioned machine", () => {
     runner.process.pause();
     const second = await waitFor("it to work elsewhere", () => service.lives()[1]);
     expect(service.alive()).toEqual([second.pid]);
-    expect(service.trespasses()).toEqual([]);
+    expect(service.overlaps()).toEqual([]);
     const now = await waitFor("the cluster to know", async () => {
       const active = await activeOn(witness);
       return active !== machine && active;

@@ -27,5 +27,5 @@ export async function expectNoStop(outageMs: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, 6_000));
   expect(await activeOn(runner)).toBe(machine);
   expect(service.alive()).toEqual([pid]);
-  expect(service.trespasses()).toEqual([]);
+  expect(service.overlaps()).toEqual([]);
 }

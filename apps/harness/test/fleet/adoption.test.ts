@@ -55,7 +55,7 @@ describe.skipIf(process.getuid?.() !== 0)("units while flotillad is down", () =>
     });
     await waitFor("its second life", () => service.lives().length === 2);
     expect(service.alive()).toHaveLength(1);
-    expect(service.trespasses()).toEqual([]);
+    expect(service.overlaps()).toEqual([]);
   });
 
   it("SIGUSR2 hands over: nothing moves or stops, even if flotillad is down for longer than the TTL", async () => {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { FlotillaCluster, PATIENCE, waitFor } from "../../src/index.js";
 import { type Cli, cli } from "../run.js";
-import { LONG_LEASES, PATIENT } from "../support.js";
+import { LONG_LEASES, ONLY_WAITS } from "../support.js";
 
 describe("service lifecycle", () => {
   let directory: string;
@@ -27,7 +27,7 @@ describe("service lifecycle", () => {
     const path = join(directory, "sleep@.service");
     writeFileSync(path, "[Service]\nExecStart=/bin/sleep 1000\n");
     await flotilla("submit", path);
-    expect(await flotilla("scale", "sleep@", "3")).toMatchObject({ code: 0, stderr: PATIENT });
+    expect(await flotilla("scale", "sleep@", "3")).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     const names = async (): Promise<string[]> => {
       return (await cluster.other().api.states()).map(({ name }) => name);
     };
@@ -53,12 +53,12 @@ describe("service lifecycle", () => {
     };
     writeFileSync(path, "[Service]\nExecStart=/bin/sleep 2000\n");
     const canary = await flotilla("deploy", "--canary=1", "--healthy=100ms", path);
-    expect(canary).toMatchObject({ code: 0, stderr: PATIENT });
+    expect(canary).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     expect(canary.stdout).toContain("Rollout of idle@.service is paused");
     expect(await updated()).toBe(1);
-    expect(await flotilla("promote", "idle@")).toMatchObject({ code: 0, stderr: PATIENT });
+    expect(await flotilla("promote", "idle@")).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     expect(await updated()).toBe(3);
-    expect(await flotilla("rollback", "idle@")).toMatchObject({ code: 0, stderr: PATIENT });
+    expect(await flotilla("rollback", "idle@")).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     expect(await updated()).toBe(0);
     expect((await flotilla("history", "idle@")).stdout).toMatch(/^1\s.*done\n2\s.*reverted$/m);
     expect((await flotilla("rollback", "--to=9", "idle@")).stderr).toContain("revisions are 1, 2");
@@ -82,7 +82,7 @@ describe("service lifecycle", () => {
     await waitFor("it on all machines", async () => (await pids()).size === 3);
     write("/bin/sleep 2000");
     const good = await flotilla("deploy", "--healthy=100ms", path);
-    expect(good).toMatchObject({ code: 0, stderr: PATIENT });
+    expect(good).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     expect(good.stdout).toContain("everywhere.service: 3 of 3 updated");
     const before = await pids();
     write("/bin/false");
@@ -106,7 +106,7 @@ describe("service lifecycle", () => {
     writeFileSync(timer, "[Timer]\nOnCalendar=2101-01-01\n");
     expect(await flotilla("deploy", "--healthy=100ms", timer)).toMatchObject({
       code: 0,
-      stderr: PATIENT,
+      stderr: ONLY_WAITS,
     });
   });
 

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { FlotillaCluster, freePorts, waitFor } from "../../src/index.js";
 import { type Cli, cli } from "../run.js";
-import { LONG_LEASES, PATIENT } from "../support.js";
+import { LONG_LEASES, ONLY_WAITS } from "../support.js";
 
 /** Minimum time in milliseconds between a unit leaving discovery and being stopped. */
 const LEFT_MS = 400;
@@ -104,7 +104,7 @@ Failures=2
     const stop = client();
     web(2);
     const good = await flotilla("deploy", "--at-once=2", "--healthy=200ms", template);
-    expect(good).toMatchObject({ code: 0, stderr: PATIENT });
+    expect(good).toMatchObject({ code: 0, stderr: ONLY_WAITS });
     expect(good.stdout).toContain("web@.service: 6 of 6 updated");
     const versions = await Promise.all(
       ports.map(async (port) => (await fetch(`http://127.0.0.1:${port}/`)).text()),

@@ -7,7 +7,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { container, folderOf, IDLE, prints, remainsOn, serve, shell, stateOf } from "./support.js";
+import { container, folderOf, IDLE, podParts, prints, serve, shell, stateOf } from "./support.js";
 
 const LOCALHOST = "wget -qO- 127.0.0.1";
 const NETWORK = "readlink /proc/self/ns/net";
@@ -28,7 +28,7 @@ describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
     await waitFor("no units", async () => (await cluster.api.units()).length === 0);
     await waitFor("no states", async () => (await cluster.api.states()).length === 0);
     for (const machine of cluster.machines) {
-      await waitFor("no remains", async () => (await remainsOn(machine)).length === 0);
+      await waitFor("no remains", async () => (await podParts(machine)).length === 0);
     }
   });
 

@@ -5,7 +5,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { container, folderOf, prints, remainsOn, serve, shell, stateOf } from "./support.js";
+import { container, folderOf, podParts, prints, serve, shell, stateOf } from "./support.js";
 
 const UNITS = ["web-pod", "app", "side"];
 const LOCALHOST = "wget -qO- 127.0.0.1:81";
@@ -67,9 +67,9 @@ describe.skipIf(!canRunNetworkCluster)("a pod of two containers", () => {
   it("leaves nothing behind after a stop, and no unit after it is destroyed", async () => {
     const [machine] = cluster.machines;
     // A process, three bundles, a namespace and a link; a probe has no bundle.
-    expect(await remainsOn(machine)).toHaveLength(6);
+    expect(await podParts(machine)).toHaveLength(6);
     await cluster.api.put("web-pod.service", { desired: "loaded" });
-    await waitFor("the pod to be gone", async () => (await remainsOn(machine)).length === 0);
+    await waitFor("the pod to be gone", async () => (await podParts(machine)).length === 0);
     await expect(cluster.api.destroy("app.service")).rejects.toThrow("a container of web.pod");
     await cluster.api.destroy("web-pod.service");
     await waitFor("no units", async () => (await cluster.api.units()).length === 0);

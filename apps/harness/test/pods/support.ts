@@ -44,7 +44,7 @@ export async function stateOf({ api }: NetworkCluster, unit: string) {
 }
 
 /** Lists what pods have on a machine: idle processes, bundles, network namespaces and links. */
-export async function remainsOn(machine: NetworkMachine): Promise<string[]> {
+export async function podParts(machine: NetworkMachine): Promise<string[]> {
   const script = `grep -ls '^flotilla-pod' /proc/[0-9]*/cmdline; ls /run/netns | grep flotillav
     ls ${machine.data}/runtime/bundles/ | grep -v -x -e owner -e stage; ip -o link | grep flotillav`;
   return (await machine.exec("sh", "-c", script)).stdout.split("\n").filter(Boolean);

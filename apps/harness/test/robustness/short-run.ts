@@ -18,7 +18,7 @@ export async function expectNoViolation(seconds: number): Promise<void> {
     directory,
     command: [process.execPath, ETCD],
     ours: true,
-    tell: (line) => lines.push(line),
+    log: (line) => lines.push(line),
   });
   expect(report.violations, `SEED=${SEED}, in ${directory}: ${lines.join("\n")}`).toEqual([]);
   expect(report.faults.size).toBeGreaterThan(0);

@@ -2,7 +2,7 @@ import { createReadStream } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
-import { committed, PATIENT, settled } from "../updates/support.js";
+import { committed, LIMITS, settled } from "../updates/support.js";
 import { changeAddress, fillDisk, memoryPeak, rebootWithoutQuorum } from "./faults.js";
 import { MACHINE_TTL_SECONDS, type Shop, SLOWLY } from "./shop.js";
 
@@ -144,7 +144,7 @@ async function update({ shop, log }: Context): Promise<void> {
   log(`update Flotilla to ${version}`);
   await survivor.api.updates.trust(releases.key.publicKey.pem);
   await survivor.api.updates.publish(createReadStream(await releases.sign(version)));
-  await survivor.api.updates.start({ version, ...PATIENT });
+  await survivor.api.updates.start({ version, ...LIMITS });
   expect((await settled(survivor, version)).update).toMatchObject({ phase: "done" });
   expect(cluster.machines.map(committed)).toEqual([version, version, version]);
 }

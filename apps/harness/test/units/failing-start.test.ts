@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { doctorNames } from "../operations/support.js";
-import { untilTold } from "../run.js";
+import { untilReported } from "../run.js";
 import { OneMember } from "./one-member.js";
 
 const one = OneMember.forThisFile();
@@ -12,7 +12,7 @@ describe("a unit that fails at once", () => {
     const path = join(one.directory, "broken.service");
     writeFileSync(path, "[Service]\nExecStart=/bin/sh -c 'echo cannot >&2; exit 7'\n");
     onTestFinished(() => one.destroyed("broken.service"));
-    const start = await untilTold(one.flotilla, ["start", path]);
+    const start = await untilReported(one.flotilla, ["start", path]);
     expect(start.code).toBe(1);
     expect(start.stdout).toBe("");
     expect(start.stderr).toMatch(/^flotilla: broken\.service failed on [0-9a-f]{8}\.\.\./);
@@ -23,7 +23,7 @@ describe("a unit that fails at once", () => {
     expect(status.stdout).toMatch(/Active: failed \(Result: exit-code\)/);
     expect(status.stdout).toMatch(/Process: exited, status 7/);
     expect(status.stdout).toMatch(/: cannot$/m);
-    const restart = await untilTold(one.flotilla, ["restart", "broken"]);
+    const restart = await untilReported(one.flotilla, ["restart", "broken"]);
     expect(restart).toMatchObject({ code: 1, stdout: "" });
     expect(restart.stderr).toMatch(/^flotilla: broken\.service failed on/);
     const list = await one.flotilla("list-units");
@@ -38,7 +38,7 @@ describe("a unit that fails at once", () => {
       "[Service]\nRestart=always\nRestartSec=10min\nExecStart=/bin/sh -c 'exit 1'\n",
     );
     onTestFinished(() => one.destroyed("loop.service"));
-    const start = await untilTold(one.flotilla, ["start", path], ({ stderr }) => stderr !== "");
+    const start = await untilReported(one.flotilla, ["start", path], ({ stderr }) => stderr !== "");
     expect(start).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/^Unit loop\.service launched/),
@@ -54,7 +54,7 @@ describe("a unit that fails at once", () => {
     const path = join(one.directory, "absent.service");
     writeFileSync(path, "[Service]\nType=exec\nExecStart=/no/such/program\n");
     onTestFinished(() => one.destroyed("absent.service"));
-    const start = await untilTold(one.flotilla, ["start", path]);
+    const start = await untilReported(one.flotilla, ["start", path]);
     expect(start.code).toBe(1);
     expect(start.stderr).toMatch(/absent\.service failed/);
     expect(start.stderr).toContain("/no/such/program");

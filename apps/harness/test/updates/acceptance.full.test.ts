@@ -8,7 +8,7 @@ import { createClient } from "@flotilla/client";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { freePorts, waitFor } from "../../src/index.js";
 import { GLOBAL_UNIT, type Machine } from "../membership/machines.js";
-import { committed, PATIENT, settled, UpdateSite } from "./support.js";
+import { committed, LIMITS, settled, UpdateSite } from "./support.js";
 
 describe("five machines", { timeout: 900_000 }, () => {
   const site = new UpdateSite();
@@ -55,7 +55,7 @@ describe("five machines", { timeout: 900_000 }, () => {
       },
     );
     await site.publish("1.0.0");
-    await n1.api.updates.start({ version: "1.0.0", ...PATIENT, concurrency: 2 });
+    await n1.api.updates.start({ version: "1.0.0", ...LIMITS, concurrency: 2 });
     const { update } = await settled(n1, "1.0.0").finally(() => {
       isOver = true;
     });

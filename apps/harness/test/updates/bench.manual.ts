@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { buildArchive } from "../../../../scripts/package/archives.mjs";
 import { GLOBAL_UNIT } from "../membership/machines.js";
-import { committed, PATIENT, settled, UpdateSite } from "./support.js";
+import { committed, LIMITS, settled, UpdateSite } from "./support.js";
 
 const MACHINES = 3;
 
@@ -28,7 +28,7 @@ it("seconds per machine", { timeout: 900_000 }, async () => {
   await site.publish("1.0.0", archive);
 
   const began = performance.now();
-  await n1.api.updates.start({ version: "1.0.0", ...PATIENT });
+  await n1.api.updates.start({ version: "1.0.0", ...LIMITS });
   await settled(n1, "1.0.0");
   const seconds = (performance.now() - began) / 1_000 / MACHINES;
   expect(machines.map(committed)).toEqual(Array(MACHINES).fill("1.0.0"));

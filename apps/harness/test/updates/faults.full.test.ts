@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
 import type { Machine } from "../membership/machines.js";
-import { committed, launch, PATIENT, settled, UpdateSite } from "./support.js";
+import { committed, LIMITS, launch, settled, UpdateSite } from "./support.js";
 
 describe("faults during an update", { timeout: 900_000 }, () => {
   const site = new UpdateSite();
@@ -25,7 +25,7 @@ describe("faults during an update", { timeout: 900_000 }, () => {
   it("survives SIGKILL at every step, and the death of the leader", async () => {
     const [n1] = machines;
     await site.publish("1.0.0", large("1.0.0"));
-    await n1.api.updates.start({ version: "1.0.0", ...PATIENT, healthyMs: 1_000 });
+    await n1.api.updates.start({ version: "1.0.0", ...LIMITS, healthyMs: 1_000 });
     const victim = await until("unpacking", () => machines.find((one) => links(one).includes("b")));
     const witness = machines.find((one) => one !== victim);
     const restart = async (isThere = () => true) => {
@@ -79,7 +79,7 @@ describe("faults during an update", { timeout: 900_000 }, () => {
         execFileSync("cp", ["-a", `${copy}/.`, slots]);
         await launch(n2);
         await site.publish("2.0.0", large("2.0.0"), { format: 2 });
-        await n1.api.updates.start({ version: "2.0.0", ...PATIENT });
+        await n1.api.updates.start({ version: "2.0.0", ...LIMITS });
         const stopped = await settled(n1, "2.0.0");
         expect(stopped.update.reason).toMatch(/^n2: cannot install release 2.0.0: tar: /);
         expect([stopped.format, committed(n2)]).toEqual([1, "1.0.0"]);

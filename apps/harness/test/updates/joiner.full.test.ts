@@ -2,17 +2,17 @@ import { expect, it } from "vitest";
 import { installPackage } from "../../../../scripts/package/install.mjs";
 import { waitFor } from "../../src/index.js";
 import { untilFinished } from "../support.js";
-import { committed, PATIENT, settled, UpdateSite } from "./support.js";
+import { committed, LIMITS, settled, UpdateSite } from "./support.js";
 
 it("gives the cluster's release to an npm installation that joins after a rollback", async () => {
   const site = untilFinished(new UpdateSite());
   const installing = installPackage(site.root);
   const [n1] = await site.cluster(1);
   await site.publish("1.0.0");
-  await n1.api.updates.start({ version: "1.0.0", ...PATIENT });
+  await n1.api.updates.start({ version: "1.0.0", ...LIMITS });
   await settled(n1, "1.0.0");
   await site.publish("2.0.0", site.archive("2.0.0", "exit 1"));
-  await n1.api.updates.start({ version: "2.0.0", ...PATIENT });
+  await n1.api.updates.start({ version: "2.0.0", ...LIMITS });
   expect((await settled(n1, "2.0.0")).update.phase).toBe("failed");
   await n1.ok("update", "rollback");
 

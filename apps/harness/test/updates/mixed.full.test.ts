@@ -7,7 +7,7 @@ import { FlotillaCluster, waitFor } from "../../src/index.js";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { GLOBAL_UNIT } from "../membership/machines.js";
 import { LONG_LEASES } from "../support.js";
-import { PATIENT, settled, UpdateSite } from "./support.js";
+import { LIMITS, settled, UpdateSite } from "./support.js";
 
 it.runIf(hasRelease)(
   "updates a cluster of the first release as its machines get slots, one at a time",
@@ -49,7 +49,7 @@ it.runIf(hasRelease)(
       if (i === 0) {
         await first.api.updates.trust(site.key.publicKey.pem);
         await first.api.updates.publish(createReadStream(await site.sign("1.0.0")));
-        await waitFor("the start", () => first.api.updates.start({ version: "1.0.0", ...PATIENT }));
+        await waitFor("the start", () => first.api.updates.start({ version: "1.0.0", ...LIMITS }));
       }
       const expected = cluster.members.map((_, j) => (j <= i ? "done" : "skipped")).join();
       await waitFor(expected, async () => {

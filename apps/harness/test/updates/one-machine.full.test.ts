@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { waitFor } from "../../src/index.js";
 import { GLOBAL_UNIT, type Machine } from "../membership/machines.js";
-import { committed, PATIENT, settled, UpdateSite } from "./support.js";
+import { committed, LIMITS, settled, UpdateSite } from "./support.js";
 
 describe("one machine", { timeout: 900_000 }, () => {
   const site = new UpdateSite();
@@ -31,7 +31,7 @@ describe("one machine", { timeout: 900_000 }, () => {
     await once(server.listen(0, "127.0.0.1"), "listening");
     onTestFinished(() => server.close().closeAllConnections());
     const source = { type: "omaha", url: `http://127.0.0.1:${server.address().port}/`, appId: "a" };
-    await n1.api.updates.follow("stable", { source, policy: PATIENT });
+    await n1.api.updates.follow("stable", { source, policy: LIMITS });
     await waitFor("the last event", () => events.length === 3);
     expect(events).toEqual(["13:1", "14:1", "3:2"]);
     expect(committed(n1)).toBe("1.0.0");
@@ -43,7 +43,7 @@ describe("one machine", { timeout: 900_000 }, () => {
     const [pid] = Object.values(await n1.pidsOf("victim.service", 1));
     const before = committed(n1);
     await site.publish("2.0.0", site.archive("2.0.0", `kill -KILL ${pid}`));
-    await n1.api.updates.start({ version: "2.0.0", ...PATIENT, healthyMs: 2_000 });
+    await n1.api.updates.start({ version: "2.0.0", ...LIMITS, healthyMs: 2_000 });
     const { update } = await settled(n1, "2.0.0");
     expect(update.reason).toBe("n1: rolled back: victim.service is failed");
     expect(committed(n1)).toBe(before);

@@ -14,7 +14,7 @@ import { freePorts, RealProcess, waitFor } from "../../src/index.js";
 import { type Machine, Site } from "../membership/machines.js";
 
 /** Limits that a stalled test machine does not reach. */
-export const PATIENT = { rejoinMs: 150_000, healthyMs: 0 };
+export const LIMITS = { rejoinMs: 150_000, healthyMs: 0 };
 
 /**
  * Makes a directory with the layout of the self-contained archive. It runs this checkout with this

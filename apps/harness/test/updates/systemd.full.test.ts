@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
 import { NO_SYSTEMD, SystemdHost } from "../operations/systemd-host.js";
 import { temporaryDirectory, untilFinished } from "../support.js";
-import { PATIENT, settled, UpdateSite } from "./support.js";
+import { LIMITS, settled, UpdateSite } from "./support.js";
 
 const UNIT = `[Service]
 ExecStart=/bin/sleep 100000
@@ -37,7 +37,7 @@ it.runIf(!NO_SYSTEMD)(
     });
     const update = async (version, before?) => {
       await site.publish(version, site.archive(version, before));
-      await api.updates.start({ version, ...PATIENT });
+      await api.updates.start({ version, ...LIMITS });
       return (await settled(manager, version)).update;
     };
     const version = async () =>

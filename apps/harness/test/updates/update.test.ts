@@ -6,7 +6,7 @@ import { committed, UpdateSite } from "./support.js";
 
 const site = new UpdateSite();
 const key = join(site.root, "signer");
-const PATIENT = ["--rejoin-within=150s", "--healthy-for=0"];
+const LIMITS = ["--rejoin-within=150s", "--healthy-for=0"];
 let n1: Machine;
 let n2: Machine;
 let pids: Record<string, number>;
@@ -28,7 +28,7 @@ it("updates every machine to a signed release without restarting a unit", async 
   await n1.ok("update", "trust", `${key}.pub`);
   await n1.ok("update", "publish", file);
 
-  expect(await n1.ok("update", "start", "1.0.0", ...PATIENT)).toMatch(/Update to 1.0.0: done\n$/);
+  expect(await n1.ok("update", "start", "1.0.0", ...LIMITS)).toMatch(/Update to 1.0.0: done\n$/);
   expect([n1, n2].map(committed)).toEqual(["1.0.0", "1.0.0"]);
   expect(await n1.pidsOf("everywhere.service", 2)).toEqual(pids);
   const reported = [...(await n1.api.machines()), await n2.api.cluster()];
@@ -40,7 +40,7 @@ it("rolls a crashing release back on the canary, and refuses it from then on", a
   const log = join(site.root, "starts");
   await n1.api.updates.trust(site.key.publicKey.pem);
   await site.publish("2.0.0", site.archive("2.0.0", `echo "$2" >> ${log}; exit 3`));
-  const { code, stderr } = await n1.flotilla("update", "start", "2.0.0", ...PATIENT);
+  const { code, stderr } = await n1.flotilla("update", "start", "2.0.0", ...LIMITS);
   expect(stderr).toContain("n2: rolled back: it used up its start attempts");
   expect(code).toBe(1);
   expect(readFileSync(log, "utf8")).toBe(`${n2.data}\n`.repeat(3));

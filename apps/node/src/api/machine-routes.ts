@@ -61,7 +61,7 @@ export function machineRoutes(router: Router, options: MachineRoutesOptions): vo
       const timer = clusterTimerStatus(unitName(call.parameters).name, options);
       if (timer !== undefined) return sendJson(call.response, 200, [timer]);
       const machines = machinesOf(call, options);
-      const reports = await whoAnswers(
+      const reports = await successes(
         machines.map((machine) => askMachine<UnitStatusReport>(call, options, machine, "status")),
       );
       sendJson(call.response, 200, reports);
@@ -228,10 +228,10 @@ async function history(
   past.delete("follow");
   const open = (machine: string): Promise<IncomingMessage> =>
     openPeer(call, options, machine, `journal?${past}`);
-  const ofEarlier = whoAnswers(earlier.map(open));
+  const ofEarlier = successes(earlier.map(open));
   // Old lines alone would look like the whole journal, so a current machine must answer.
   const bodies = await Promise.all([
-    whoAnswers(machines.map(open)),
+    successes(machines.map(open)),
     machines.length > 0 ? ofEarlier.catch(() => []) : ofEarlier,
   ]);
   const rest = new URLSearchParams(call.query);
@@ -266,7 +266,7 @@ async function journalsOf(
   if (machines.length === 1 && machines[0] === options.machineId) {
     return localJournal(call, options);
   }
-  const bodies = await whoAnswers(
+  const bodies = await successes(
     machines.map((machine) => openPeer(call, options, machine, `journal?${query}`)),
   );
   beginJournal(response);
@@ -318,7 +318,7 @@ async function* linesOf(body: IncomingMessage): AsyncGenerator<JournalLine> {
  * Returns the successful answers, so that a dead machine does not hide the others. Throws only if
  * none answers.
  */
-async function whoAnswers<T>(asked: readonly Promise<T>[]): Promise<T[]> {
+async function successes<T>(asked: readonly Promise<T>[]): Promise<T[]> {
   const settled = await Promise.allSettled(asked);
   const answers = settled.flatMap((each) => (each.status === "fulfilled" ? [each.value] : []));
   const failure = settled.find((each) => each.status === "rejected");

@@ -13,7 +13,7 @@ import { wasStarted } from "./config.js";
 import { UsageError } from "./flags/spec.js";
 
 /** The subdirectory to use if the log directory already contains etcd's own log. */
-const BESIDE_ETCDS = "flotilla";
+const SUBDIRECTORY = "flotilla";
 
 /**
  * Implements etcd's `--wal-dir`, which puts a member's log on another disk. A new member starts
@@ -39,7 +39,7 @@ export async function withLogIn(
 function placeLog(dataDirectory: string, logDirectory: string): void {
   const place = join(dataDirectory, "log");
   const given = resolve(logDirectory);
-  const beside = join(given, BESIDE_ETCDS);
+  const beside = join(given, SUBDIRECTORY);
   const found = lstatSync(place, { throwIfNoEntry: false });
   if (found?.isSymbolicLink() === true) {
     if ([given, beside].includes(resolve(dataDirectory, readlinkSync(place)))) return;

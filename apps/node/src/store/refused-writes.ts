@@ -1,7 +1,7 @@
 import { KvError, type KvErrorCode } from "@flotilla/kv";
 
 /** Refusals that a retry does not fix. */
-const LASTING: ReadonlySet<KvErrorCode> = new Set<KvErrorCode>([
+const PERMANENT: ReadonlySet<KvErrorCode> = new Set<KvErrorCode>([
   "no-space",
   "prefix-quota",
   "permission-denied",
@@ -46,7 +46,7 @@ export class RefusedWrites {
       if (this.#refusals.size > 0) this.#refusals.delete(keyOf());
       return result;
     } catch (error) {
-      if (KvError.is(error) && LASTING.has(error.code)) this.#refused(keyOf(), error);
+      if (KvError.is(error) && PERMANENT.has(error.code)) this.#refused(keyOf(), error);
       throw error;
     }
   }

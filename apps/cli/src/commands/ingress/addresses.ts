@@ -66,9 +66,9 @@ async function add(context: Context, name: string, flags: AddFlags): Promise<voi
       const held = holder === undefined ? "" : `; ${nameOf(holder)} holds it`;
       return await output.show(found, () => `Added ${name}${held}\n`);
     }
-    const isHopeful =
+    const mayRecover =
       state === "pending" || (state === "unheld" && candidates.some((c) => c.ready));
-    if (performance.now() - start < (isHopeful ? WAIT_MS : REPORT_MS)) continue;
+    if (performance.now() - start < (mayRecover ? WAIT_MS : REPORT_MS)) continue;
     const reasons = candidates.flatMap((c) =>
       c.reason ? `${nameOf(c.machine)}: ${c.reason}` : [],
     );

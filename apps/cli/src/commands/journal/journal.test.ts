@@ -43,9 +43,9 @@ async function shown(
   args: readonly string[],
   { follow = false, format = "table" as Format } = {},
 ): Promise<string[]> {
-  const { context, said } = contextOf(api, format);
+  const { context, printed } = contextOf(api, format);
   await journal(context, args, { ...OPTIONS, follow });
-  return said.map((line) => line.replace(/^.* n1 /, ""));
+  return printed.map((line) => line.replace(/^.* n1 /, ""));
 }
 
 it("shows one unit's lines as journalctl does", async () => {
@@ -77,7 +77,7 @@ it("follows instances that come later, and one as soon as it has a machine", asy
   const asked: [string, JournalQuery][] = [];
   const stop = new Error("seen enough");
   const waits = "web@2.service";
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     ...api,
     async *journal(unit: string, query: JournalQuery): AsyncGenerator<JournalLine> {
       const isFirst = !asked.some(([name]) => name === unit);
@@ -104,7 +104,7 @@ it("follows instances that come later, and one as soon as it has a machine", asy
     [waits, { since: 55_000, follow: true }],
     ["web@3.service", { since: 55_000, follow: true }],
   ]);
-  expect(said.map((line) => line.replace(/^.* n1 | sh.*$/g, ""))).toEqual([
+  expect(printed.map((line) => line.replace(/^.* n1 | sh.*$/g, ""))).toEqual([
     `WARNING: ${waits} has no machine`,
     ...["web@1.service", waits, "web@3.service"],
   ]);

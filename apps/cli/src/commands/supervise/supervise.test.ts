@@ -126,9 +126,9 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
     const ended = supervise(directory, units, options, (line) => lines.push(line));
     // The test checks the rejection later.
     ended.catch(() => {});
-    const said = (line: string | RegExp) =>
+    const printed = (line: string | RegExp) =>
       expect.poll(() => lines.join("\n"), { timeout: 10_000 }).toMatch(line);
-    return { lines, ended, said };
+    return { lines, ended, printed };
   }
 
   it("starts what is enabled, prints what it writes, rereads on SIGHUP, stops on SIGTERM", async () => {
@@ -136,15 +136,15 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
       "web.service": `[Service]\nExecStart=/bin/sh -c 'trap "echo bye; exit" TERM; echo up; while :; do sleep 0.05; done'\n${INSTALL}`,
       "idle.service": "[Service]\nExecStart=/bin/echo never\n",
     });
-    const { said, ended, lines } = await run(directory);
-    await said(/^web.service sh\[\d+\]: up$/m);
+    const { printed, ended, lines } = await run(directory);
+    await printed(/^web.service sh\[\d+\]: up$/m);
     await writeFile(
       join(directory, "late.service"),
       `[Service]\nExecStart=/bin/sh -c 'echo late; exec sleep 60'\nNoSuchKey=1\n${INSTALL}`,
     );
     process.emit("SIGHUP");
-    await said(/late.service sh\[\d+\]: late/);
-    await said(/late.service:3: warning: .*NoSuchKey/);
+    await printed(/late.service sh\[\d+\]: late/);
+    await printed(/late.service:3: warning: .*NoSuchKey/);
     process.emit("SIGTERM");
     await ended;
     expect(lines.join("\n")).toContain("bye");
@@ -156,9 +156,9 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
       "web.service": `[Service]\nExecStart=/bin/sh -c 'echo up; exec sleep 60'\nExecStop=/bin/echo bye\n${INSTALL}`,
       "long.service": `[Unit]\nAfter=web.service\n[Service]\nType=oneshot\nExecStart=/bin/sh -c 'echo begun; exec sleep 60'\n${INSTALL}`,
     });
-    const { said, ended, lines } = await run(directory);
-    await said(/web.service sh\[\d+\]: up/);
-    await said(/long.service sh\[\d+\]: begun/);
+    const { printed, ended, lines } = await run(directory);
+    await printed(/web.service sh\[\d+\]: up/);
+    await printed(/long.service sh\[\d+\]: begun/);
     process.emit("SIGTERM");
     await ended;
     expect(lines.join("\n")).toMatch(/web.service echo\[\d+\]: bye/);
@@ -171,14 +171,14 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
       "web.service": `[Service]\nExecStart=/bin/sleep 60\n${INSTALL}`,
       "later.service": `${once} later\n`,
     });
-    const { said, ended, lines } = await run(directory);
-    await said(/old.service: Stopped|old.service echo\[\d+\]: old/);
-    await said(/default.target: Started/);
+    const { printed, ended, lines } = await run(directory);
+    await printed(/old.service: Stopped|old.service echo\[\d+\]: old/);
+    await printed(/default.target: Started/);
     await writeFile(join(directory, "new.service"), `${once} new\n${INSTALL}`);
     await writeFile(join(directory, "later.service"), `${once} later\n${INSTALL}`);
     process.emit("SIGHUP");
-    await said(/echo\[\d+\]: new/);
-    await said(/echo\[\d+\]: later/);
+    await printed(/echo\[\d+\]: new/);
+    await printed(/echo\[\d+\]: later/);
     process.emit("SIGTERM");
     await ended;
     expect(lines.filter((line) => line.endsWith("]: old"))).toHaveLength(1);
@@ -193,8 +193,8 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
     });
     const { ended, lines } = await run(directory, { untilIdle: true });
     await ended;
-    const said = lines.flatMap((line) => /: (early|late)$/.exec(line)?.[1] ?? []);
-    expect(said).toEqual(["early", "late"]);
+    const printed = lines.flatMap((line) => /: (early|late)$/.exec(line)?.[1] ?? []);
+    expect(printed).toEqual(["early", "late"]);
   });
 
   it("--until-idle exits when its units finish, with 1 if one failed", async () => {
@@ -236,14 +236,14 @@ describe.skipIf(noPerl)("flotilla supervise", () => {
       "near.service": once("near"),
       "of@.service": once("%i"),
     });
-    const said = async (units: string[]): Promise<string[]> => {
+    const printed = async (units: string[]): Promise<string[]> => {
       const { ended, lines } = await run(directory, { units, untilIdle: true });
       await ended;
       return lines.flatMap((line) => / echo\[\d+\]: (.*)$/.exec(line)?.[1] ?? []);
     };
-    expect(await said(["web.service"])).toEqual(["near", "web"]);
-    expect(await said(["of@one"])).toEqual(["one"]);
-    expect(await said(["default.target"])).toEqual(["clean"]);
+    expect(await printed(["web.service"])).toEqual(["near", "web"]);
+    expect(await printed(["of@one"])).toEqual(["one"]);
+    expect(await printed(["default.target"])).toEqual(["clean"]);
     await expect(
       run(directory, { units: ["wep"] }).then(({ ended }) => ended),
     ).rejects.toMatchObject({

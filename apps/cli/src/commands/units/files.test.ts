@@ -25,20 +25,20 @@ async function put(path: string, text: string | Buffer): Promise<string> {
 }
 
 async function run(...args: string[]): Promise<{ out: string; err: string; code: number }> {
-  const said = { out: "", err: "" };
+  const printed = { out: "", err: "" };
   for (const [name, stream] of [
     ["out", process.stdout],
     ["err", process.stderr],
   ] as const) {
     vi.spyOn(stream, "write").mockImplementation((data, ...rest) => {
-      said[name] += Buffer.from(data as Uint8Array).toString();
+      printed[name] += Buffer.from(data as Uint8Array).toString();
       const done = rest.at(-1) as unknown;
       if (typeof done === "function") done();
       return true;
     });
   }
   const code = await main(["units", ...args], {});
-  return { ...said, code };
+  return { ...printed, code };
 }
 
 describe("units lint", () => {

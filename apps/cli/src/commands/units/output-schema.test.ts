@@ -70,13 +70,13 @@ const CASES: readonly (readonly [code: number, args: string, wanted: unknown])[]
 it.each(CASES)("exit code %i, as the schema has it: %s", async (code, args, wanted) => {
   const [verb = "", ...rest] = args.split(" ");
   const schema = (await run("schema", verb)).json;
-  const said = await run(verb, "-o", "json", ...rest);
-  expect(said.json).toMatchObject(wanted as object);
-  expect(said.code).toBe(code);
+  const printed = await run(verb, "-o", "json", ...rest);
+  expect(printed.json).toMatchObject(wanted as object);
+  expect(printed.code).toBe(code);
   const ajv = new Ajv2020({
     formats: { "date-time": (text: string) => !Number.isNaN(Date.parse(text)) },
   });
-  expect(ajv.validate(schema as object, said.json), ajv.errorsText()).toBe(true);
+  expect(ajv.validate(schema as object, printed.json), ajv.errorsText()).toBe(true);
 });
 
 it("every verb with -o json has a schema", () => {

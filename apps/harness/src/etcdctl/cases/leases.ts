@@ -37,7 +37,7 @@ export const LEASE_CASES: readonly EtcdctlCase[] = [
       await session.inFormats(["lease", "keep-alive", "--once", id]);
       await session.inFormats(["get", "lease/a"]);
       const going = session.start(["lease", "keep-alive", id]);
-      await going.says(/keepalived/);
+      await going.prints(/keepalived/);
       session.record(["lease", "keep-alive", id], await going.interrupt());
       await session.ctl(["lease", "revoke", id]);
       await session.ctl(["get", "lease/", "--prefix"]);
@@ -82,12 +82,12 @@ export const LEASE_CASES: readonly EtcdctlCase[] = [
       await session.ctl(["lock", "a-lock", "--ttl=5", "sh", "--", "-c", "exit 3"]);
       await session.ctl(["lock"]);
       const first = session.start(["lock", "b-lock"]);
-      await first.says(/b-lock/);
+      await first.prints(/b-lock/);
       const second = session.start(["lock", "b-lock"]);
       const waits = /b-lock/.test(second.output) ? "does not wait" : "waits";
       session.record(["lock", "b-lock"], await first.interrupt());
       session.note(`the second one ${waits}`);
-      await second.says(/b-lock/);
+      await second.prints(/b-lock/);
       session.record(["lock", "b-lock"], await second.interrupt());
       await session.ctl(["get", "b-lock", "--prefix"]);
     },
@@ -96,13 +96,13 @@ export const LEASE_CASES: readonly EtcdctlCase[] = [
     name: "elect",
     async run(session) {
       const first = session.start(["elect", "an-election", "first"]);
-      await first.says(/first/);
+      await first.prints(/first/);
       const listener = session.start(["elect", "--listen", "an-election"]);
-      await listener.says(/first/);
+      await listener.prints(/first/);
       const second = session.start(["elect", "an-election", "second"]);
       session.record(["elect", "an-election", "first"], await first.interrupt());
-      await second.says(/second/);
-      await listener.says(/second/);
+      await second.prints(/second/);
+      await listener.prints(/second/);
       session.record(["elect", "--listen", "an-election"], await listener.interrupt());
       session.record(["elect", "an-election", "second"], await second.interrupt());
       await session.ctl(["elect", "an-election"]);

@@ -10,7 +10,7 @@ async function watch(
 ): Promise<void> {
   const running = session.start(["watch", ...args], options);
   if (options.input !== undefined) running.write(options.input);
-  await running.says(pattern);
+  await running.prints(pattern);
   session.record(["watch", ...args], await running.interrupt());
 }
 
@@ -48,7 +48,7 @@ export const WATCH_CASES: readonly EtcdctlCase[] = [
       }
       await session.target.must(["put", "coming/b", "2"]);
       await session.target.must(["del", "coming/", "--prefix"]);
-      await running.says(/DELETE\ncoming\/b\n\nDELETE\ncoming\/begun/);
+      await running.prints(/DELETE\ncoming\/b\n\nDELETE\ncoming\/begun/);
       const result = await running.interrupt();
       const events = result.stdout.toString().replace(/(PUT\ncoming\/begun\n\d+\n)+/, "");
       session.record(args, { ...result, stdout: Buffer.from(events) });
@@ -61,9 +61,9 @@ export const WATCH_CASES: readonly EtcdctlCase[] = [
       await session.ctl(["put", "interactive/a", "1"]);
       const running = session.start(["watch", "--interactive"]);
       running.write(`watch ${from} interactive/a\n`);
-      await running.says(/interactive\/a\n1\n/);
+      await running.prints(/interactive\/a\n1\n/);
       running.write("progress\n");
-      await running.says(/progress notify: \d+/);
+      await running.prints(/progress notify: \d+/);
       session.record(["watch", "--interactive"], await running.interrupt());
       await watch(session, ["--interactive"], /nonsense|Invalid/i, { input: "nonsense\n" });
     },

@@ -30,8 +30,8 @@ const gone = (prev: Kv, revision: number): WatchedChange => {
 };
 
 /** Delivers one batch of events from the watch on all keys. */
-function tell(...events: WatchedChange[]): void {
-  checker.toldAll(feed, { revision: events.at(-1)?.revision ?? 0, events });
+function deliver(...events: WatchedChange[]): void {
+  checker.observeAll(feed, { revision: events.at(-1)?.revision ?? 0, events });
 }
 
 const begin = (operation: (id: number) => Operation): Call => checker.begin("c", operation);
@@ -51,7 +51,7 @@ function written(): Kv {
   const call = begin(put("k"));
   checker.succeed(call, 2, WRITTEN);
   const kv = row("k", marked(call.id, ""), 2);
-  tell(event(kv));
+  deliver(event(kv));
   return kv;
 }
 
@@ -61,7 +61,7 @@ describe("a history of writes and reads", () => {
     checker.succeed(begin(get("k")), 2, read(kv));
     const remove = begin(() => ({ type: "delete", key: "k", prevKv: true }));
     checker.succeed(remove, 3, { type: "delete", deleted: 1, prevs: [kv] });
-    tell(gone(kv, 3));
+    deliver(gone(kv, 3));
     checker.succeed(begin(get("k")), 3, read());
     checker.finish();
     expect(found).toEqual([]);
@@ -113,19 +113,19 @@ describe("a history of writes and reads", () => {
   it("is refused when the revision of an acknowledged write is another's", () => {
     const other = begin(put("other"));
     checker.succeed(begin(put("k")), 2, WRITTEN);
-    tell(event(row("other", marked(other.id, ""), 2)));
+    deliver(event(row("other", marked(other.id, ""), 2)));
     expect(found).toEqual(["kv: durable"]);
   });
 
   it("is refused when a write is there twice", () => {
     const kv = written();
-    tell(event({ ...kv, mod: 3, version: 2 }, kv));
+    deliver(event({ ...kv, mod: 3, version: 2 }, kv));
     expect(found).toEqual(["kv: one write, one revision"]);
   });
 
   it("is refused when a version or creation is not the next", () => {
     const call = begin(put("k"));
-    tell(event(row("k", marked(call.id, ""), 2, 1, 3)));
+    deliver(event(row("k", marked(call.id, ""), 2, 1, 3)));
     expect(found).toContain("kv: state");
   });
 
@@ -148,7 +148,7 @@ describe("a write of unknown outcome", () => {
     const second = begin(put("b"));
     checker.fail(first, "timeout", false);
     checker.fail(second, "timeout", false);
-    tell(event(row("b", marked(second.id, ""), 2)));
+    deliver(event(row("b", marked(second.id, ""), 2)));
     checker.finish();
     expect(found).toEqual([]);
   });
@@ -156,7 +156,7 @@ describe("a write of unknown outcome", () => {
   it("is refused when it has certainly failed and is there", () => {
     const call = begin(put("a"));
     checker.fail(call, "no leader", true);
-    tell(event(row("a", marked(call.id, ""), 2)));
+    deliver(event(row("a", marked(call.id, ""), 2)));
     expect(found).toEqual(["kv: one write, one revision"]);
   });
 
@@ -168,14 +168,14 @@ describe("a write of unknown outcome", () => {
       failure: [],
     }));
     checker.fail(call, "timeout", false);
-    tell(event(row("a", marked(call.id, ""), 2)));
+    deliver(event(row("a", marked(call.id, ""), 2)));
     expect(found).toEqual(["kv: durable"]);
   });
 
   it("accounts for one deletion that no other call explains", () => {
     const kv = written();
     const call = begin(() => ({ type: "delete", key: "k" }));
-    tell(gone(kv, 3));
+    deliver(gone(kv, 3));
     checker.sweep();
     checker.fail(call, "timeout", false);
     checker.sweep();
@@ -183,7 +183,7 @@ describe("a write of unknown outcome", () => {
     const again = begin(put("k"));
     const back = row("k", marked(again.id, ""), 4);
     checker.succeed(again, 4, WRITTEN);
-    tell(event(back), gone(back, 5));
+    deliver(event(back), gone(back, 5));
     checker.sweep();
     expect(found).toEqual(["kv: one write, one revision"]);
   });
@@ -196,7 +196,7 @@ describe("a write of unknown outcome", () => {
       false,
     );
     time += 200_000;
-    tell(gone(kv, 3));
+    deliver(gone(kv, 3));
     checker.sweep();
     expect(found).toEqual(["kv: one write, one revision"]);
   });
@@ -213,7 +213,7 @@ describe("a write of unknown outcome", () => {
     checker.succeed(again, 4, WRITTEN);
     checker.succeed(other, 5, WRITTEN);
     // The first fits both, the second the whole prefix only.
-    tell(gone(kv, 3), event(back), event(beside), gone(back, 6), gone(beside, 6));
+    deliver(gone(kv, 3), event(back), event(beside), gone(back, 6), gone(beside, 6));
     checker.sweep();
     expect(found).toEqual([]);
   });
@@ -230,14 +230,14 @@ describe("a lease", () => {
     }));
     checker.succeed(call, 2, WRITTEN);
     const kv = { ...row("lease/a", marked(call.id, ""), 2), lease: "7" };
-    tell(event(kv));
+    deliver(event(kv));
     return kv;
   };
 
   it("may end when its time is over", () => {
     const kv = attached();
     time = 2_500;
-    tell(gone(kv, 3));
+    deliver(gone(kv, 3));
     checker.finish();
     expect(found).toEqual([]);
   });
@@ -245,14 +245,14 @@ describe("a lease", () => {
   it("may not end before", () => {
     const kv = attached();
     time = 1_500;
-    tell(gone(kv, 3));
+    deliver(gone(kv, 3));
     expect(found).toEqual(["lease: never early"]);
   });
 
   it("may not end before the time of its last keep-alive, however late that is answered", () => {
     const kv = attached();
     time = 2_500;
-    tell(gone(kv, 3));
+    deliver(gone(kv, 3));
     checker.leases.renewed("7", 2, 1_900);
     expect(found).toEqual(["lease: never early"]);
   });
@@ -260,7 +260,7 @@ describe("a lease", () => {
   it("may end once its revocation was asked for", () => {
     const kv = attached();
     checker.leases.revoking("7", time);
-    tell(gone(kv, 3));
+    deliver(gone(kv, 3));
     expect(found).toEqual([]);
   });
 
@@ -273,14 +273,14 @@ describe("a lease", () => {
       lease: "7",
     }));
     checker.succeed(call, 3, WRITTEN);
-    tell(event({ ...row("lease/b", marked(call.id, ""), 3), lease: "7" }));
+    deliver(event({ ...row("lease/b", marked(call.id, ""), 3), lease: "7" }));
     time = 3_000;
-    tell(gone(kv, 4));
+    deliver(gone(kv, 4));
     expect(found).toEqual(["lease: ends once"]);
   });
 
   it("is not there any more for keys and keep-alives", () => {
-    tell(gone(attached(), 3));
+    deliver(gone(attached(), 3));
     found = [];
     time = 5_000;
     checker.leases.used("7", 4_000);

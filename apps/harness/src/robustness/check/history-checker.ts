@@ -209,14 +209,14 @@ export class HistoryChecker {
     this.#watches.delete(watch);
   }
 
-  told(watch: WatchChecker, batch: WatchBatch): void {
+  observe(watch: WatchChecker, batch: WatchBatch): void {
     this.seen(batch.events.at(-1)?.revision ?? 0);
     watch.batch(batch);
   }
 
   /** Advances the replay with a batch from a watch of all keys with previous values. */
-  toldAll(watch: WatchChecker, batch: WatchBatch): void {
-    const before = watch.told;
+  observeAll(watch: WatchChecker, batch: WatchBatch): void {
+    const before = watch.seen;
     watch.batch(batch);
     let last = before;
     for (const changes of byRevision(batch.events)) {

@@ -49,8 +49,8 @@ function events(...of: number[]): WatchedChange[] {
   );
 }
 
-function batch(watcher: WatchChecker, told: WatchedChange[], revision?: number): void {
-  watcher.batch({ revision: revision ?? told.at(-1)?.revision ?? 0, events: told });
+function batch(watcher: WatchChecker, sent: WatchedChange[], revision?: number): void {
+  watcher.batch({ revision: revision ?? sent.at(-1)?.revision ?? 0, events: sent });
 }
 
 it("accepts each event once, in order, with revisions unsplit", () => {

@@ -59,7 +59,7 @@ export class WatchChecker {
   #expected: Expected[] | null = null;
   /** The first revision that the watch may deliver, once that is known. */
   #begunAt = 0;
-  #told = 0;
+  #seen = 0;
   #waiting: WatchBatch[] = [];
   #first = true;
   /** The number of delivered events. */
@@ -76,13 +76,13 @@ export class WatchChecker {
    * The revision up to which events were delivered. 0 before the first batch of a watch without
    * `from`.
    */
-  get told(): number {
-    return this.#told;
+  get seen(): number {
+    return this.#seen;
   }
 
   batch(batch: WatchBatch): void {
     this.#checkOrder(batch);
-    this.#told = Math.max(this.#told, batch.revision);
+    this.#seen = Math.max(this.#seen, batch.revision);
     this.events += batch.events.length;
     this.#waiting.push(batch);
     if (this.#waiting.length > WAITING_MAX) this.#fail("watch: agree", "is far beyond the others");
@@ -94,7 +94,7 @@ export class WatchChecker {
     if (this.#expected !== null && revision >= this.#begunAt) {
       this.#expect(revision, changes);
       if (this.#expected.length > WAITING_MAX) {
-        this.#fail("watch: reliable", `tells nothing since revision ${this.#told}`);
+        this.#fail("watch: reliable", `tells nothing since revision ${this.#seen}`);
         this.#expected.length = 0;
       }
     }
@@ -109,7 +109,7 @@ export class WatchChecker {
   #begin(from: number): void {
     this.#expected = [];
     this.#begunAt = from;
-    this.#told = Math.max(this.#told, from - 1);
+    this.#seen = Math.max(this.#seen, from - 1);
     for (let revision = from; revision <= this.#replay.newest; revision++) {
       this.#expect(revision, this.#replay.changesOf(revision));
     }
@@ -127,17 +127,17 @@ export class WatchChecker {
 
   /** Runs the checks that do not need the replay. */
   #checkOrder({ revision, events }: WatchBatch): void {
-    let last = this.#told;
+    let last = this.#seen;
     const keys = new Set<string>();
     for (const [i, event] of events.entries()) {
       if (!this.#matches(event)) {
         this.#fail("watch: filter", `was told of ${text(event)}, which it did not ask for`);
       }
-      if (event.revision === this.#told && i === 0 && !this.#first) {
+      if (event.revision === this.#seen && i === 0 && !this.#first) {
         this.#fail("watch: atomic", `revision ${event.revision} is split over two batches`);
-      } else if (event.revision < last || event.revision <= this.#told) {
+      } else if (event.revision < last || event.revision <= this.#seen) {
         const guarantee = i === 0 ? "watch: bookmarkable" : "watch: ordered";
-        this.#fail(guarantee, `${text(event)} came after revision ${Math.max(last, this.#told)}`);
+        this.#fail(guarantee, `${text(event)} came after revision ${Math.max(last, this.#seen)}`);
       }
       if (event.revision !== last) keys.clear();
       if (keys.has(event.key)) this.#fail("watch: unique", `${text(event)} came twice`);
@@ -160,7 +160,7 @@ export class WatchChecker {
 
   #compare({ revision, events }: WatchBatch): void {
     if (this.#expected === null) this.#begin(events[0]?.revision ?? revision + 1);
-    this.#told = Math.max(this.#told, revision);
+    this.#seen = Math.max(this.#seen, revision);
     const expected = this.#expected ?? [];
     let used = 0;
     let agrees = true;
@@ -182,11 +182,11 @@ export class WatchChecker {
     expected.splice(0, used);
   }
 
-  #miss({ revision, change }: Expected, told: number): void {
+  #miss({ revision, change }: Expected, seen: number): void {
     const resumed = this.spec.from !== undefined && revision < this.spec.from + RESUMED_WITHIN;
     this.#fail(
       resumed ? "watch: resumable" : "watch: reliable",
-      `was not told of revision ${revision} (${change.type} ${change.key}), but of ${told}`,
+      `was not told of revision ${revision} (${change.type} ${change.key}), but of ${seen}`,
     );
   }
 

@@ -13,11 +13,11 @@ const KEYS = 4;
 export async function leaseTraffic(traffic: Traffic, name: string, member?: number): Promise<void> {
   await using client = openClient(traffic, member);
   const session = new Session(traffic, name, client);
-  while (!traffic.signal.aborted) await new LeaseStory(traffic, session).live();
+  while (!traffic.signal.aborted) await new LeaseScenario(traffic, session).live();
 }
 
 /** One lease from its grant to its end. */
-class LeaseStory {
+class LeaseScenario {
   readonly #traffic: Traffic;
   readonly #session: Session;
   readonly #id = ++lastLease;

@@ -73,9 +73,9 @@ export class Watchers {
       checker.unwatch(watch);
       this.#events += watch.events;
       if (!goesOn) from = all ? checker.newest + 1 : undefined;
-      else if (watch.told > 0) {
+      else if (watch.seen > 0) {
         const back = all || random() < 0.7 ? 0 : between(random, 0, PAST_MAX);
-        from = Math.max(watch.told + 1 - back, checker.compactAsked + 1, 2);
+        from = Math.max(watch.seen + 1 - back, checker.compactAsked + 1, 2);
         this.resumed++;
       }
     }
@@ -120,12 +120,12 @@ export class Watchers {
     try {
       for await (const { revision, events } of batches) {
         const batch = { revision, events: events.map(fromEvent) };
-        if (all) checker.toldAll(watch, batch);
-        else checker.told(watch, batch);
+        if (all) checker.observeAll(watch, batch);
+        else checker.observe(watch, batch);
       }
       return true;
     } catch (error) {
-      const next = Math.max(watch.told + 1, from ?? 0);
+      const next = Math.max(watch.seen + 1, from ?? 0);
       const compacted = KvError.is(error) && error.code === "compacted";
       recorder.note(`watch ${name} ended before ${next}: ${String(error)}`);
       if (!compacted || next > checker.compactAsked) {

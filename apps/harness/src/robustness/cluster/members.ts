@@ -100,11 +100,11 @@ export class RobustMember {
       ],
       env: ours ? { FLOTILLA_DISK_FAULTS: this.disk.path } : {},
     });
-    void this.#mourn(this.#process);
+    void this.#watchExit(this.#process);
   }
 
   /** Reports an exit that was not caused by SIGKILL, a disk fault or the end of the run. */
-  async #mourn(process: RealProcess): Promise<void> {
+  async #watchExit(process: RealProcess): Promise<void> {
     const { code, signal } = await process.exited;
     if (signal === "SIGKILL" || this.disk.mayEndMember || this.#stopping) return;
     const words = process.output().slice(-LAST_WORDS);
@@ -115,7 +115,7 @@ export class RobustMember {
   }
 
   /** Restarts as a new member with an empty disk. */
-  startAnew(all: readonly RobustMember[]): void {
+  reinitialize(all: readonly RobustMember[]): void {
     rmSync(this.directory, { recursive: true, force: true });
     const others = all.filter((other) => other !== this).map(({ clientUrl }) => clientUrl);
     const join = this.#options.ours ? [`--join-endpoints=${others.join(",")}`] : [];
@@ -232,7 +232,7 @@ export class RobustCluster implements AsyncDisposable {
       await callGateway(other.directUrl, "cluster/member/add", request);
       return true;
     });
-    member.startAnew(this.members);
+    member.reinitialize(this.members);
     await retried(`${member.name} to be promoted`, async () => {
       const known = await find();
       if (known === undefined || known.isLearner !== true) return known !== undefined;

@@ -15,7 +15,7 @@ export interface NemesisOptions extends FaultContext {
 }
 
 /** The pause between two faults is from this to twice this. */
-const CALM_MS = 1_000;
+const PAUSE_MS = 1_000;
 
 /**
  * Injects random faults, one at a time, until the signal aborts. Before the next one, all members
@@ -27,7 +27,7 @@ export async function nemesis(options: NemesisOptions): Promise<void> {
     ({ name, disk }) => (ours || disk !== true) && (faults?.includes(name) ?? true),
   ).map((fault): readonly [number, Fault] => [fault.weight, fault]);
   while (choices.length > 0 && !signal.aborted) {
-    await pause(CALM_MS * (1 + random()), signal);
+    await pause(PAUSE_MS * (1 + random()), signal);
     if (signal.aborted) break;
     const fault = weighted(random, choices);
     recorder.note(`fault ${fault.name} begins`);

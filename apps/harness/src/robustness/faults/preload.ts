@@ -108,7 +108,7 @@ function losePower(seed: number): never {
   throw new Error("killed");
 }
 
-function obey(fault: DiskFault): void {
+function applyFault(fault: DiskFault): void {
   slowMs = fault.slowMs ?? 0;
   failNextSync = fault.failSync ?? false;
   full = fault.full ?? false;
@@ -150,7 +150,7 @@ function listen(path: string): void {
   socket.setEncoding("utf8").on("data", (text: string) => {
     const lines = (rest + text).split("\n");
     rest = lines.pop() ?? "";
-    for (const line of lines) obey(JSON.parse(line) as DiskFault);
+    for (const line of lines) applyFault(JSON.parse(line) as DiskFault);
   });
   // Ignore errors: the harness may have exited.
   socket.on("error", () => {});

@@ -20,16 +20,16 @@ export class Recorder {
   #at = 0;
   #lastOk: number;
   readonly #now: () => number;
-  readonly #tell: (line: string) => void;
+  readonly #log: (line: string) => void;
   readonly #onViolation: () => void;
 
   constructor(options: {
     readonly now: () => number;
-    readonly tell: (line: string) => void;
+    readonly log: (line: string) => void;
     readonly onViolation: () => void;
   }) {
     this.#now = options.now;
-    this.#tell = options.tell;
+    this.#log = options.log;
     this.#onViolation = options.onViolation;
     this.#lastOk = options.now();
   }
@@ -59,7 +59,7 @@ export class Recorder {
     this.violations.push(violation);
     this.note(`VIOLATION ${violation.guarantee}: ${violation.what}`);
     if (this.violations.length <= REPORTED_MAX) {
-      this.#tell(`VIOLATION ${violation.guarantee}: ${violation.what.slice(0, 2_000)}`);
+      this.#log(`VIOLATION ${violation.guarantee}: ${violation.what.slice(0, 2_000)}`);
     }
     this.#onViolation();
   }

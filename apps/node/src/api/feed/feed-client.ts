@@ -99,7 +99,7 @@ export class FeedClient implements RecordFeed {
     // Following the whole store is costly, so managers that are starting get a TTL to come up.
     for (let since = performance.now(); ; ) {
       const version = this.#version;
-      const { stream, failures, isHopeless } = await this.#connect(revision(), signal);
+      const { stream, failures, isFatal } = await this.#connect(revision(), signal);
       if (stream !== undefined) {
         this.#stream = stream;
         if (version !== this.#version) this.#ask({ included: this.#included() });
@@ -111,7 +111,7 @@ export class FeedClient implements RecordFeed {
       );
       if (!hasStore) since = Infinity;
       else since = Math.min(since, performance.now());
-      if (hasStore && (isHopeless || performance.now() - since > ttlMs)) {
+      if (hasStore && (isFatal || performance.now() - since > ttlMs)) {
         return log.info(
           { failures },
           "no manager sends this worker's records; following the store",
@@ -134,7 +134,7 @@ export class FeedClient implements RecordFeed {
   async #connect(
     revision: number,
     signal: AbortSignal,
-  ): Promise<{ stream?: Stream; failures: string[]; isHopeless?: boolean }> {
+  ): Promise<{ stream?: Stream; failures: string[]; isFatal?: boolean }> {
     const { keys, machineId: machine } = this.#options;
     const [method = "", path = ""] = FEED_ROUTE.split(" ");
     const followed = Object.values(keys.kinds).filter(({ followers }) => followers !== "managers");
@@ -146,7 +146,7 @@ export class FeedClient implements RecordFeed {
     const found = await this.#options.managers(signal).catch(() => undefined);
     const isSuspect = ({ id }: FeedManager): number => Number(id === this.#lastFailed);
     const failures: string[] = [];
-    let isHopeless = false;
+    let isFatal = false;
     for (const manager of found?.toSorted((a, b) => isSuspect(a) - isSuspect(b)) ?? []) {
       const requests = new PassThrough({ objectMode: true });
       try {
@@ -157,11 +157,11 @@ export class FeedClient implements RecordFeed {
         });
         return { stream: { manager: manager.id, response, requests }, failures };
       } catch (error) {
-        isHopeless ||= ClientError.is(error) && (error.status === 404 || error.status === 401);
+        isFatal ||= ClientError.is(error) && (error.status === 404 || error.status === 401);
         failures.push(`${manager.id.slice(0, 8)}: ${messageOf(error)}`);
       }
     }
-    return { failures, isHopeless };
+    return { failures, isFatal };
   }
 
   async #read(stream: Stream, onBatch: (batch: FeedBatch) => void): Promise<never> {

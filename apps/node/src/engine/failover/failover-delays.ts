@@ -11,7 +11,7 @@ export interface LeaseLoss {
 }
 
 /** The input of {@link failoverDelays}. */
-export interface FailoverSituation {
+export interface FailoverInput {
   readonly now: number;
   readonly ttlMs: number;
   /** At most one per machine. */
@@ -42,7 +42,7 @@ const MANY_SHARE = 0.05;
  * failure if a daemon still answers, or if many machines go silent within two TTLs. A single silent
  * machine, and one that refuses connections, gets no delay.
  */
-export function failoverDelays(situation: FailoverSituation): Map<string, FailoverDelay> {
+export function failoverDelays(situation: FailoverInput): Map<string, FailoverDelay> {
   const { now, ttlMs, losses, live, late } = situation;
   const total = live + losses.filter(({ hasReturned }) => !hasReturned).length;
   const many = Math.max(2, total * MANY_SHARE);

@@ -50,8 +50,8 @@ export async function clientUrls(
     const why = "all for members without TLS (use --insecure-discovery to accept them)";
     throw new BootstrapError(`the SRV records in ${srv.domain} are ${why}: ${others.join()}`);
   }
-  const whys = [secure, plain].flatMap((one) =>
+  const reasons = [secure, plain].flatMap((one) =>
     one.status === "rejected" ? [String(one.reason)] : [],
   );
-  throw new BootstrapError(`no SRV records of client URLs in ${srv.domain}: ${whys.join("; ")}`);
+  throw new BootstrapError(`no SRV records of client URLs in ${srv.domain}: ${reasons.join("; ")}`);
 }

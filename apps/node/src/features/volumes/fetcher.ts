@@ -85,9 +85,9 @@ export class Fetcher {
         const archive = await this.#source.archive(...args);
         await this.#local.receive(volume, archive, signal, () => this.#source.digest(...args));
       } catch (error) {
-        const isLasting = NodeError.is(error) && error.code !== "machine-unreachable";
+        const isPermanent = NodeError.is(error) && error.code !== "machine-unreachable";
         const pauseMs = RETRY_MS[attempt];
-        if (isLasting || pauseMs === undefined || signal.aborted) throw error;
+        if (isPermanent || pauseMs === undefined || signal.aborted) throw error;
         this.#context.log.warn({ volume: name, reason: messageOf(error) }, "copy failed; retrying");
         await sleep(pauseMs, signal);
       }

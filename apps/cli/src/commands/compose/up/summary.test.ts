@@ -11,14 +11,14 @@ const WEB = {
 
 /** The summary for a caller that sees these proxies, and no state of their unit. */
 async function summary(proxies, isLimited) {
-  const { context, said } = contextOf({
+  const { context, printed } = contextOf({
     machines: async () => [{ id: "m1", capabilities: ["ingress"] }],
     states: async () => [],
     network: async () => ({ attachments: [] }),
     ingress: { info: async () => ({ routes: [], proxies }) },
   });
   await printSummary(context, { project: "shop", services: [] }, [WEB], undefined, isLimited);
-  return said.join("\n");
+  return printed.join("\n");
 }
 
 it("does not expect a limited caller to see the states of Caddy's unit", async () => {

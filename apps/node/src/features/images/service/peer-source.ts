@@ -51,8 +51,8 @@ export function withManifestsFrom(peer: ImageSource, registry: ImageSource): Ima
     async getManifest(digest, options) {
       const signal = limited(options.signal ?? new AbortController().signal, CACHED_MANIFEST_MS);
       const cached = await peer.getManifest(digest, { signal }).catch(() => undefined);
-      const isSound = cached !== undefined && digestOf(cached.bytes) === digest;
-      return isSound ? cached : registry.getManifest(digest, options);
+      const isIntact = cached !== undefined && digestOf(cached.bytes) === digest;
+      return isIntact ? cached : registry.getManifest(digest, options);
     },
   };
 }

@@ -1,7 +1,7 @@
 import { isWanted, type Seat } from "./seats.js";
 
 /** The store as its leader sees it. */
-export interface StoreSituation {
+export interface StoreSnapshot {
   readonly seats: readonly Seat[];
   readonly leader: bigint;
   /** The members that respond and have nearly all of the log, including the leader. */
@@ -26,7 +26,7 @@ export function wantedVoters({
   seats,
   leader,
   inSync,
-}: Omit<StoreSituation, "runningManagers">): Seat[] | undefined {
+}: Omit<StoreSnapshot, "runningManagers">): Seat[] | undefined {
   const isReady = (seat: Seat): boolean =>
     seat.machine !== undefined && seat.started && inSync.has(seat.id);
   let voters = seats.filter((seat) => isWanted(seat) && (seat.voter || isReady(seat)));
@@ -40,7 +40,7 @@ export function wantedVoters({
 }
 
 /** Returns the next change that the leader should make, if any. */
-export function nextChange(situation: StoreSituation): StoreChange | undefined {
+export function nextChange(situation: StoreSnapshot): StoreChange | undefined {
   const { seats, leader, inSync, runningManagers } = situation;
   const voters = wantedVoters(situation);
   if (voters === undefined) return undefined;

@@ -85,7 +85,7 @@ export function entry(call: LimitedCall): void {
 export function journal(call: LimitedCall): void {
   const { query, scope, view, response } = call;
   const name = ownUnit(call);
-  const { time } = scope.tenureOf("unit", name);
+  const { time } = scope.ownedSince("unit", name);
   if (time > (numberOption(query, "since") ?? 0)) query.set("since", String(time));
   const stop = view.onChange(() => scope.hasUnit(name) || response.destroy());
   response.once("close", stop);

@@ -41,7 +41,7 @@ export function explanation({ pools: _, ...all }: Explanation, scope: Scope): Ex
 
 export function status(reports: UnitStatusReport[], scope: Scope): UnitStatusReport[] {
   return reports.map((report) => {
-    const { time } = scope.tenureOf("unit", report.name);
+    const { time } = scope.ownedSince("unit", report.name);
     return { ...report, journal: report.journal.filter(({ timestamp }) => timestamp >= time) };
   });
 }
@@ -68,7 +68,7 @@ export function event(one: ClusterEvent, scope: Scope): ClusterEvent | undefined
       : "volume" in one && (["volume", one.volume] as const);
   if (!subject) return undefined;
   const [kind, name] = subject;
-  if (!scope.owns(kind, name) || one.revision < scope.tenureOf(kind, name).revision) {
+  if (!scope.owns(kind, name) || one.revision < scope.ownedSince(kind, name).revision) {
     return undefined;
   }
   return "reason" in one && one.reason ? { ...one, reason: scope.conceal(one.reason) } : one;

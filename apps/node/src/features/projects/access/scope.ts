@@ -10,7 +10,7 @@ export interface ScopeSource extends Pick<FeatureContext, "view" | "models"> {
 }
 
 /** The point from which a name belongs to its present owner. */
-export interface Tenure {
+export interface OwnedSince {
   /** Milliseconds since the epoch. */
   readonly time: number;
   readonly revision: number;
@@ -73,7 +73,7 @@ export class Scope {
   }
 
   /** Journals and events outlast a unit, so a name's new owner sees only those of its own time. */
-  tenureOf(kind: ProjectResourceKind, name: string): Tenure {
+  ownedSince(kind: ProjectResourceKind, name: string): OwnedSince {
     const owner = this.#source.view.records.owner.get(resourceId({ kind, name }));
     const time = owner?.value.since;
     return owner && time !== undefined

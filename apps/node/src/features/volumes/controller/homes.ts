@@ -5,7 +5,7 @@ import { connectedGroup, type DataGroup, usersByVolume } from "../placement.js";
 import { withHostPathSharers } from "./host-path-sharers.js";
 
 /** Refusals that no change of other units can lift. */
-const LASTING: readonly string[] = ["MachineID", "MachineMetadata"];
+const PERMANENT: readonly string[] = ["MachineID", "MachineMetadata"];
 
 /**
  * Returns the machine for new data: the one that has the data it must stay with, or else one that suits
@@ -29,8 +29,7 @@ export function chooseHome(
   if (placed !== undefined && group.units.length === 1 && preferred.length === 0) return placed;
   const open = volumeMachines(view);
   const wanted = [shared, ...preferred.filter((one) => open.includes(one)), placed];
-  if (group.units.length === 0)
-    wanted.push(...homesOfNamesakes(view, start.volumes[0] ?? "", open));
+  if (group.units.length === 0) wanted.push(...homesOfSameName(view, start.volumes[0] ?? "", open));
   const refusals = (units: readonly string[], counts: (option: string) => boolean) =>
     new Set(
       units
@@ -42,7 +41,7 @@ export function chooseHome(
   const busy = refusals(tied.units, () => true);
   const candidates = [...wanted, ...open.filter((one) => !busy.has(one)), ...open];
   const suiting = ({ units }: DataGroup): string | undefined => {
-    const refused = refusals(units, (option) => LASTING.includes(option));
+    const refused = refusals(units, (option) => PERMANENT.includes(option));
     return candidates.find((machine) => machine !== undefined && !refused.has(machine));
   };
   return suiting(group) ?? suiting(tied);
@@ -62,7 +61,7 @@ function homeOfGroup(view: ClusterView, { volumes, units }: DataGroup): string |
  * Returns the machines of the volumes whose names start alike, as those of one Compose project do.
  * They may be restored before any unit names them.
  */
-function homesOfNamesakes(view: ClusterView, name: string, open: readonly string[]): string[] {
+function homesOfSameName(view: ClusterView, name: string, open: readonly string[]): string[] {
   const stemOf = (one: string): string | undefined => /^(.+?)(?:_|\.bind\.)/.exec(one)?.[1];
   return [...view.records.volume]
     .filter(([other]) => stemOf(name) !== undefined && stemOf(other) === stemOf(name))

@@ -11,20 +11,20 @@ export interface Target {
 }
 
 /** Proxies the machines' store connections, and kills a machine at a given write of its engine. */
-export class Assassin implements AsyncDisposable {
+export class EngineKiller implements AsyncDisposable {
   readonly #proxies: StoreProxy[][] = [];
   #watch: (machine: number) => WriteWatcher = () => () => async () => true;
 
   /** Starts a proxy to each store member for each of `machines` machines. */
-  static async before(endpoints: readonly string[], machines: number): Promise<Assassin> {
-    const assassin = new Assassin();
+  static async before(endpoints: readonly string[], machines: number): Promise<EngineKiller> {
+    const killer = new EngineKiller();
     for (let machine = 0; machine < machines; machine++) {
       const proxies = endpoints.map((endpoint) =>
-        StoreProxy.start(endpoint, (write) => assassin.#watch(machine)(write)),
+        StoreProxy.start(endpoint, (write) => killer.#watch(machine)(write)),
       );
-      assassin.#proxies.push(await Promise.all(proxies));
+      killer.#proxies.push(await Promise.all(proxies));
     }
-    return assassin;
+    return killer;
   }
 
   /** The value of `--store` for each machine. */
