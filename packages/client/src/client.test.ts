@@ -58,11 +58,11 @@ it("leaves a node that takes connections and says nothing, and asks it last from
   onTestFinished(() => server.listen({ onUnhandledRequest: "error" }));
   let connections = 0;
   const hangs = createServer(() => void connections++).listen(0, "127.0.0.1");
-  const well = createHttpServer((_, response) => void response.end("[]")).listen(0, "127.0.0.1");
+  const healthy = createHttpServer((_, response) => void response.end("[]")).listen(0, "127.0.0.1");
   onTestFinished(() => void hangs.close());
-  onTestFinished(() => void well.close());
-  await Promise.all([once(hangs, "listening"), once(well, "listening")]);
-  const endpoints = [hangs, well].map(
+  onTestFinished(() => void healthy.close());
+  await Promise.all([once(hangs, "listening"), once(healthy, "listening")]);
+  const endpoints = [hangs, healthy].map(
     (each) => `http://127.0.0.1:${(each.address() as AddressInfo).port}`,
   );
   const cluster = createClient({ endpoints, timeoutMs: 3_600_000 });

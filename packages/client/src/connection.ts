@@ -119,11 +119,11 @@ export class Connection {
       let response: IncomingMessage;
       try {
         response = await (isLast
-          ? this.#ask(near, request)
-          : this.#askLiving(near, request, wantsStore));
+          ? this.#sendTo(near, request)
+          : this.#sendWithProbe(near, request, wantsStore));
       } catch (error) {
         request.signal?.throwIfAborted();
-        this.#askLast(endpoint);
+        this.#deprioritize(endpoint);
         if (error instanceof NoStore) {
           endpoints.push(endpoint);
           continue;
@@ -149,13 +149,13 @@ export class Connection {
       if (refusal.code === "store-unavailable" && request.method === "GET" && !isLast) {
         // It is still starting. If no other node answers, its refusal is the result.
         lastRefusal ??= refusal;
-        this.#askLast(endpoint);
+        this.#deprioritize(endpoint);
         continue;
       }
       if (refusal.code !== "needs-manager") throw refusal;
       // The endpoint may be a manager that was demoted. It did nothing, so another may be asked.
       lastRefusal = refusal;
-      this.#askLast(endpoint);
+      this.#deprioritize(endpoint);
     }
     if (lastRefusal !== undefined) {
       const { code, message, hint, status = 403 } = lastRefusal;
@@ -167,7 +167,7 @@ export class Connection {
     });
   }
 
-  #askLast(endpoint: Endpoint): void {
+  #deprioritize(endpoint: Endpoint): void {
     this.#endpoints = [...this.#others(endpoint), endpoint];
   }
 
@@ -176,23 +176,23 @@ export class Connection {
   }
 
   /**
-   * Like {@link #ask}, but detects a dead node quickly, so that another can be tried: a powered-off
+   * Like {@link #sendTo}, but detects a dead node quickly, so that another can be tried: a powered-off
    * machine refuses no connections, and a hung process still accepts them. A change is sent only
    * after a health check. With `wantsStore`, it rejects with NoStore if the node has lost the
    * store.
    */
-  async #askLiving(
+  async #sendWithProbe(
     endpoint: Endpoint,
     request: Request,
     wantsStore: boolean,
   ): Promise<IncomingMessage> {
     if (request.method !== "GET") {
       await this.#checkHealth(endpoint, request.signal, wantsStore);
-      return this.#ask(endpoint, request);
+      return this.#sendTo(endpoint, request);
     }
     const dead = new AbortController();
     const answered = new AbortController();
-    const doubt = setTimeout(() => {
+    const probeTimer = setTimeout(() => {
       this.#checkHealth(endpoint, answered.signal, wantsStore).catch((error) => {
         if (!answered.signal.aborted) dead.abort(error);
       });
@@ -200,14 +200,14 @@ export class Connection {
     const { signal: given } = request;
     const signal = AbortSignal.any(given === undefined ? [dead.signal] : [given, dead.signal]);
     try {
-      const response = await this.#ask(endpoint, { ...request, signal });
+      const response = await this.#sendTo(endpoint, { ...request, signal });
       if (!wantsStore || response.headers[STALE_HEADER] === undefined) return response;
       response.destroy();
       throw new NoStore();
     } catch (error) {
       throw dead.signal.aborted ? dead.signal.reason : error;
     } finally {
-      clearTimeout(doubt);
+      clearTimeout(probeTimer);
       answered.abort();
     }
   }
@@ -224,7 +224,7 @@ export class Connection {
     let check = signal === undefined ? this.#checks.get(endpoint) : undefined;
     if (check === undefined) {
       const request = { method: "GET", path: "/health", timeoutMs: HEALTH_MS, signal };
-      check = this.#ask(endpoint, request).then((response) => response.resume().statusCode);
+      check = this.#sendTo(endpoint, request).then((response) => response.resume().statusCode);
       if (signal === undefined) {
         check = check.finally(() => this.#checks.delete(endpoint));
         this.#checks.set(endpoint, check);
@@ -236,7 +236,7 @@ export class Connection {
     if (wantsStore && status === 503) throw new NoStore();
   }
 
-  #ask(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {
+  #sendTo(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {
     const mayShare = this.#options.keepAlive === true && request.method === "GET";
     return this.#send(endpoint, request, mayShare).catch((error: unknown) => {
       if (error instanceof Closed) return this.#send(endpoint, request, false);

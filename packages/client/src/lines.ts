@@ -22,22 +22,22 @@ export async function* readLines(
     const silent = new Error(`no data received for ${silenceMs / 1_000} s`);
     return setTimeout(() => response.destroy(silent), silenceMs);
   };
-  let patience = startWaiting();
+  let idleTimer = startWaiting();
   let rest = "";
   try {
     for await (const chunk of response.setEncoding("utf8") as AsyncIterable<string>) {
-      clearTimeout(patience);
+      clearTimeout(idleTimer);
       const lines = (rest + chunk).split("\n");
       rest = lines.pop() ?? "";
       yield* lines;
       // Restart the timer only after yielding, so that a slow consumer does not cause a timeout.
-      patience = startWaiting();
+      idleTimer = startWaiting();
     }
   } catch (error) {
     const message = `the connection was lost: ${reasonOf(error as Error)}`;
     throw new ClientError("unreachable", message, { cause: error });
   } finally {
-    clearTimeout(patience);
+    clearTimeout(idleTimer);
     response.destroy();
   }
 }

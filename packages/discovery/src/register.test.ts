@@ -134,9 +134,9 @@ describe("register", () => {
   });
 
   it("is in the store only while its check passes", async () => {
-    let sick: string | undefined = "it starts";
+    let failure: string | undefined = "it starts";
     const check = async (): Promise<void> => {
-      if (sick !== undefined) throw new Error(sick);
+      if (failure !== undefined) throw new Error(failure);
     };
     const onLost = vi.fn();
     await using registration = await register(store, { ...web, check, onLost });
@@ -144,15 +144,15 @@ describe("register", () => {
     expect(registration.problem?.message).toContain(
       "waiting for its health check to pass: it starts",
     );
-    sick = undefined;
+    failure = undefined;
     await vi.advanceTimersByTimeAsync(3_000);
     expect(store.keys()).toEqual([KEY]);
     expect(registration.problem).toBeUndefined();
-    sick = "out of memory";
+    failure = "out of memory";
     await vi.advanceTimersByTimeAsync(1_000);
     expect(store.keys()).toEqual([]);
     expect(onLost.mock.calls).toMatchObject([[{ code: "unhealthy" }]]);
-    sick = undefined;
+    failure = undefined;
     await vi.advanceTimersByTimeAsync(3_000);
     expect(store.keys()).toEqual([KEY]);
   });

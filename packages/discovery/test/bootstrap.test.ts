@@ -34,9 +34,9 @@ it("keeps the first of two members with one ID", async () => {
 it.skipIf(!existsSync(ETCD))(
   "brings real etcds together, however late they come (Debian: etcd-server)",
   async () => {
-    const came: string[] = [];
+    const arrived: string[] = [];
     await using service = await startDiscoveryService({
-      onMember: (member, count, size) => came.push(`${member.split("=")[0]} ${count}/${size}`),
+      onMember: (member, count, size) => arrived.push(`${member.split("=")[0]} ${count}/${size}`),
     });
     const token = service.createToken(2);
     const folder = await mkdtemp(join(tmpdir(), "flotilla-discovery-"));
@@ -58,7 +58,7 @@ it.skipIf(!existsSync(ETCD))(
       return urls.client;
     };
     const first = await start("a");
-    await expect.poll(() => came).toEqual(["a 1/2"]);
+    await expect.poll(() => arrived).toEqual(["a 1/2"]);
     await start("b");
     const members = async (): Promise<string[]> => {
       const answer = await fetch(`${first}/v3/cluster/member/list`, { method: "POST", body: "{}" });

@@ -31,13 +31,13 @@ async function start(records: Record<string, object> = {}): Promise<void> {
   dns = await startDnsServer(store);
 }
 
-interface AskOptions {
+interface QueryOptions {
   readonly edns?: number;
   readonly ednsVersion?: number;
   readonly flags?: number;
 }
 
-function question(name: string, type: RecordType, options: AskOptions = {}): Buffer {
+function question(name: string, type: RecordType, options: QueryOptions = {}): Buffer {
   const { edns, ednsVersion = 0, flags = 0x100 } = options;
   const opt: OptAnswer = {
     type: "OPT",
@@ -74,7 +74,7 @@ async function send(message: Buffer): Promise<Reply> {
   }
 }
 
-const ask = (name: string, type: RecordType, options?: AskOptions): Promise<Reply> =>
+const ask = (name: string, type: RecordType, options?: QueryOptions): Promise<Reply> =>
   send(question(name, type, options));
 
 const data = (packet: Reply): unknown[] =>
@@ -247,14 +247,14 @@ describe("size", () => {
     expect(plain.answers!.length).toBeGreaterThan(5);
     expect(edns.answers!.length).toBeGreaterThan(plain.answers!.length);
     expect(edns.additionals?.[0]).toMatchObject({ type: "OPT", udpPayloadSize: 1_232 });
-    const [whole] = await askTcp([question(`web.${DOMAIN}`, "SRV")]);
+    const [whole] = await queryTcp([question(`web.${DOMAIN}`, "SRV")]);
     expect(whole).toMatchObject({ flag_tc: false });
     expect(whole?.answers).toHaveLength(60);
     expect(whole?.additionals).toHaveLength(60);
   });
 });
 
-async function askTcp(messages: readonly Buffer[], split = false): Promise<Reply[]> {
+async function queryTcp(messages: readonly Buffer[], split = false): Promise<Reply[]> {
   const socket = connect(dns.port, dns.host);
   const replies: Reply[] = [];
   for (const message of messages) {
@@ -281,7 +281,7 @@ describe("connections", () => {
   it("answers several messages on one connection, however they are fragmented", async () => {
     await start({ "web/a": { host: "10.0.0.1" } });
     const messages = ["web", "nope", "a.web"].map((name) => question(`${name}.${DOMAIN}`, "A"));
-    const replies = await askTcp(messages, true);
+    const replies = await queryTcp(messages, true);
     expect(replies.map(({ rcode }) => rcode)).toEqual(["NOERROR", "NXDOMAIN", "NOERROR"]);
   });
 

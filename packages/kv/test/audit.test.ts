@@ -32,21 +32,24 @@ test("who did what to which keys, from where and with what outcome; never values
   await root.get("a/1");
   await root.auth.changePassword("ann", "hidden");
   await store.local.put("a/3", "not told");
-  const told = entries.filter(({ method }) => method !== "Auth.Authenticate");
-  expect(told.map(({ user, method, outcome }) => `${user} ${method} ${outcome}`)).toEqual([
+  const reported = entries.filter(({ method }) => method !== "Auth.Authenticate");
+  expect(reported.map(({ user, method, outcome }) => `${user} ${method} ${outcome}`)).toEqual([
     "root KV.Put OK",
     "ann KV.DeleteRange PermissionDenied",
-    ...told
+    ...reported
       .filter(({ method }) => method === "Watch.Watch")
       .map(() => "ann Watch.Watch PermissionDenied"),
     "root KV.Txn OK",
     "root KV.Range OK",
     "root Auth.UserChangePassword OK",
   ]);
-  expect(told[0]).toMatchObject({ keys: [{ key: "a/1" }], from: expect.stringMatching(/^127/) });
-  expect(told[1]).toMatchObject({ keys: [{ key: "a/", rangeEnd: "a0" }] });
-  expect(told.at(-3)?.keys).toEqual([{ key: "\\xffA" }, { key: "a/2" }]);
-  expect(told.at(-1)).toMatchObject({ request: { name: "ann" } });
+  expect(reported[0]).toMatchObject({
+    keys: [{ key: "a/1" }],
+    from: expect.stringMatching(/^127/),
+  });
+  expect(reported[1]).toMatchObject({ keys: [{ key: "a/", rangeEnd: "a0" }] });
+  expect(reported.at(-3)?.keys).toEqual([{ key: "\\xffA" }, { key: "a/2" }]);
+  expect(reported.at(-1)).toMatchObject({ request: { name: "ann" } });
   expect(JSON.stringify(entries)).not.toContain("hidden");
 });
 

@@ -153,10 +153,10 @@ describe("three members", () => {
     await Promise.all(others.map((member) => member.stop()));
     const endpoints = cluster.endpoints.slice(0, 1);
     await using alone = connect({ endpoints });
-    await using hasty = connect({ endpoints, timeoutMs: 1500 });
+    await using shortTimeout = connect({ endpoints, timeoutMs: 1500 });
     expect(await alone.range("before", { serializable: true })).toMatchObject({ count: 1 });
-    await expect(hasty.get("before")).rejects.toMatchObject({ status: "Unavailable" });
-    await expect(hasty.put("during", "x")).rejects.toMatchObject({ status: "Unavailable" });
+    await expect(shortTimeout.get("before")).rejects.toMatchObject({ status: "Unavailable" });
+    await expect(shortTimeout.put("during", "x")).rejects.toMatchObject({ status: "Unavailable" });
     await expect
       .poll(async () => (await alone.status(cluster.endpoints[0] as string)).leader)
       .toBe(0n);

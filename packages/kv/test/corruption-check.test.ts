@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { startStore } from "../src/index.js";
-import { CorruptionCheck, differing } from "../src/member/routines/corruption-check.js";
+import { CorruptionCheck, differing } from "../src/member/tasks/corruption-check.js";
 import type { Backend } from "../src/server/backend.js";
 import { consensusId, encodeAttributes } from "../src/server/member-record.js";
 import { MvccStore } from "../src/store/mvcc-store.js";

@@ -34,12 +34,12 @@ describe("a cluster whose majority is lost", () => {
     running.push(member);
     return member;
   };
-  const force = async (): Promise<{ member: StoreMember; told: ForcedStore[] }> => {
-    const told: ForcedStore[] = [];
-    const onForced = (forced: ForcedStore): void => void told.push(forced);
+  const force = async (): Promise<{ member: StoreMember; reported: ForcedStore[] }> => {
+    const reported: ForcedStore[] = [];
+    const onForced = (forced: ForcedStore): void => void reported.push(forced);
     const member = await start("a", { forceNewCluster: true, onForced });
     await member.ready();
-    return { member, told };
+    return { member, reported };
   };
 
   /** Three members with data, of which `a` has all. */
@@ -68,9 +68,9 @@ describe("a cluster whose majority is lost", () => {
 
   test("recovers from the last member with all data and revisions, admits new members, refuses old", async () => {
     await stopAll();
-    const { member, told } = await force();
-    expect(told).toMatchObject([{ done: true, clusterId: member.clusterId }]);
-    expect(told[0]!.removed.map(({ name }) => name).sort()).toEqual(["b", "c"]);
+    const { member, reported } = await force();
+    expect(reported).toMatchObject([{ done: true, clusterId: member.clusterId }]);
+    expect(reported[0]!.removed.map(({ name }) => name).sort()).toEqual(["b", "c"]);
     expect(member.clusterId).not.toBe(clusterId);
     expect(member.status().members.map(({ name }) => name)).toEqual(["a"]);
     const { count, revision: read } = await member.local.range("key-", { prefix: true });
@@ -118,7 +118,7 @@ describe("a cluster whose majority is lost", () => {
     const first = (await force()).member.clusterId;
     await stopAll();
     const left = await force();
-    expect(left.told).toMatchObject([{ done: false, clusterId: first, removed: [] }]);
+    expect(left.reported).toMatchObject([{ done: false, clusterId: first, removed: [] }]);
     expect(left.member.clusterId).toBe(first);
     await stopAll();
     const plain = await start("a");
@@ -126,7 +126,7 @@ describe("a cluster whose majority is lost", () => {
     expect(plain.clusterId).toBe(first);
     await stopAll();
     const again = await force();
-    expect(again.told[0]!.done).toBe(true);
+    expect(again.reported[0]!.done).toBe(true);
     expect(again.member.clusterId).not.toBe(first);
     expect((await again.member.local.range("key-", { prefix: true })).count).toBe(29);
   });

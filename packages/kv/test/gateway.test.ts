@@ -140,8 +140,8 @@ describe("the JSON gateway", () => {
     await expect.poll(() => values).toContain("next");
     await store.local.put("o/b", "end");
     await seen;
-    const told = values.filter((value) => value !== "who is there?");
-    expect(told).toEqual(["1", "2", "3", "next", "end"]);
+    const reported = values.filter((value) => value !== "who is there?");
+    expect(reported).toEqual(["1", "2", "3", "next", "end"]);
   });
 });
 

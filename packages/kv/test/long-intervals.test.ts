@@ -6,8 +6,8 @@ const MONTH_MS = 30 * 24 * 3_600_000;
 
 test("intervals above the timer limit are clamped instead of overflowing to 1 ms", async () => {
   const warned: string[] = [];
-  const hear = ({ name }: Error): unknown => warned.push(name);
-  process.on("warning", hear);
+  const onWarning = ({ name }: Error): unknown => warned.push(name);
+  process.on("warning", onWarning);
   try {
     await using member = await startMember({
       leaseCheckpointMs: MONTH_MS,
@@ -26,7 +26,7 @@ test("intervals above the timer limit are clamped instead of overflowing to 1 ms
     expect(await Promise.race([next, early])).toBe("nothing");
     ending.abort();
   } finally {
-    process.off("warning", hear);
+    process.off("warning", onWarning);
   }
   // What Node says of each timer that it cuts to a millisecond.
   expect(warned).not.toContain("TimeoutOverflowWarning");

@@ -136,9 +136,9 @@ test.each(["new", "existing"] as const)(
     });
     await client.cluster.remove(memberId);
     await client.cluster.add(peerUrls);
-    const anew = await cluster.restart(place, { initialClusterState: "existing" });
-    await anew.local.put("a", "1");
-    expect(anew.memberId).not.toBe(memberId);
+    const restarted = await cluster.restart(place, { initialClusterState: "existing" });
+    await restarted.local.put("a", "1");
+    expect(restarted.memberId).not.toBe(memberId);
   },
 );
 

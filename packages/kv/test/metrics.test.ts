@@ -109,7 +109,7 @@ test("ranges, transactions and leases are counted, also within transactions", as
 test("each member tells whom it knows, and to whom it has a connection", async () => {
   await using cluster = await startCluster(3);
   const [first, second, third] = cluster.members as [StoreMember, StoreMember, StoreMember];
-  const told = async (): Promise<readonly string[]> => {
+  const reported = async (): Promise<readonly string[]> => {
     const text = await (await fetch(`${first.clientUrls[0]}/metrics`)).text();
     return text.split("\n").filter((line) => /^etcd_network_\w+_peers/.test(line));
   };
@@ -119,8 +119,8 @@ test("each member tells whom it knows, and to whom it has a connection", async (
   };
   const known = [peer("known", second, 1), peer("known", third, 1)];
   const all = [...known, peer("active", second, 1), peer("active", third, 1)];
-  await expect.poll(told).toEqual(expect.arrayContaining(all));
+  await expect.poll(reported).toEqual(expect.arrayContaining(all));
   await third.stop();
   const left = [...known, peer("active", second, 1), peer("active", third, 0)];
-  await expect.poll(told).toEqual(expect.arrayContaining(left));
+  await expect.poll(reported).toEqual(expect.arrayContaining(left));
 });

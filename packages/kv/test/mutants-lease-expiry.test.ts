@@ -1,6 +1,6 @@
 import { expect, it, vi } from "vitest";
 import type { Command } from "../src/api/types.js";
-import { Expiry } from "../src/member/routines/expiry.js";
+import { Expiry } from "../src/member/tasks/expiry.js";
 import type { Backend } from "../src/server/backend.js";
 
 it("an expired lease's revoke is proposed under the term in which it was found, and never forwarded", () => {

@@ -92,14 +92,14 @@ describe("certificates of members", async () => {
     ["allowedHostnames", { allowedHostnames: ["good.example"] }],
   ])("one that %s exclude is refused with a TLS error", async (_, allowed) => {
     const urls = await freeUrls("https");
-    const told = { a: vi.fn(), b: vi.fn() };
+    const reported = { a: vi.fn(), b: vi.fn() };
     await using two = await startTwo(urls, [
-      { peerTls: tlsOf("good", allowed), onPeerRefused: told.a },
-      { peerTls: tlsOf("other"), onPeerRefused: told.b },
+      { peerTls: tlsOf("good", allowed), onPeerRefused: reported.a },
+      { peerTls: tlsOf("other"), onPeerRefused: reported.b },
     ]);
     await vi.waitFor(() => {
-      expect(String(told.a.mock.calls)).toContain("client certificate authentication failed");
-      expect(String(told.b.mock.calls)).toContain("remote error: tls: bad certificate");
+      expect(String(reported.a.mock.calls)).toContain("client certificate authentication failed");
+      expect(String(reported.b.mock.calls)).toContain("remote error: tls: bad certificate");
     }, WAIT);
     expect(two.members.map((member) => member.status().leader)).toEqual([0n, 0n]);
   });
@@ -118,19 +118,20 @@ describe("certificates of members", async () => {
     "one of %s is refused, and the error gives the address and cause",
     async (_, pair, isSeen, why) => {
       const urls = await freeUrls("https");
-      const told: Record<"a" | "b", string[]> = { a: [], b: [] };
-      const tell = (whom: "a" | "b") => (error: Error) => void told[whom].push(error.message);
+      const reported: Record<"a" | "b", string[]> = { a: [], b: [] };
+      const recordFor = (side: "a" | "b") => (error: Error) =>
+        void reported[side].push(error.message);
       await writeFile(file("stranger.crt"), pair.cert);
       await writeFile(file("stranger.key"), pair.key);
       await using _two = await startTwo(urls, [
-        { peerTls: tlsOf("good"), onPeerRefused: tell("a") },
-        { peerTls: tlsOf("stranger"), onPeerRefused: tell("b") },
+        { peerTls: tlsOf("good"), onPeerRefused: recordFor("a") },
+        { peerTls: tlsOf("stranger"), onPeerRefused: recordFor("b") },
       ]);
       const { host } = new URL(urls[1]);
       await vi.waitFor(() => {
-        expect(told.a.find((text) => text.includes(`${host} was rejected`))).toMatch(why);
+        expect(reported.a.find((text) => text.includes(`${host} was rejected`))).toMatch(why);
         if (isSeen)
-          expect(told.b.join()).toContain(`${new URL(urls[0]).host} rejected this member`);
+          expect(reported.b.join()).toContain(`${new URL(urls[0]).host} rejected this member`);
       }, WAIT);
     },
   );

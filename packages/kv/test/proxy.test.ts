@@ -89,11 +89,11 @@ test("many watchers of one key share one watch, whenever they came and however t
     }
     return values.filter((value) => value !== "?").join("");
   });
-  const allHear = async (): Promise<number> => {
+  const expectAllNotified = async (): Promise<number> => {
     await kv.put("w", "?");
     return heard.size;
   };
-  await expect.poll(allHear).toBe(seen.length);
+  await expect.poll(expectAllNotified).toBe(seen.length);
   await kv.put("w", "1");
   await kv.delete("w");
   await expect.poll(watchers).toBe(before + 1);

@@ -49,11 +49,11 @@ describe("a member that was started before", () => {
     await first.local.put("a", "1");
     const { memberId, clusterId } = first;
     await first.stop();
-    const told: string[] = [];
+    const reported: string[] = [];
     const second = await start({
       name: "b",
       clusterToken: "two",
-      onOtherToken: (message) => told.push(message),
+      onOtherToken: (message) => reported.push(message),
       initialCluster: { other: ["http://127.0.0.1:1"] },
       advertisePeerUrls: ["http://localhost:2380"],
       listenPeerUrls,
@@ -61,7 +61,7 @@ describe("a member that was started before", () => {
     });
     expect(second).toMatchObject({ memberId, clusterId });
     expect(await second.local.get("a")).not.toBeNull();
-    expect(told).toEqual([
+    expect(reported).toEqual([
       expect.stringContaining('member.json belongs to the cluster with token "one"'),
     ]);
     const member = { id: memberId, name: "b", learner: false };
@@ -180,7 +180,7 @@ test.each([0.3 * 1024 ** 3, 2 ** 63, Number.POSITIVE_INFINITY])(
     await using store = await startMember({ quotaBytes });
     const url = `${store.clientUrls[0]}/v3/maintenance/status`;
     const status = await (await fetch(url, { method: "POST", body: "{}" })).json();
-    const told = Math.min(Math.floor(quotaBytes), Number.MAX_SAFE_INTEGER);
-    expect(status).toMatchObject({ dbSizeQuota: `${told}` });
+    const reported = Math.min(Math.floor(quotaBytes), Number.MAX_SAFE_INTEGER);
+    expect(status).toMatchObject({ dbSizeQuota: `${reported}` });
   },
 );

@@ -81,8 +81,8 @@ describe.runIf(hasEtcdctl)(`a saved snapshot${NO_ETCDCTL}`, () => {
     await using store = await startStore();
     await fill(store.clientUrls);
     await save(store.clientUrls[0] as string, file);
-    const told = await etcdctl([], "snapshot", "status", file, "-w=json");
-    expect(await snapshotStatus(file)).toEqual(JSON.parse(told));
+    const reported = await etcdctl([], "snapshot", "status", file, "-w=json");
+    expect(await snapshotStatus(file)).toEqual(JSON.parse(reported));
   });
 
   test("seeds a member of a new cluster on its first start only", async () => {

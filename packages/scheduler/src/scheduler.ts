@@ -107,7 +107,7 @@ export class Scheduler {
     const machine = cluster.machines.byId.get(machineId);
     if (machine === undefined) return [];
     if (dirty.has(machine)) {
-      cluster.resettleGlobals(machine);
+      cluster.recomputeGlobals(machine);
       cluster.commit();
     }
     return namesOf(machine.globals);
@@ -183,8 +183,8 @@ export class Scheduler {
     return this.#undo(() => {
       const { queue } = this.#base;
       const evicted = this.#evict();
-      const leavers = [...evicted.keys()].sort(queue.order);
-      const waiting = merge(queue.sorted(), leavers, queue.order);
+      const displacedUnits = [...evicted.keys()].sort(queue.order);
+      const waiting = merge(queue.sorted(), displacedUnits, queue.order);
       const assignment = assign(waiting, queue.order, this.#scheduling);
       const reasons = new Map([...assignment.pushed, ...evicted]);
       return use({ ...assignment, reasons });
@@ -198,9 +198,9 @@ export class Scheduler {
     for (const machine of dirty) {
       const mark = cluster.mark();
       const globals = namesOf(machine.globals).join();
-      const leavers = evict(machine, cluster);
-      for (const [unit, reason] of leavers) evicted.set(unit, reason);
-      if (leavers.size > 0 || namesOf(machine.globals).join() !== globals) continue;
+      const displacedUnits = evict(machine, cluster);
+      for (const [unit, reason] of displacedUnits) evicted.set(unit, reason);
+      if (displacedUnits.size > 0 || namesOf(machine.globals).join() !== globals) continue;
       // The eviction pass had no net effect.
       cluster.rollback(mark);
       dirty.delete(machine);
@@ -213,7 +213,7 @@ export class Scheduler {
    */
   #undo<T>(work: () => T): T {
     const { cluster, dirty } = this.#base;
-    for (const machine of dirty) cluster.resettleGlobals(machine);
+    for (const machine of dirty) cluster.recomputeGlobals(machine);
     cluster.commit();
     try {
       return work();

@@ -11,7 +11,7 @@ export function keptBy(state: ClusterState): Map<string, string> {
     placements: state.placements,
   });
   for (const machine of base.dirty) {
-    base.cluster.resettleGlobals(machine);
+    base.cluster.recomputeGlobals(machine);
     evict(machine, base.cluster);
   }
   const kept = new Map<string, string>();

@@ -138,10 +138,10 @@ describe("plan compared with a naive reference scheduler", () => {
       );
       expect(result.unplaced.map(({ unit }) => unit)).toEqual(without.map(({ name }) => name));
       for (const unit of without) {
-        const takers = oracle.machines.filter(
+        const accepting = oracle.machines.filter(
           (machine) => oracle.place(unit, machine, after, true) !== undefined,
         );
-        expect(takers).toEqual([]);
+        expect(accepting).toEqual([]);
       }
       for (const { refusals, reason } of result.unplaced) {
         expect(refusals.map(({ machine }) => machine)).toEqual(oracle.machines.map(({ id }) => id));

@@ -19,9 +19,9 @@ const matches = (pattern: string | undefined, name: string): boolean =>
 const byName = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
 const wanted = (unit: UnitJob): boolean => unit.desired !== "inactive";
 const priority = (unit: UnitJob): number => unit.priority ?? 50;
-const asks = (unit: UnitJob, what: keyof Resources): number => unit.requests?.[what] ?? 0;
+const requestOf = (unit: UnitJob, what: keyof Resources): number => unit.requests?.[what] ?? 0;
 const size = (unit: UnitJob): number =>
-  Math.max(asks(unit, "cpu") / 1000, asks(unit, "memory") / (4 * 1024 ** 3));
+  Math.max(requestOf(unit, "cpu") / 1000, requestOf(unit, "memory") / (4 * 1024 ** 3));
 const template = (name: string): string =>
   name.includes("@") ? name.slice(0, name.indexOf("@")) : `${name} alone`;
 
@@ -85,9 +85,9 @@ export class Oracle {
   roomBeside(unit: UnitJob, machine: Machine, others: readonly UnitJob[]): boolean {
     return RESOURCES.every((what) => {
       const capacity = machine.capacity?.[what];
-      if (capacity === undefined || asks(unit, what) === 0) return true;
-      const used = others.reduce((sum, other) => sum + asks(other, what), 0);
-      return used + asks(unit, what) <= capacity;
+      if (capacity === undefined || requestOf(unit, what) === 0) return true;
+      const used = others.reduce((sum, other) => sum + requestOf(other, what), 0);
+      return used + requestOf(unit, what) <= capacity;
     });
   }
 
@@ -162,9 +162,9 @@ export class Oracle {
       return new Map([...placements, [unit.name, machine.id]]);
     }
     if (!mayReplace) return undefined;
-    const leavers = this.#withFollowers(victims, machine, placements);
-    const start = this.#insteadOf([unit], machine, leavers, placements);
-    return this.groups([...leavers].sort(byName)).reduce<Placements | undefined>(
+    const displacedUnits = this.#withFollowers(victims, machine, placements);
+    const start = this.#insteadOf([unit], machine, displacedUnits, placements);
+    return this.groups([...displacedUnits].sort(byName)).reduce<Placements | undefined>(
       (moved, group) => moved && this.#moveAway(group, machine, moved),
       start,
     );
@@ -217,11 +217,11 @@ export class Oracle {
     const without = new Map([...placements].filter(([name]) => !names.includes(name)));
     if (from !== undefined) {
       const here = this.on(from, without);
-      const lonely = here.some(
+      const withoutPeers = here.some(
         ({ fleet }) =>
           !fleet.global && !fleet.machineOf.every((p) => here.some((o) => o.name === p)),
       );
-      if (lonely) return undefined;
+      if (withoutPeers) return undefined;
     }
     return this.#placeAll(leadersFirst(movers.sort(byName)), home, without);
   }
@@ -240,13 +240,13 @@ export class Oracle {
   /** Places the group on one machine by preempting lower priorities, if possible. */
   preempt(group: readonly UnitJob[], placements: Placements): Placements | undefined {
     if (group.some(({ fleet }) => fleet.replaces !== undefined)) return undefined;
-    const asking = group.filter((unit) => RESOURCES.some((what) => asks(unit, what) > 0));
-    if (asking.length === 0) return undefined;
+    const requesting = group.filter((unit) => RESOURCES.some((what) => requestOf(unit, what) > 0));
+    if (requesting.length === 0) return undefined;
     const sum = (what: keyof Resources): number =>
-      group.reduce((all, unit) => all + asks(unit, what), 0);
+      group.reduce((all, unit) => all + requestOf(unit, what), 0);
     const together: UnitJob = {
       ...group[0]!,
-      priority: Math.min(...asking.map(priority)),
+      priority: Math.min(...requesting.map(priority)),
       requests: { cpu: sum("cpu"), memory: sum("memory"), tasks: sum("tasks") },
     };
     const pushes = this.byPreference(group[0]!, placements).flatMap((machine) => {
@@ -281,28 +281,28 @@ export class Oracle {
     );
   }
 
-  /** Replaces `leavers` with `units` on the machine, unless a unit there would lose a peer. */
+  /** Replaces `displacedUnits` with `units` on the machine, unless a unit there would lose a peer. */
   #insteadOf(
     units: readonly UnitJob[],
     machine: Machine,
-    leavers: readonly UnitJob[],
+    displacedUnits: readonly UnitJob[],
     placements: Placements,
   ): Placements | undefined {
     // Global units claim the freed resources only after these units are placed.
-    const beside = this.on(machine, placements).filter((other) => !leavers.includes(other));
+    const beside = this.on(machine, placements).filter((other) => !displacedUnits.includes(other));
     for (const unit of units) {
       if (!this.#allowedBeside(unit, machine, beside)) return undefined;
       if (!this.roomBeside(unit, machine, beside)) return undefined;
       beside.push(unit);
     }
-    const names = leavers.map(({ name }) => name);
+    const names = displacedUnits.map(({ name }) => name);
     const moved = new Map([...placements].filter(([name]) => !names.includes(name)));
     for (const { name } of units) moved.set(name, machine.id);
     const here = this.on(machine, moved);
-    const lonely = here.filter(
+    const withoutPeers = here.filter(
       ({ fleet }) => !fleet.global && !fleet.machineOf.every((p) => here.some((o) => o.name === p)),
     );
-    return lonely.length > 0 ? undefined : moved;
+    return withoutPeers.length > 0 ? undefined : moved;
   }
 
   /** Smaller is better: affinity, siblings by each Spread= key, how full, and the order of IDs. */
@@ -332,7 +332,7 @@ export class Oracle {
     if (this.strategy === "least-units") return here.length;
     const weight = here.reduce((sum, unit) => sum + (unit.requests?.cpuWeight ?? 0), 0);
     const shares = RESOURCES.map((what) => {
-      const asked = here.reduce((sum, unit) => sum + asks(unit, what), 0);
+      const asked = here.reduce((sum, unit) => sum + requestOf(unit, what), 0);
       const used = what === "cpu" ? asked + weight / 10 : asked;
       const share = Math.floor((used / (machine.capacity?.[what] ?? Infinity)) * 256);
       return share <= 256 ? share : 256;
@@ -388,14 +388,14 @@ export class Oracle {
   }
 
   #withFollowers(victims: readonly UnitJob[], machine: Machine, placements: Placements): UnitJob[] {
-    const leavers = [...victims];
-    for (const leaver of leavers) {
+    const displacedUnits = [...victims];
+    for (const displaced of displacedUnits) {
       for (const unit of this.units) {
-        if (placements.get(unit.name) !== machine.id || leavers.includes(unit)) continue;
-        if (unit.fleet.machineOf.includes(leaver.name)) leavers.push(unit);
+        if (placements.get(unit.name) !== machine.id || displacedUnits.includes(unit)) continue;
+        if (unit.fleet.machineOf.includes(displaced.name)) displacedUnits.push(unit);
       }
     }
-    return leavers;
+    return displacedUnits;
   }
 
   #assignGroup(group: readonly UnitJob[], start: Placements): Placements {

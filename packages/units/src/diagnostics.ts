@@ -24,12 +24,12 @@ export function formatDiagnostic(diagnostic: Diagnostic, source?: string): strin
 function visible(line: string): string {
   return line.replace(/(?!\t)\p{Cc}/gu, (char) => {
     const code = char.charCodeAt(0);
-    return code < 32 ? String.fromCharCode(PICTURES + code) : "\ufffd";
+    return code < 32 ? String.fromCharCode(CONTROL_PICTURES + code) : "\ufffd";
   });
 }
 
 /** U+2400, SYMBOL FOR NULL. */
-const PICTURES = 0x2400;
+const CONTROL_PICTURES = 0x2400;
 
 /** Maximum excerpt length. A long line shows its start, or the text around a later position. */
 const EXCERPT_MAX = 160;

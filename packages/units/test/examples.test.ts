@@ -36,7 +36,7 @@ async function run(code: string): Promise<void> {
     );
   const scope = {
     ...PUBLIC,
-    equal: (found: unknown, told: unknown) => expect(found).toEqual(told),
+    equal: (found: unknown, reported: unknown) => expect(found).toEqual(reported),
     throws: (call: () => unknown) => expect(call).toThrow(),
   };
   const AsyncFunction = (async () => {}).constructor as FunctionConstructor;

@@ -24,13 +24,13 @@ describe.skipIf(units.length === 0)("installed units", () => {
   });
 
   it("are all usable, without a warning", () => {
-    const told = units.flatMap(({ name, text }) => {
+    const reported = units.flatMap(({ name, text }) => {
       const { unit, diagnostics } = loadUnit(name.replace("@.", "@a."), parseUnitFile(text));
       expect([name, unit === undefined]).toEqual([name, false]);
       return diagnostics
         .filter(({ severity }) => severity !== "info")
         .map((one) => formatDiagnostic(one));
     });
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
   });
 });

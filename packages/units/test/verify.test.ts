@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { checkUnit, parseUnitFile, SECTIONS } from "../src/index.js";
-import { type Judgement, ourJudgement, theirJudgement } from "./judge.js";
+import { type Assessment, ourAssessment, theirAssessment } from "./assessment.js";
 import { NEEDS_SYSTEMD, refusedInstallName, systemdVersion, verify } from "./systemd.js";
 import { MORE_VALUES, VALUES } from "./values.js";
 
@@ -81,9 +81,9 @@ function compare(units: ReadonlyMap<string, { label: string; text: string }>): s
     const verdicts = verify(new Map(part.map(([name, { text }]) => [name, text])));
     for (const [name, { label, text }] of part) {
       const verdict = verdicts.get(name)!;
-      const [mine, theirs] = [ourJudgement(name, text), theirJudgement(verdict)];
+      const [mine, theirs] = [ourAssessment(name, text), theirAssessment(verdict)];
       const lines = text.split("\n");
-      const only = (some: Judgement, other: Judgement): string =>
+      const only = (some: Assessment, other: Assessment): string =>
         some.lines
           .filter((line) => !other.lines.includes(line))
           .map((line) => JSON.stringify(lines[line - 1]))

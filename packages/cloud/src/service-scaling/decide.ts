@@ -33,7 +33,7 @@ export function decideService(
 ): ServiceDecision {
   const { nowMs, instances } = observation;
   const state = stateAt(policy, observation, previous);
-  const blind = obstacle(policy, observation, state);
+  const blind = overridingVerdict(policy, observation, state);
   const demand = blind ? undefined : demandOf(policy, instances);
   const history = demand ? extended(state.history, nowMs, demand.count, policy) : [];
   const verdict = blind ?? stabilised(policy, observation, { ...state, history }, demand!.reason);
@@ -62,7 +62,7 @@ function stateAt(
 }
 
 /** Returns the verdict for a service whose load does not decide. */
-function obstacle(
+function overridingVerdict(
   { min, max, downWindowMs, upWindowMs }: ServicePolicy,
   { nowMs, instances, paused }: ServiceObservation,
   { count, sinceMs }: ScalerState,

@@ -16,7 +16,7 @@ export type Choice = Pick<BindPlan, "action" | "reason" | "volume" | "subpath"> 
   };
 
 /** The facts that decide the treatment of one path. */
-export interface Circumstances {
+export interface BindFacts {
   readonly project: Project;
   readonly options: ConvertOptions;
   readonly mounts: ServiceMounts;
@@ -25,7 +25,7 @@ export interface Circumstances {
   readonly chosen: ReadonlyMap<LocalPath, Choice>;
   readonly override: BindPlan["action"] | undefined;
   /** The mounts of the path by services that are not selected. */
-  readonly dormant: readonly Use[];
+  readonly unselected: readonly Use[];
   /** A mounted path inside this one has its own volume. */
   readonly enclosesVolume: boolean;
   /** Tells whether the path exceeds the limit for uploads. */
@@ -38,7 +38,7 @@ const OVERRIDDEN = "x-flotilla.binds says so";
  * Chooses how to mount a local path. In order of precedence: `x-flotilla.binds`, what the project
  * already uses, the volume of an enclosing directory, and what the path seems to hold.
  */
-export async function chooseBind(path: LocalPath, given: Circumstances): Promise<Choice> {
+export async function chooseBind(path: LocalPath, given: BindFacts): Promise<Choice> {
   const { options, volumes, override } = given;
   const volume = volumes.nameOf(path.shown);
   if (override === "host") return { action: "host", reason: OVERRIDDEN, volume };
@@ -58,7 +58,7 @@ export async function chooseBind(path: LocalPath, given: Circumstances): Promise
     };
   }
   const isDirectory = path.facts?.kind !== "file";
-  const uses = [...path.uses, ...(isDirectory ? given.dormant : [])];
+  const uses = [...path.uses, ...(isDirectory ? given.unselected : [])];
   const isDeployed = path.uses.every((use) => volumes.isUploaded(use));
   const [action, reason] = override
     ? [override, OVERRIDDEN]
@@ -100,7 +100,7 @@ export function needsSeveralMachines({ services }: Project, name: string): boole
 export function needsSharing(
   path: LocalPath,
   uses: readonly Use[],
-  { mounts }: Pick<Circumstances, "mounts">,
+  { mounts }: Pick<BindFacts, "mounts">,
 ): boolean {
   const writers = uses.filter(({ mount }) => !mount.read_only);
   // People often leave out `:ro` for configuration, unless one service writes it for another.
@@ -128,7 +128,7 @@ function classify(
 function partOfVolume(
   path: LocalPath,
   action: BindPlan["action"],
-  given: Circumstances,
+  given: BindFacts,
 ): Choice | undefined {
   const { chosen, volumes, mounts, options } = given;
   const hasVolume = ({ action, isShared }: Choice): boolean => action === "pin" || !!isShared;
@@ -157,7 +157,7 @@ async function whyInPlace(
   path: LocalPath,
   uses: readonly Use[],
   isShared: boolean,
-  { project, enclosesVolume, isTooLarge }: Circumstances,
+  { project, enclosesVolume, isTooLarge }: BindFacts,
 ): Promise<string | undefined> {
   if (isShared) return "services share it";
   const isSpread = path.uses.some(({ service: name }) => {

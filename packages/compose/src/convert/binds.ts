@@ -63,7 +63,7 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
     const choice = await chooseBind(path, {
       ...{ project, options, mounts, volumes, chosen },
       override: overrides.get(path.source)?.action,
-      dormant: all.filter(({ service }) => !mounts.has(service)),
+      unselected: all.filter(({ service }) => !mounts.has(service)),
       enclosesVolume: enclosing.has(path),
       isTooLarge: () => uploads.isTooLarge(path.source),
     });

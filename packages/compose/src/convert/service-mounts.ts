@@ -11,13 +11,17 @@ export function serviceMounts(project: Project, report: Report): ServiceMounts {
   const all = new Map<string, [Mount, KeyPath][]>();
   // `volumes_from` implies a dependency, so a lender comes first.
   for (const name of dependencyOrder(project)) {
-    const { volumes = [], volumes_from: lenders = [] } = project.services[name]!;
+    const { volumes = [], volumes_from: sources = [] } = project.services[name]!;
     const mounts = new Map<string, [Mount, KeyPath]>();
-    for (const [index, entry] of lenders.entries()) {
+    for (const [index, entry] of sources.entries()) {
       const [other = "", access] = entry.split(":");
       const path = ["volumes_from", index];
-      const lent = (all.get(other) ?? []).filter(([{ type }]) => type !== "tmpfs");
-      if (other === "container" || lent.length === 0 || lent.some(([{ source }]) => !source)) {
+      const inherited = (all.get(other) ?? []).filter(([{ type }]) => type !== "tmpfs");
+      if (
+        other === "container" ||
+        inherited.length === 0 ||
+        inherited.some(([{ source }]) => !source)
+      ) {
         const message = "only a service's named volumes and bind mounts can be shared";
         report.refuse(
           ["services", name, ...path],
@@ -25,7 +29,7 @@ export function serviceMounts(project: Project, report: Report): ServiceMounts {
           "mount a named volume in both services",
         );
       }
-      for (const [mount] of lent) {
+      for (const [mount] of inherited) {
         mounts.set(mount.target, [access === "ro" ? { ...mount, read_only: true } : mount, path]);
       }
     }

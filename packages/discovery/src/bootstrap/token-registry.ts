@@ -25,7 +25,7 @@ interface Cluster {
 export class TokenRegistry {
   readonly #clusters = new Map<string, Cluster>();
   /** Emits a token when a member registers. The connection limit bounds the number of listeners. */
-  readonly #news = new EventEmitter().setMaxListeners(0);
+  readonly #registrations = new EventEmitter().setMaxListeners(0);
   #index = 0;
 
   /** The store index, which increases with every write. */
@@ -62,7 +62,7 @@ export class TokenRegistry {
     if (cluster.members.size >= MEMBERS_MAX) return undefined;
     const member = this.#node(`${token}/${id}`, value);
     cluster.members.set(id, member);
-    this.#news.emit(token);
+    this.#registrations.emit(token);
     return member;
   }
 
@@ -77,7 +77,7 @@ export class TokenRegistry {
           createdIndex >= index && (id === undefined || key.endsWith(`/${id}`)),
       );
       if (found !== undefined) return found;
-      await once(this.#news, token, { signal });
+      await once(this.#registrations, token, { signal });
     }
   }
 

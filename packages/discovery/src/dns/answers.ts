@@ -60,7 +60,7 @@ function follow(
   source: AnswerSource,
   depth: number,
 ): Answer[] {
-  const target = inAskedDomain(host, source).toLowerCase();
+  const target = inQueriedDomain(host, source).toLowerCase();
   if (target === name.toLowerCase() || depth >= CHAIN_MAX) return [];
   const alias: Answer = { type: "CNAME", name, ttl, data: target };
   const labels = labelsWithin(target, source.domain);
@@ -70,7 +70,7 @@ function follow(
 }
 
 /** Moves a host name of the zone to the question's domain: the client may resolve no other. */
-function inAskedDomain(host: string, { domain, domains }: AnswerSource): string {
+function inQueriedDomain(host: string, { domain, domains }: AnswerSource): string {
   const name = host.replace(/\.$/, "");
   for (const each of domains) {
     const labels = labelsWithin(name.toLowerCase(), each);
@@ -101,7 +101,7 @@ export function services(
     const ttl = ttlOf(record, source);
     const weight = Math.max(1, Math.floor((100 * record.weight) / totals.get(priority)!));
     const target =
-      isIP(host) === 0 ? inAskedDomain(host, source) : targetOf(labels, record, source);
+      isIP(host) === 0 ? inQueriedDomain(host, source) : targetOf(labels, record, source);
     const data = { priority, weight, port, target };
     answers.set(`${target}:${port}`, { type: "SRV", name, ttl, data });
     for (const extra of targetAddresses(target, record, ttl, source)) {

@@ -50,7 +50,7 @@ export class Forwarder {
    * The queries in flight, by question. Identical queries share one upstream request. This also
    * stops forwarding loops: a query that comes back waits for itself, and times out.
    */
-  readonly #asked = new Map<string, Promise<Buffer | undefined>>();
+  readonly #inFlight = new Map<string, Promise<Buffer | undefined>>();
 
   /**
    * Accepts addresses such as `1.1.1.1`, `10.0.0.9:5353` and `[fd00::1]:53`. Throws
@@ -74,26 +74,26 @@ export class Forwarder {
    */
   async ask(message: Buffer, transport: "udp" | "tcp"): Promise<Buffer | undefined> {
     const question = `${transport} ${message.toString("latin1", ID_BYTES)}`;
-    let asking = this.#asked.get(question);
-    if (asking === undefined) {
-      if (this.#asked.size >= WAITING_MAX) return undefined;
-      asking = this.#askAll(message, transport).finally(() => this.#asked.delete(question));
-      this.#asked.set(question, asking);
+    let pending = this.#inFlight.get(question);
+    if (pending === undefined) {
+      if (this.#inFlight.size >= WAITING_MAX) return undefined;
+      pending = this.#queryAll(message, transport).finally(() => this.#inFlight.delete(question));
+      this.#inFlight.set(question, pending);
     }
-    const answer = await asking;
+    const answer = await pending;
     return answer === undefined
       ? undefined
       : Buffer.concat([message.subarray(0, ID_BYTES), answer.subarray(ID_BYTES)]);
   }
 
-  async #askAll(message: Buffer, transport: "udp" | "tcp"): Promise<Buffer | undefined> {
-    const ask = transport === "udp" ? askUdp : askTcp;
+  async #queryAll(message: Buffer, transport: "udp" | "tcp"): Promise<Buffer | undefined> {
+    const ask = transport === "udp" ? queryUdp : queryTcp;
     const nowMs = this.#nowMs();
     const rank = (server: Server): number => Number(server.demotedUntilMs[transport] > nowMs);
     let failure: Buffer | undefined;
     for (const server of this.#servers.toSorted((a, b) => rank(a) - rank(b))) {
-      const asking = withTimeout(TIMEOUT_MS, undefined, (signal) => ask(message, server, signal));
-      const answer = await asking.catch(() => undefined);
+      const pending = withTimeout(TIMEOUT_MS, undefined, (signal) => ask(message, server, signal));
+      const answer = await pending.catch(() => undefined);
       server.demotedUntilMs[transport] = answer === undefined ? this.#nowMs() + DEMOTION_MS : 0;
       if (answer === undefined) continue;
       if (!FAILURES.has(rcodeOf(answer))) return answer;
@@ -121,7 +121,7 @@ function isResponseTo(query: Buffer, message: Buffer): boolean {
 }
 
 /** Uses a random source port and transaction ID, so that responses are hard to spoof. */
-async function askUdp(
+async function queryUdp(
   message: Buffer,
   { host, port }: Server,
   signal: AbortSignal,
@@ -142,7 +142,7 @@ async function askUdp(
   }
 }
 
-async function askTcp(
+async function queryTcp(
   message: Buffer,
   { host, port }: Server,
   signal: AbortSignal,

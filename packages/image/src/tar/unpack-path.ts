@@ -21,7 +21,7 @@ export interface UnpackPathOptions {
   ) => boolean;
 }
 
-const lookAt = (path: ByteString): Promise<Stats | undefined> =>
+const statIfExists = (path: ByteString): Promise<Stats | undefined> =>
   fs.lstat(fsPath(path)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;
     return undefined;
@@ -51,7 +51,7 @@ export async function unpackPath(
   const wantsDirectory = /\/\.?$/.test(withSlashes(destination));
   const given = wantsDirectory ? await fs.realpath(destination).catch(() => undefined) : undefined;
   const top = toBytes(withSlashes(given ?? resolve(destination)));
-  const existing = await lookAt(top);
+  const existing = await statIfExists(top);
   if (existing?.isSymbolicLink()) {
     refuse(top, "it is a symbolic link; name its target, or end a directory's name with a slash");
   }
@@ -82,7 +82,7 @@ export async function unpackPath(
         files.add(to);
         continue;
       }
-      const old = await lookAt(to);
+      const old = await statIfExists(to);
       if (entry.type === "directory") {
         if (old && !old.isDirectory()) refuse(to, "it exists and is not a directory");
         if (!old) await fs.mkdir(fsPath(to), 0o700);
@@ -91,7 +91,7 @@ export async function unpackPath(
       else if (to === top && wantsDirectory) refuse(to, "no such directory");
       else if (entry.type === "hardlink") {
         const original = place(entry.linkTarget ?? "");
-        if (!files.has(original) || !(await lookAt(original))?.isFile()) {
+        if (!files.has(original) || !(await statIfExists(original))?.isFile()) {
           refuse(to, "it is a link to a file outside the archive");
         }
         await replace(to, (partial) => fs.link(fsPath(original), fsPath(partial)));

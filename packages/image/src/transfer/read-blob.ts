@@ -48,7 +48,7 @@ export async function* readBlob(
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array> {
   let position = offset;
-  for (let attempts = 1, fruitless = 0; position < blob.size; attempts++) {
+  for (let attempts = 1, stalledAttempts = 0; position < blob.size; attempts++) {
     const start = position;
     const attempt = linkSignals(signal);
     let stream: BlobStream | undefined;
@@ -76,8 +76,8 @@ export async function* readBlob(
     if (cursor > blob.size) throw mismatch(`it is larger than the declared ${blob.size} bytes`);
     if (position === blob.size) return;
 
-    fruitless = position > start ? 0 : fruitless + 1;
-    if (fruitless > RETRY_DELAYS_MS.length || attempts === MAX_ATTEMPTS) {
+    stalledAttempts = position > start ? 0 : stalledAttempts + 1;
+    if (stalledAttempts > RETRY_DELAYS_MS.length || attempts === MAX_ATTEMPTS) {
       const received = `after ${position} of ${blob.size} bytes`;
       if (failure === undefined) throw mismatch(`it is truncated ${received}`);
       throw new ImageError(
@@ -89,6 +89,7 @@ export async function* readBlob(
         },
       );
     }
-    if (fruitless > 0) await sleep(RETRY_DELAYS_MS[fruitless - 1], undefined, { signal });
+    if (stalledAttempts > 0)
+      await sleep(RETRY_DELAYS_MS[stalledAttempts - 1], undefined, { signal });
   }
 }

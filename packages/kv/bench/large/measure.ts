@@ -18,18 +18,18 @@ class TurnProbe {
   #last = process.cpuUsage();
 
   constructor() {
-    this.#look();
+    this.#sample();
   }
 
   stop(): void {
     this.#running = false;
   }
 
-  #look(): void {
+  #sample(): void {
     const { user, system } = process.cpuUsage(this.#last);
     this.#last = process.cpuUsage();
     this.longestMs = Math.max(this.longestMs, (user + system) / 1000);
-    if (this.#running) setImmediate(() => this.#look());
+    if (this.#running) setImmediate(() => this.#sample());
   }
 }
 

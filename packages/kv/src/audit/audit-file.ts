@@ -41,8 +41,8 @@ export class AuditFile {
     const lines = this.#lines;
     if (lines.length === 0) return;
     this.#lines = [];
-    const told = this.#lost === 0 ? [] : [`${JSON.stringify({ lost: this.#lost })}\n`];
-    const bytes = Buffer.from([...told, ...lines].join(""));
+    const lossLines = this.#lost === 0 ? [] : [`${JSON.stringify({ lost: this.#lost })}\n`];
+    const bytes = Buffer.from([...lossLines, ...lines].join(""));
     try {
       if (this.#bytes > 0 && this.#bytes + bytes.length > this.#options.maxBytes) this.#rotate();
       for (let at = 0; at < bytes.length; ) {

@@ -49,7 +49,7 @@ export class AuditTrail {
         request = { changes: true };
       }
       return (error) =>
-        this.#tell(request, {
+        this.#record(request, {
           // By now, this member has applied a token that another member had just issued.
           user: user || guard.nameOf(call),
           from: call.address,
@@ -93,15 +93,15 @@ export class AuditTrail {
   /** Records that a watch was created or rejected. */
   watched(keys: AuditedRange, user: string, from: string, error: KvError | null): void {
     const entry = { user, from, method: "Watch.Watch", ...endingOf(error) };
-    this.#tell({ changes: false, keys: [keys] }, entry);
+    this.#record({ changes: false, keys: [keys] }, entry);
   }
 
-  #tell(
+  #record(
     { changes, keys, request }: AuditedRequest,
     entry: Omit<AuditEntry, "time" | "keys" | "request">,
   ): void {
     if (!(this.#all || changes)) return;
-    if (keys !== undefined && !this.#concerns(keys)) return;
+    if (keys !== undefined && !this.#isAudited(keys)) return;
     const { user, from, method, ...ending } = entry;
     this.#write({
       time: new Date().toISOString(),
@@ -114,7 +114,7 @@ export class AuditTrail {
     });
   }
 
-  #concerns(keys: readonly AuditedRange[]): boolean {
+  #isAudited(keys: readonly AuditedRange[]): boolean {
     const wanted = this.#ranges;
     if (wanted === null) return true;
     return keys.some(({ key, rangeEnd }) => {

@@ -5,12 +5,12 @@ import { TOKEN } from "../api/metadata.js";
 import type { Author, Bytes, TxnRequest } from "../api/types.js";
 import type { AuthState } from "./auth-state.js";
 import {
+  ANONYMOUS,
   checkAdmin,
   checkRead,
   checkTxn,
   checkUser,
   checkWrite,
-  NOBODY,
   TRUSTED,
 } from "./authorize.js";
 import type { TokenProvider } from "./token-provider.js";
@@ -58,7 +58,7 @@ export class AuthGuard {
    */
   async author(caller: Caller | undefined, signal?: AbortSignal): Promise<Author> {
     if (caller === undefined) return TRUSTED;
-    if (!this.enabled) return NOBODY;
+    if (!this.enabled) return ANONYMOUS;
     const token = tokenOf(caller);
     if (token === undefined) return this.#byCertificate(caller);
     const index = this.#tokens.indexOf(token);
@@ -133,7 +133,7 @@ export class AuthGuard {
   }
 
   #byCertificate({ commonName }: Caller): Author {
-    if (commonName === undefined) return NOBODY;
+    if (commonName === undefined) return ANONYMOUS;
     return { user: commonName, revision: this.#store.auth.revision, trusted: false };
   }
 }

@@ -12,7 +12,7 @@ import type {
 import type { AuthState } from "./auth-state.js";
 
 /** An unauthenticated client. */
-export const NOBODY: Author = { user: "", revision: 0, trusted: false };
+export const ANONYMOUS: Author = { user: "", revision: 0, trusted: false };
 /** The process that embeds the store. */
 export const TRUSTED: Author = { user: "", revision: 0, trusted: true };
 
@@ -26,7 +26,7 @@ type KeysOfLease = (id: LeaseId) => readonly Bytes[];
 export function authorize(auth: AuthState, command: Command, keysOf: KeysOfLease): void {
   if (!auth.enabled) return;
   const [author, plain] =
-    command.type === "authored" ? [command.author, command.command] : [NOBODY, command];
+    command.type === "authored" ? [command.author, command.command] : [ANONYMOUS, command];
   if (author.trusted) return;
   authorizePlain(auth, author, plain, keysOf);
 }

@@ -103,7 +103,7 @@ function* leafPages(level: PageLevel, entries: SortedEntries): Generator<Buffer 
   let fetched = 0;
   for (const [id, from, to] of pagesOf(level)) {
     if (to > fetched) {
-      fetched = Math.max(to, stretchEnd(entries, from));
+      fetched = Math.max(to, batchEnd(entries, from));
       const ahead = entries.ahead?.(from, fetched);
       if (ahead !== undefined) yield ahead;
     }
@@ -115,7 +115,7 @@ function* leafPages(level: PageLevel, entries: SortedEntries): Generator<Buffer 
   }
 }
 
-function stretchEnd(entries: SortedEntries, from: number): number {
+function batchEnd(entries: SortedEntries, from: number): number {
   let at = from;
   for (let bytes = 0; at < entries.size && at - from < AHEAD_ENTRIES; at++) {
     bytes += entries.valueLength(at);

@@ -53,9 +53,9 @@ const NEVER_SENT =
 
 /** Classifies a grpc-js error. */
 export function grpcFailure(failure: unknown, address: string): CallFailure {
-  const { code, details: told = "" } = (failure ?? {}) as Partial<ServiceError>;
+  const { code, details: rawDetails = "" } = (failure ?? {}) as Partial<ServiceError>;
   // Keep only the reason from an OpenSSL error, without source files and codes.
-  const details = told
+  const details = rawDetails
     .replace(/\.?\s*Resolution note:\s*$/, "")
     .replace(/\w+:error:\w+:SSL routines:[^:]*:([^:]+):[^\n]*\n/, "$1");
   // A watch's cancel reason has the gRPC status as a prefix.

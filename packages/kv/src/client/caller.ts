@@ -181,7 +181,7 @@ export class Caller {
   ): Promise<void> {
     if (!idempotent) await unlessAborted(this.probe(endpoint), signal);
     else if (endpoint.answeredAt === 0 && attemptMs === undefined) {
-      await this.#ask(endpoint, { timeoutMs: PROBE_TIMEOUT_MS, signal });
+      await this.#sendProbe(endpoint, { timeoutMs: PROBE_TIMEOUT_MS, signal });
     }
   }
 
@@ -242,7 +242,7 @@ export class Caller {
   async #probe(endpoint: Endpoint): Promise<void> {
     try {
       const metadata = { [HAS_LEADER]: "true" };
-      await this.#ask(endpoint, { timeoutMs: PROBE_TIMEOUT_MS, metadata });
+      await this.#sendProbe(endpoint, { timeoutMs: PROBE_TIMEOUT_MS, metadata });
     } catch (thrown) {
       throw { ...asCallFailure(thrown), unexecuted: true } satisfies CallFailure;
     }
@@ -250,7 +250,7 @@ export class Caller {
   }
 
   /** Sends the probe and accepts any response. Rejects with a {@link CallFailure}. */
-  async #ask(endpoint: Endpoint, settings: CallSettings): Promise<void> {
+  async #sendProbe(endpoint: Endpoint, settings: CallSettings): Promise<void> {
     try {
       await endpoint.channel.unary("/etcdserverpb.KV/Range", PROBE, settings);
     } catch (thrown) {
@@ -271,7 +271,7 @@ export class Caller {
     for (;;) {
       let token: string | null = null;
       try {
-        await this.#ask(endpoint, { timeoutMs: this.timeoutMs, signal });
+        await this.#sendProbe(endpoint, { timeoutMs: this.timeoutMs, signal });
         token = await unlessAborted(this.token(endpoint), signal);
         const settings = { signal, metadata: this.metadata(token) };
         for await (const message of endpoint.channel.receive(path, request, settings)) {

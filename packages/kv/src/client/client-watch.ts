@@ -171,7 +171,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     }
     if (clusterId !== 0n) {
       if (this.#clusterId !== 0n && clusterId !== this.#clusterId) {
-        this.#finish(begunAnew(this.#next - 1));
+        this.#finish(historyResetError(this.#next - 1));
         return;
       }
       this.#clusterId = clusterId;
@@ -195,7 +195,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
         channel.unary("/etcdserverpb.KV/Range", request, settings),
       );
       const { revision } = readRangeResponse(new Reader(bytes)).header;
-      if (stream === this.#stream && revision < reached) this.#finish(begunAnew(reached));
+      if (stream === this.#stream && revision < reached) this.#finish(historyResetError(reached));
     } catch (thrown) {
       if (stream === this.#stream) this.#lost(asCallFailure(thrown));
     }
@@ -212,7 +212,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     this.#next = Math.max(this.#next, revision + 1);
     this.#reached = true;
     if (events.length === 0 && !this.#progress) return;
-    if (!this.#queue.give({ revision, events })) this.#stream?.pause();
+    if (!this.#queue.deliver({ revision, events })) this.#stream?.pause();
   }
 
   #canceled({ compactRevision, cancelReason }: WatchResponse): void {
@@ -267,7 +267,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
 /** Cancel reasons that are temporary, so the watch can be retried. */
 const LEADER_GONE = /no leader|lost leader|leader changed|server stopped/i;
 
-function begunAnew(reached: number): KvError {
+function historyResetError(reached: number): KvError {
   const message = `the store was reset or restored after revision ${reached}; list the keys again and watch from the new revision`;
   // The new store's history has not been compacted yet.
   return new KvError("compacted", message, { compactRevision: 1 });

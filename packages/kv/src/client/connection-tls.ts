@@ -3,7 +3,7 @@ import { checkPem, readPem } from "../tls/server-identity.js";
 import type { ChannelTls } from "./grpc-channel.js";
 
 /** Minimum interval between checks of the files for changes. */
-const LOOK_MS = 1000;
+const RELOAD_CHECK_MS = 1000;
 
 /** Client TLS settings. Files are PEM. Changes to them apply to new connections. */
 export interface ConnectionTls {
@@ -23,7 +23,7 @@ export class TlsSource {
   readonly #files: ConnectionTls;
   #current: ChannelTls;
   #stamp: string;
-  #looked = performance.now();
+  #checkedAt = performance.now();
 
   /** Throws KvError `invalid-options` when a file cannot be read. */
   constructor(files: ConnectionTls) {
@@ -35,8 +35,8 @@ export class TlsSource {
   /** Returns a new object after a file has changed. */
   get current(): ChannelTls {
     const now = performance.now();
-    if (now - this.#looked < LOOK_MS) return this.#current;
-    this.#looked = now;
+    if (now - this.#checkedAt < RELOAD_CHECK_MS) return this.#current;
+    this.#checkedAt = now;
     try {
       const stamp = stampOf(this.#files);
       if (stamp !== this.#stamp) {

@@ -44,7 +44,7 @@ export class Login {
     if (this.#token !== undefined) return this.#token;
     let pending = this.#pending.get(channel);
     if (pending === undefined) {
-      pending = this.#ask(channel, timeoutMs).finally(() => this.#pending.delete(channel));
+      pending = this.#authenticate(channel, timeoutMs).finally(() => this.#pending.delete(channel));
       this.#pending.set(channel, pending);
     }
     return await pending;
@@ -55,7 +55,7 @@ export class Login {
     if (this.#token === token) this.#token = undefined;
   }
 
-  async #ask(channel: GrpcChannel, timeoutMs: number): Promise<string | null> {
+  async #authenticate(channel: GrpcChannel, timeoutMs: number): Promise<string | null> {
     try {
       const bytes = await channel.unary("/etcdserverpb.Auth/Authenticate", this.#request, {
         timeoutMs,

@@ -52,14 +52,14 @@ async function receive(
   // The last bytes may be the digest, so they are not hashed until more data arrives.
   let tail = Buffer.alloc(0);
   for await (const message of messages) {
-    const { blob, version: told } = fromBinary(pb.SnapshotResponseSchema, message);
-    version = told === "" ? version : told;
+    const { blob, version: reported } = fromBinary(pb.SnapshotResponseSchema, message);
+    version = reported === "" ? version : reported;
     await handle.writeFile(blob);
     bytes += blob.length;
     tail = Buffer.concat([tail, blob]);
-    const sure = Math.max(0, tail.length - DIGEST_BYTES);
-    hash.update(tail.subarray(0, sure));
-    tail = tail.subarray(sure);
+    const hashable = Math.max(0, tail.length - DIGEST_BYTES);
+    hash.update(tail.subarray(0, hashable));
+    tail = tail.subarray(hashable);
   }
   if (!hash.digest().equals(tail)) {
     throw new KvError("corrupt", `snapshot checksum mismatch after ${bytes} bytes`);

@@ -19,7 +19,7 @@ export class WatchQueue {
   #done = false;
   #error: KvError | null = null;
 
-  /** `resume` is called when there is room again after `give` returned false. */
+  /** `resume` is called when there is room again after `deliver` returned false. */
   constructor(resume: () => void) {
     this.#resume = resume;
   }
@@ -29,7 +29,7 @@ export class WatchQueue {
   }
 
   /** Delivers or queues a batch. Returns false if the producer should pause. */
-  give(batch: WatchBatch): boolean {
+  deliver(batch: WatchBatch): boolean {
     const waiter = this.#waiters.shift();
     if (waiter !== undefined) {
       waiter.resolve({ value: batch, done: false });

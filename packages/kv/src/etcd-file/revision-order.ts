@@ -11,7 +11,7 @@ const RUN_ROWS = 1024;
 const MOVES_PER_STEP = 8192;
 
 /** The revisions that bound the history at one point in time. */
-interface Moment {
+interface RevisionBounds {
   readonly revision: number;
   readonly compactRevision: number;
 }
@@ -24,7 +24,10 @@ type Steps<T> = Generator<void, T, undefined>;
  * has at most one older version. Writes may continue between steps, but the caller must suspend
  * scrubbing.
  */
-export function* rowsByRevision(keyspace: Keyspace, moment: Moment): Steps<readonly Int32Array[]> {
+export function* rowsByRevision(
+  keyspace: Keyspace,
+  moment: RevisionBounds,
+): Steps<readonly Int32Array[]> {
   const older = new RowList();
   const logged = new RowList();
   yield* readLog(keyspace, moment, logged, older);
@@ -35,7 +38,7 @@ export function* rowsByRevision(keyspace: Keyspace, moment: Moment): Steps<reado
 /** Collects the changes since the compacted revision, and the older versions they replaced. */
 function* readLog(
   { log, table }: Keyspace,
-  { revision, compactRevision }: Moment,
+  { revision, compactRevision }: RevisionBounds,
   logged: RowList,
   older: RowList,
 ): Steps<void> {
@@ -55,7 +58,7 @@ function* readLog(
 /** Collects the keys that have not changed since the compacted revision. */
 function* readIndex(
   { index, table }: Keyspace,
-  { revision, compactRevision }: Moment,
+  { revision, compactRevision }: RevisionBounds,
   older: RowList,
 ): Steps<void> {
   let from: string | undefined = "";

@@ -5,7 +5,7 @@ import type { SortedEntries } from "../bbolt/bucket-layout.js";
 import type { BucketContent } from "../bbolt/file-writer.js";
 import { withoutBytes, writeBoltFile } from "../bbolt/file-writer.js";
 import type { Keyspace } from "../store/keyspace.js";
-import type { SnapshotChunks, SnapshotMoment } from "../store/snapshot/writer.js";
+import type { SnapshotChunks, SnapshotState } from "../store/snapshot/writer.js";
 import { KeyEntries } from "./key-entries.js";
 import { LIMITS_BUCKET } from "./read-etcd-file.js";
 import { encodeLease, encodeRole, encodeUser } from "./records.js";
@@ -28,7 +28,7 @@ const LEASES_PER_STEP = 2000;
  */
 export function* writeEtcdFile(
   keyspace: Keyspace,
-  moment: SnapshotMoment,
+  moment: SnapshotState,
   cluster: ClusterView,
 ): SnapshotChunks {
   const rows = yield* withoutBytes(rowsByRevision(keyspace, moment));
@@ -58,7 +58,7 @@ function bucket(name: string, entries: readonly Entry[]): BucketContent {
   };
 }
 
-function* leaseEntries({ leases }: SnapshotMoment): Generator<void, SortedEntries, undefined> {
+function* leaseEntries({ leases }: SnapshotState): Generator<void, SortedEntries, undefined> {
   const ttls = new Map<bigint, number>();
   for (const { id, ttl } of leases) {
     // etcd stores whole seconds. Round up, so that no lease expires early.
@@ -82,7 +82,7 @@ function* leaseEntries({ leases }: SnapshotMoment): Generator<void, SortedEntrie
   };
 }
 
-function authBuckets({ auth }: SnapshotMoment): BucketContent[] {
+function authBuckets({ auth }: SnapshotState): BucketContent[] {
   const state = loadAuth(auth);
   return [
     bucket("auth", [
@@ -102,7 +102,7 @@ function authBuckets({ auth }: SnapshotMoment): BucketContent[] {
 
 function clusterBuckets(
   { members, version }: ClusterView,
-  { alarms, limits }: SnapshotMoment,
+  { alarms, limits }: SnapshotState,
 ): BucketContent[] {
   return [
     bucket(
@@ -139,7 +139,7 @@ function memberJson({ id, name, peerUrls, clientUrls, learner }: StoreMemberInfo
   return Buffer.from(`{${fields.join()}}`);
 }
 
-function metaEntries(moment: SnapshotMoment): Entry[] {
+function metaEntries(moment: SnapshotState): Entry[] {
   const entries: Entry[] = [
     [Buffer.from("consistent_index"), uint64(BigInt(moment.appliedIndex))],
     [Buffer.from("term"), uint64(BigInt(moment.appliedTerm))],

@@ -182,9 +182,9 @@ it("takes 100,000 leases: a grant, a renewal and an expiry each cost little", ()
   for (let id = 1n; id <= 100_000n; id++) kv.grant(id, 3 + Number(id % 1000n));
   for (let id = 1n; id <= 100_000n; id++) lessor.renew(id);
   now += 2_000_000;
-  let told = 0;
-  for (let due = lessor.expired(); due.length > 0; due = lessor.expired()) told += due.length;
-  expect(told).toBe(100_000);
+  let reported = 0;
+  for (let due = lessor.expired(); due.length > 0; due = lessor.expired()) reported += due.length;
+  expect(reported).toBe(100_000);
   // About 10 µs each where nothing else runs.
   expect(performance.now() - started).toBeLessThan(20_000);
 });

@@ -14,7 +14,7 @@ import type { MemberSettings } from "./options.js";
 import { invalid } from "./options.js";
 
 /** Timeout for asking another member whether the cluster is still serving. */
-const ASK_MS = 2000;
+const PROBE_TIMEOUT_MS = 2000;
 
 /**
  * Implements etcd's `--force-new-cluster` for permanent quorum loss: the member keeps its data and
@@ -110,7 +110,7 @@ async function serves(
     const bytes = await channel.unary(
       "/etcdserverpb.Cluster/MemberList",
       Buffer.from(toBinary(pb.MemberListRequestSchema, request)),
-      { timeoutMs: ASK_MS },
+      { timeoutMs: PROBE_TIMEOUT_MS },
     );
     return fromBinary(pb.MemberListResponseSchema, bytes).header?.clusterId === clusterId;
   } catch {

@@ -44,8 +44,8 @@ export async function joinCluster(
   const isNew = (member: StoreMemberInfo): boolean => isSelf(member) && !isStarted(member);
   const { clusterId, members } =
     joinEndpoints.length > 0
-      ? await askClients(joinEndpoints, clientTls, isNew)
-      : await askPeers(otherPeerUrls(settings), tls, isNew);
+      ? await queryClientUrls(joinEndpoints, clientTls, isNew)
+      : await queryPeerUrls(otherPeerUrls(settings), tls, isNew);
   refuseEtcd(members);
   const self = members.find(isSelf);
   if (self === undefined) {
@@ -120,7 +120,7 @@ function refuseEtcd(members: readonly StoreMemberInfo[]): void {
 
 type IsNew = (member: StoreMemberInfo) => boolean;
 
-async function askClients(
+async function queryClientUrls(
   endpoints: readonly string[],
   own: ClientTls | null,
   isNew: IsNew,
@@ -152,7 +152,7 @@ function otherPeerUrls({ initialCluster, name }: MemberSettings): readonly strin
  * Prefers a response that lists this member, because a peer that was down when it was added does
  * not know it yet.
  */
-async function askPeers(
+async function queryPeerUrls(
   urls: readonly string[],
   tls: TlsOptions | null,
   isNew: IsNew,

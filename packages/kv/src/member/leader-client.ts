@@ -14,7 +14,7 @@ import { LEASE_PATH, PROMOTE_PATH } from "../server/peer-port/leader-routes.js";
 import type { PromotionPort } from "../server/services/cluster-service.js";
 import type { RequestOptions } from "../server/services/kv-service.js";
 import type { LeaderPort } from "../server/services/lease-service.js";
-import { httpAsk } from "../tls/http-ask.js";
+import { sendHttpRequest } from "../tls/http-request.js";
 import { bodyOf, pemOf } from "./remote-members.js";
 
 /** Delay between attempts to reach the leader. */
@@ -26,7 +26,7 @@ const ATTEMPT_MS = 1000;
  */
 const CONNECTIONS = { keepAlive: true, maxSockets: 16 };
 
-interface Ask {
+interface LeaderRequest {
   readonly method: "GET" | "POST";
   readonly attemptMs: number;
   readonly signal: AbortSignal | undefined;
@@ -50,13 +50,13 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   }
 
   async keepAlive(id: LeaseId, signal?: AbortSignal): Promise<number> {
-    const ask = { method: "POST", attemptMs: ATTEMPT_MS, signal } as const;
-    return (await this.#ask(`${LEASE_PATH}${id}`, ask)) as number;
+    const request = { method: "POST", attemptMs: ATTEMPT_MS, signal } as const;
+    return (await this.#request(`${LEASE_PATH}${id}`, request)) as number;
   }
 
   async timeToLive(id: LeaseId, signal?: AbortSignal): Promise<LeaseTime> {
-    const ask = { method: "GET", attemptMs: ATTEMPT_MS, signal } as const;
-    const time = (await this.#ask(`${LEASE_PATH}${id}`, ask)) as Omit<LeaseTime, "id">;
+    const request = { method: "GET", attemptMs: ATTEMPT_MS, signal } as const;
+    const time = (await this.#request(`${LEASE_PATH}${id}`, request)) as Omit<LeaseTime, "id">;
     return { id, ...time };
   }
 
@@ -64,7 +64,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   async promote(id: bigint, options?: RequestOptions): Promise<void> {
     const attemptMs = this.#backend.limits.requestTimeoutMs;
     try {
-      await this.#ask(`${PROMOTE_PATH}${id}`, {
+      await this.#request(`${PROMOTE_PATH}${id}`, {
         method: "POST",
         attemptMs,
         signal: options?.signal,
@@ -81,7 +81,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     this.#agents.secure.destroy();
   }
 
-  async #ask(path: string, ask: Ask): Promise<unknown> {
+  async #request(path: string, request: LeaderRequest): Promise<unknown> {
     const deadline = performance.now() + this.#backend.limits.requestTimeoutMs;
     for (let attempt = 0; ; attempt++) {
       let last = new KvError("no-leader");
@@ -89,8 +89,8 @@ export class LeaderClient implements LeaderPort, PromotionPort {
         const url = this.#leaderUrl(attempt);
         if (url !== undefined) {
           // Abort the request if the leader changes.
-          const ends = [this.#backend.leadership.reign, ask.signal];
-          return await untilAny(ends, (signal) => this.#askAt(url, path, ask, signal));
+          const ends = [this.#backend.leadership.leaderSignal, request.signal];
+          return await untilAny(ends, (signal) => this.#requestAt(url, path, request, signal));
         }
       } catch (thrown) {
         const error = KvError.is(thrown)
@@ -99,19 +99,19 @@ export class LeaderClient implements LeaderPort, PromotionPort {
         if (error.code !== "no-leader" && error.code !== "not-leader") throw error;
         last = error;
       }
-      if (ask.signal?.aborted === true) throw new KvError("cancelled", "the call was aborted");
+      if (request.signal?.aborted === true) throw new KvError("cancelled", "the call was aborted");
       if (performance.now() >= deadline || this.#closed) throw last;
       await sleep(RETRY_MS);
     }
   }
 
-  async #askAt(
+  async #requestAt(
     url: string,
     path: string,
-    { method, attemptMs }: Ask,
+    { method, attemptMs }: LeaderRequest,
     signal: AbortSignal,
   ): Promise<unknown> {
-    const response = await httpAsk(url, path, {
+    const response = await sendHttpRequest(url, path, {
       method,
       tls: pemOf(this.#tls?.() ?? null),
       timeoutMs: attemptMs,

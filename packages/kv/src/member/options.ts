@@ -12,7 +12,7 @@ import { DEFAULT_LIMITS } from "../server/backend.js";
 import type { BrowserRules } from "../server/client-port/browser-rules.js";
 import { KEEP_ALIVE, type KeepAlive } from "../server/http2/keep-alive.js";
 import type { ClientTls, PeerTls } from "../tls/types.js";
-import type { HistoryKept } from "./routines/auto-compaction.js";
+import type { HistoryKept } from "./tasks/auto-compaction.js";
 import type { AuthTokens, ClientKeepAlive, ForcedStore, MemberOptions } from "./types.js";
 
 /** etcd's `--initial-cluster-token`. */

@@ -10,7 +10,7 @@ import {
   parseMembers,
   type RemoteHash,
 } from "../server/peer-port/peer-routes.js";
-import { type HttpTls, httpAsk } from "../tls/http-ask.js";
+import { type HttpTls, sendHttpRequest } from "../tls/http-request.js";
 
 /** Timeout for one member's response, the same as in etcd. */
 const ANSWER_MS = 5_000;
@@ -38,7 +38,7 @@ export async function fetchRemoteMembers(
   const { linearizable = false, timeoutMs = ANSWER_MS } = options;
   try {
     const path = linearizable ? `${MEMBERS_PATH}?linearizable=true` : MEMBERS_PATH;
-    const response = await httpAsk(peerUrl, path, { tls: pemOf(tls), timeoutMs });
+    const response = await sendHttpRequest(peerUrl, path, { tls: pemOf(tls), timeoutMs });
     const text = await bodyOf(response);
     const id = response.headers[CLUSTER_ID];
     if (response.statusCode !== 200 || typeof id !== "string" || !/^[0-9a-f]+$/.test(id)) {
@@ -62,7 +62,7 @@ export async function fetchRemoteHash(
   tls: TlsOptions | null,
 ): Promise<RemoteHash> {
   const path = `${HASH_PATH}?revision=${revision}`;
-  const response = await httpAsk(peerUrl, path, { tls: pemOf(tls), timeoutMs: HASH_MS });
+  const response = await sendHttpRequest(peerUrl, path, { tls: pemOf(tls), timeoutMs: HASH_MS });
   const text = await bodyOf(response);
   if (response.statusCode !== 200) throw new KvError("unavailable", `${peerUrl}: ${text}`);
   return JSON.parse(text) as RemoteHash;

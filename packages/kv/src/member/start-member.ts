@@ -25,18 +25,18 @@ import { MvccStore } from "../store/mvcc-store.js";
 import { peerDialling, peerIdentity } from "../tls/peer-credentials.js";
 import { clientIdentity, type ServerIdentity } from "../tls/server-identity.js";
 import { WatchHub } from "../watch/watch-hub.js";
-import { MembershipStatus } from "./belonging.js";
 import { decideStart, firstMember } from "./decide-start.js";
 import { clusterText } from "./identity.js";
 import type { Start } from "./join.js";
 import { LeaderClient } from "./leader-client.js";
 import { LocalKeyValue } from "./local/local-key-value.js";
+import { MembershipStatus } from "./membership-status.js";
 import type { MemberSettings } from "./options.js";
 import { addressOf, resolveOptions, urlOf } from "./options.js";
 import { PeerTransport } from "./peer-transport.js";
-import { RemovalCheck } from "./routines/removal-check.js";
-import { startRoutines } from "./routines/start-routines.js";
 import { RunningMember } from "./store-member.js";
+import { RemovalCheck } from "./tasks/removal-check.js";
+import { startTasks } from "./tasks/start-tasks.js";
 import type { MemberOptions, StoreMember } from "./types.js";
 
 /** Allowance for the bytes that command encoding adds to a request. */
@@ -123,10 +123,10 @@ async function startGroup(
   // members were switched at once, the old URLs cannot be updated without a quorum, so dialling
   // alternates between the two.
   const isMixed = settings.listenPeer.some(({ secure }) => secure);
-  const speaksPlain = (to: string | undefined, failures: number): boolean =>
+  const usesPlaintext = (to: string | undefined, failures: number): boolean =>
     isPlainPeer(known.members(), to) && !(isMixed && failures % 2 === 1);
   const tlsTo = (to?: string, failures = 0): TlsOptions | undefined =>
-    speaksPlain(to, failures) ? undefined : tls?.();
+    usesPlaintext(to, failures) ? undefined : tls?.();
   const dialling = {
     clusterId: clusterText(clusterId),
     id: memberId,
@@ -248,13 +248,13 @@ async function openMember(
   status.serve(health);
   peers.route(peerRoutes(backend, services));
   const removalCheck = new RemovalCheck(backend, peerTls);
-  const routines = [removalCheck, ...startRoutines(backend, services, peerTls, settings)];
-  if (v2 !== null) routines.push(new v2.NodeExpiry(backend, services.kv));
+  const tasks = [removalCheck, ...startTasks(backend, services, peerTls, settings)];
+  if (v2 !== null) tasks.push(new v2.NodeExpiry(backend, services.kv));
   const parts = {
     group,
     backend,
     services,
-    routines,
+    tasks,
     binding,
     status,
     audit,

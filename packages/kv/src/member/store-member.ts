@@ -21,13 +21,13 @@ import {
 } from "../server/member-record.js";
 import { membersInSync } from "../server/services/reconfiguration.js";
 import type { Services } from "../server/services/services.js";
-import type { MembershipStatus } from "./belonging.js";
 import type { LeaderClient } from "./leader-client.js";
 import { LocalKeyValue } from "./local/local-key-value.js";
 import { LocalLimiter } from "./local/local-limiter.js";
 import { localMemberAdmin } from "./local/local-member-admin.js";
-import type { RemovalCheck } from "./routines/removal-check.js";
-import type { Routine } from "./routines/routine.js";
+import type { MembershipStatus } from "./membership-status.js";
+import type { BackgroundTask } from "./tasks/background-task.js";
+import type { RemovalCheck } from "./tasks/removal-check.js";
 import type { MemberChanges, StoreMember, StoreStatus } from "./types.js";
 
 /** Maximum of the random delay between attempts to publish the member's attributes. */
@@ -43,7 +43,7 @@ export interface MemberParts {
   readonly binding: GrpcBinding;
   readonly status: StatusPort;
   readonly audit: AuditTrail | null;
-  readonly routines: readonly Routine[];
+  readonly tasks: readonly BackgroundTask[];
   readonly leaderClient: LeaderClient;
   readonly attributes: MemberAttributes;
   readonly membershipStatus: MembershipStatus;
@@ -171,7 +171,7 @@ export class RunningMember implements StoreMember {
     const { backend, binding, leaderClient, group } = this.#parts;
     this.#events.emit("change");
     await this.#handOver();
-    for (const routine of this.#parts.routines) routine.stop();
+    for (const task of this.#parts.tasks) task.stop();
     backend.hub.close();
     backend.leadership.close();
     leaderClient.close();
@@ -199,7 +199,7 @@ export class RunningMember implements StoreMember {
   #leaderChanged(leader: number, term: number): void {
     const { backend, group } = this.#parts;
     backend.leadership.changed(leader);
-    for (const routine of this.#parts.routines) routine.leaderChanged?.(group.isLeader, term);
+    for (const task of this.#parts.tasks) task.leaderChanged?.(group.isLeader, term);
     this.#events.emit("change");
   }
 
@@ -240,11 +240,11 @@ export class RunningMember implements StoreMember {
         const known = group.members().find((member) => member.id === id);
         // A joining member that is still catching up is not yet in its own member list.
         if (known !== undefined) {
-          const told = renewed(attributesOf(known), attributes);
-          const context = encodeAttributes(told);
+          const updated = renewed(attributesOf(known), attributes);
+          const context = encodeAttributes(updated);
           if (Buffer.compare(context, known.context) === 0) return;
           const signal = AbortSignal.timeout(PUBLISH_TIMEOUT_MS);
-          const address = peerAddress(told.peerUrls);
+          const address = peerAddress(updated.peerUrls);
           await group.updateMember({ id, address, context }, { signal, asOf });
         }
       } catch {

@@ -1,6 +1,6 @@
 import { TOKEN } from "../api/metadata.js";
 import type { ResponseHeader } from "../api/types.js";
-import { NOBODY } from "../auth/authorize.js";
+import { ANONYMOUS } from "../auth/authorize.js";
 import type { Caller } from "../client/caller.js";
 import { KeyValueClient } from "../client/connect.js";
 import { withPrefix } from "../client/namespace.js";
@@ -96,7 +96,7 @@ function tokenOf(stream: RpcStream): string | null {
 const OPEN: WatchBackend["guard"] = {
   enabled: false,
   stamp: 0,
-  author: async () => NOBODY,
+  author: async () => ANONYMOUS,
   checkRead: () => {},
   mayRead: () => true,
 };
@@ -122,7 +122,7 @@ class ProxyWatchStream implements RpcStreamHandler {
     this.#stream = stream;
     this.#shared = shared;
     const backend: WatchBackend = {
-      hub: { watch: (request, sink) => shared.watch(request, this.#heard(sink)) },
+      hub: { watch: (request, sink) => shared.watch(request, this.#trackProgress(sink)) },
       limits: proxy.limits,
       header: (revision = this.#revision) => ({ ...proxy.cluster, revision, raftTerm: 0 }),
       guard: OPEN,
@@ -170,7 +170,7 @@ class ProxyWatchStream implements RpcStreamHandler {
   }
 
   /** Wraps a sink so that the stream's progress is that of its slowest watch. */
-  #heard(sink: WatchSink): WatchSink {
+  #trackProgress(sink: WatchSink): WatchSink {
     return {
       deliver: (batch) => {
         if (batch.events.length === 0) this.#revision = Math.min(this.#revision, batch.revision);

@@ -63,7 +63,7 @@ export class SharedWatches {
       },
       requestProgress: () => {
         reader.wantsProgress = true;
-        reader.feed?.tellProgress(reader);
+        reader.feed?.sendProgress(reader);
       },
     };
   }
@@ -103,7 +103,7 @@ export class SharedWatches {
   #merge(interval: string, feed: Feed): void {
     const live = this.#live.get(interval);
     if (live === undefined) this.#live.set(interval, feed);
-    else if (live !== feed && live.revision <= feed.revision) feed.giveTo(live);
+    else if (live !== feed && live.revision <= feed.revision) feed.transferTo(live);
   }
 
   #drop(interval: string, feed: Feed): void {
@@ -136,7 +136,7 @@ class Feed {
   add(reader: Reader): void {
     reader.feed = this;
     this.#readers.add(reader);
-    if (reader.wantsProgress) this.tellProgress(reader);
+    if (reader.wantsProgress) this.sendProgress(reader);
   }
 
   remove(reader: Reader): void {
@@ -144,7 +144,7 @@ class Feed {
     if (this.#readers.size === 0) this.#close();
   }
 
-  giveTo(other: Feed): void {
+  transferTo(other: Feed): void {
     for (const reader of this.#readers) {
       reader.next = Math.max(reader.next, this.revision + 1);
       other.add(reader);
@@ -163,10 +163,10 @@ class Feed {
     }
   }
 
-  tellProgress(reader: Reader): void {
+  sendProgress(reader: Reader): void {
     reader.wantsProgress = false;
     // The reader may have come from a feed that was further ahead.
-    this.#give(reader, { revision: Math.max(this.revision, reader.next - 1), events: [] });
+    this.#deliver(reader, { revision: Math.max(this.revision, reader.next - 1), events: [] });
   }
 
   #close(): void {
@@ -181,7 +181,7 @@ class Feed {
     const options = { ...interval, startRevision, prevKv: true, progressNotify: true };
     try {
       for await (const batch of kv.watch(key, { ...options, signal })) {
-        this.#handOn(batch);
+        this.#broadcast(batch);
         this.#events.moved(this);
       }
     } catch (error) {
@@ -189,7 +189,7 @@ class Feed {
     }
   }
 
-  #handOn(batch: WatchBatch): void {
+  #broadcast(batch: WatchBatch): void {
     this.revision = Math.max(this.revision, batch.revision);
     /** Readers with the same selection share one batch object, so that it is encoded once. */
     const variants = new Map<string, WatchBatch>();
@@ -198,7 +198,7 @@ class Feed {
       // The reader's stream has ended in the meantime.
       if (reader.feed !== this) continue;
       if (batch.events.length === 0) {
-        if (reader.request.progress === true || reader.wantsProgress) this.tellProgress(reader);
+        if (reader.request.progress === true || reader.wantsProgress) this.sendProgress(reader);
         continue;
       }
       const { next, request } = reader;
@@ -208,14 +208,14 @@ class Feed {
         variant = wantedOf(batch, next, request.filters);
         variants.set(name, variant);
       }
-      if (variant.events.length > 0) this.#give(reader, variant);
+      if (variant.events.length > 0) this.#deliver(reader, variant);
     }
   }
 
   /**
    * Delivers a batch. A full reader is detached, and resumes from its position when it has room.
    */
-  #give(reader: Reader, batch: WatchBatch): void {
+  #deliver(reader: Reader, batch: WatchBatch): void {
     reader.next = Math.max(reader.next, batch.revision + 1);
     if (reader.sink.deliver(batch) || reader.feed !== this) return;
     reader.feed = null;

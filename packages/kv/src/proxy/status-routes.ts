@@ -11,7 +11,7 @@ import { exposition, METRICS_TYPE } from "../server/metrics/format.js";
 import { processMetrics } from "../server/metrics/process.js";
 import { rpcMetrics } from "../server/metrics/rpc.js";
 import type { RpcCounts } from "../server/metrics/rpc-counts.js";
-import { type HttpTls, httpAsk } from "../tls/http-ask.js";
+import { type HttpTls, sendHttpRequest } from "../tls/http-request.js";
 
 /** Timeout for fetching a member's metrics. */
 const METRICS_MS = 5_000;
@@ -52,18 +52,22 @@ async function clusterHealth(kv: KeyValueClient): Promise<PlainResponse> {
 
 /** Returns the metrics of the first member that responds. */
 async function memberMetrics(urls: readonly string[], tls: HttpTls): Promise<PlainResponse> {
-  const whys: string[] = [];
+  const reasons: string[] = [];
   for (const url of urls) {
     try {
-      const answer = await httpAsk(url, "/metrics", { tls, timeoutMs: METRICS_MS });
+      const answer = await sendHttpRequest(url, "/metrics", { tls, timeoutMs: METRICS_MS });
       const type = answer.headers["content-type"] ?? "text/plain";
       const body = await text(answer);
       return { status: answer.statusCode ?? 502, headers: { "content-type": type }, body };
     } catch (error) {
-      whys.push(`${url}: ${error instanceof Error ? error.message : String(error)}`);
+      reasons.push(`${url}: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
-  return { status: 502, headers: { "content-type": "text/plain" }, body: `${whys.join("\n")}\n` };
+  return {
+    status: 502,
+    headers: { "content-type": "text/plain" },
+    body: `${reasons.join("\n")}\n`,
+  };
 }
 
 function httpTls(files: TlsSource | null): HttpTls {

@@ -3,7 +3,7 @@ import { RaftError } from "@flotilla/raft";
 import { KvError } from "../api/errors.js";
 import type { Author, Command, CommandResult, PlainCommand, ResponseHeader } from "../api/types.js";
 import { AuthGuard, type Caller } from "../auth/auth-guard.js";
-import { NOBODY, TRUSTED } from "../auth/authorize.js";
+import { ANONYMOUS, TRUSTED } from "../auth/authorize.js";
 import type { TokenProvider } from "../auth/token-provider.js";
 import type { Lessor } from "../lease/lessor.js";
 import { RequestGate } from "../limits/request-gate.js";
@@ -178,7 +178,7 @@ export class Backend {
     const { guard } = this;
     const signal = options?.signal;
     if (options?.caller === undefined) return this.propose<T>(command, signal);
-    if (!guard.enabled) return this.propose<T>(command, signal, NOBODY);
+    if (!guard.enabled) return this.propose<T>(command, signal, ANONYMOUS);
     return this.#proposeAs<T>(command, options.caller, signal);
   }
 

@@ -15,7 +15,7 @@ export class LeaderWatch {
   readonly #graceMs: number;
   readonly #bound = new Set<LeaderBound>();
   #leader = 0;
-  #reign = endingReign();
+  #leaderAbort = newLeaderAbort();
   #timer: NodeJS.Timeout | undefined;
 
   constructor(graceMs: number) {
@@ -28,14 +28,14 @@ export class LeaderWatch {
   }
 
   /** Aborts when the leader changes or is lost. */
-  get reign(): AbortSignal {
-    return this.#reign.signal;
+  get leaderSignal(): AbortSignal {
+    return this.#leaderAbort.signal;
   }
 
   changed(leader: number): void {
     if (leader !== this.#leader) {
-      this.#reign.abort();
-      this.#reign = endingReign();
+      this.#leaderAbort.abort();
+      this.#leaderAbort = newLeaderAbort();
     }
     this.#leader = leader;
     clearTimeout(this.#timer);
@@ -69,9 +69,9 @@ export class LeaderWatch {
   }
 }
 
-function endingReign(): AbortController {
-  const reign = new AbortController();
+function newLeaderAbort(): AbortController {
+  const leaderSignal = new AbortController();
   // Every request to the leader adds a listener.
-  setMaxListeners(0, reign.signal);
-  return reign;
+  setMaxListeners(0, leaderSignal.signal);
+  return leaderSignal;
 }

@@ -17,12 +17,12 @@ import {
 /** etcd's `MaxLeaseTTL`, in seconds. */
 export const MAX_LEASE_TTL = 9_000_000_000;
 
-type TellLease = ((change: LeaseChange) => void) | undefined;
+type OnLeaseChange = ((change: LeaseChange) => void) | undefined;
 
 /** Optional limits and lease listener for applying a command. */
 interface ApplyContext {
   readonly limits?: LimitState;
-  readonly tellLease?: TellLease;
+  readonly onLeaseChange?: OnLeaseChange;
 }
 
 /**
@@ -34,7 +34,7 @@ export function applyCommand(
   keyspace: Keyspace,
   command: Exclude<PlainCommand, { type: "auth" | "alarm" | "limit" }>,
   term: number,
-  { limits, tellLease }: ApplyContext = {},
+  { limits, onLeaseChange }: ApplyContext = {},
 ): CommandResult {
   checkCommand(command, Number.POSITIVE_INFINITY);
   switch (command.type) {
@@ -62,13 +62,13 @@ export function applyCommand(
     case "compact":
       return compact(keyspace, command.revision);
     case "lease-grant":
-      return grant(keyspace, command.id, command.ttl, tellLease);
+      return grant(keyspace, command.id, command.ttl, onLeaseChange);
     case "lease-checkpoint":
       return checkpoint(keyspace, command, term);
     case "lease-revoke":
       // Reject an expiry from a deposed leader, because its successor may have renewed the lease.
       if (command.term !== undefined && command.term !== term) throw new KvError("leader-changed");
-      return revoke(keyspace, command.id, tellLease);
+      return revoke(keyspace, command.id, onLeaseChange);
   }
 }
 
@@ -80,13 +80,13 @@ function compact(keyspace: Keyspace, revision: number): CommandResult {
   return { type: "compact", revision: keyspace.revision };
 }
 
-function grant(keyspace: Keyspace, id: LeaseId, ttl: number, tell: TellLease): CommandResult {
+function grant(keyspace: Keyspace, id: LeaseId, ttl: number, notify: OnLeaseChange): CommandResult {
   if (id === 0n) throw new KvError("lease-not-found");
   if (ttl > MAX_LEASE_TTL) throw new KvError("lease-ttl-too-large");
   if (keyspace.leases.has(id)) throw new KvError("lease-exists");
   keyspace.leases.grant(id, ttl);
   keyspace.leasesGranted++;
-  tell?.({ type: "granted", id, ttl });
+  notify?.({ type: "granted", id, ttl });
   return { type: "lease-grant", revision: keyspace.revision, id, ttl };
 }
 
@@ -98,12 +98,12 @@ function checkpoint(keyspace: Keyspace, command: LeaseCheckpoint, term: number):
 }
 
 /** Revokes a lease and deletes its keys in one revision. */
-function revoke(keyspace: Keyspace, id: LeaseId, tell: TellLease): CommandResult {
+function revoke(keyspace: Keyspace, id: LeaseId, notify: OnLeaseChange): CommandResult {
   if (!keyspace.leases.has(id)) throw new KvError("lease-not-found");
   for (const key of keyspace.leases.keys(id)) keyspace.remove(key);
   keyspace.commit();
   keyspace.leases.revoke(id);
   keyspace.leasesRevoked++;
-  tell?.({ type: "revoked", id });
+  notify?.({ type: "revoked", id });
   return { type: "lease-revoke", revision: keyspace.revision };
 }

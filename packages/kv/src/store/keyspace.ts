@@ -66,7 +66,7 @@ export class Keyspace {
     const previous = entry === undefined ? NO_ROW : rowOf(entry);
     const exists = entry !== undefined && isLive(entry);
     const mod = this.revision + 1;
-    const stored = index.soughtKey;
+    const stored = index.searchKey;
     const row = table.add({
       key: stored,
       keyBytes,
@@ -89,12 +89,12 @@ export class Keyspace {
   remove(key: Key): void {
     const { index } = this;
     const previous = rowOf(index.seek(key)!);
-    index.place(~this.#bury(previous, index.soughtKey));
+    index.place(~this.#addTombstone(previous, index.searchKey));
   }
 
   /** Deletes every key of an interval, and returns their number. A million take about half a second. */
   removeAll(range: KeyRange): number {
-    return this.index.deleteLive(range, (row, key) => this.#bury(row, key));
+    return this.index.deleteLive(range, (row, key) => this.#addTombstone(row, key));
   }
 
   /** Ends the writes of one command: they become the next revision, if there were any. */
@@ -165,7 +165,7 @@ export class Keyspace {
     const { index, table } = this;
     const entry = index.seek(version.key);
     const previous = entry === undefined ? NO_ROW : rowOf(entry);
-    const key = index.soughtKey;
+    const key = index.searchKey;
     // Mutate the argument instead of copying it, because there may be millions.
     version.key = key;
     version.previous = previous;
@@ -249,7 +249,7 @@ export class Keyspace {
   }
 
   /** Adds a tombstone that replaces `previous`. */
-  #bury(previous: Row, key: Key): Row {
+  #addTombstone(previous: Row, key: Key): Row {
     const row = this.table.addTombstone(key, this.revision + 1, this.#changes, previous);
     this.#detach(previous, key);
     this.#record(row);

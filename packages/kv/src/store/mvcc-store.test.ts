@@ -401,11 +401,11 @@ describe("history", () => {
     kv.txn({ success: [put("a", "2"), put("b", "1")] });
     kv.delete("a");
     const seen = kv.store.history(bytes("a"), bytes("z"), 2, { prevKv: true, maxRevisions: 10 });
-    const told = seen.map(({ revision, events }) => [
+    const reported = seen.map(({ revision, events }) => [
       revision,
       events.map((e) => `${e.type} ${shown([e.kv])} was ${e.prevKv ? shown([e.prevKv]) : "-"}`),
     ]);
-    expect(told).toEqual([
+    expect(reported).toEqual([
       [2, ["put a=1 was -"]],
       [3, ["put a=2 was a=1", "put b=1 was -"]],
       [4, ["delete a= was a=2"]],

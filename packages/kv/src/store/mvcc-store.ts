@@ -433,8 +433,8 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
         this.#limits.set(plain.change);
         return { type: "limit", revision: this.revision };
       }
-      const { onLease: tellLease } = this;
-      return applyCommand(this.#keyspace, plain, term, { limits: this.#limits, tellLease });
+      const { onLease: onLeaseChange } = this;
+      return applyCommand(this.#keyspace, plain, term, { limits: this.#limits, onLeaseChange });
     } catch (error) {
       if (!KvError.is(error)) throw error;
       return { type: "error", error };

@@ -83,10 +83,10 @@ export class Turns {
 
   #add(work: Work): void {
     this.#works.push(work);
-    this.#ask();
+    this.#requestTurn();
   }
 
-  #ask(): void {
+  #requestTurn(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
     this.#schedule(() => this.#turn());
@@ -103,7 +103,7 @@ export class Turns {
       if (goesOn === true) this.#works.push(work);
       else if (goesOn !== false) goesOn.then(() => this.#add(work));
     } while (this.#now() < until);
-    if (this.#works.length > 0) this.#ask();
+    if (this.#works.length > 0) this.#requestTurn();
   }
 }
 

@@ -21,7 +21,11 @@ export async function peerIdentity(tls: PeerTls, member: PeerNames): Promise<Ser
   if (tls !== "auto") {
     const { allowedCommonNames = [], ...files } = tls;
     const parts = { files: { ...files, clientCertAuth: true }, fixed: {} };
-    return await ServerIdentity.open({ ...parts, commonNames: allowedCommonNames, tellsWhy: true });
+    return await ServerIdentity.open({
+      ...parts,
+      commonNames: allowedCommonNames,
+      explainsRefusals: true,
+    });
   }
   const advertised = (member.advertisePeerUrls ?? []).map((url) =>
     new URL(url).hostname.replace(/^\[|\]$/g, ""),
@@ -37,7 +41,7 @@ export async function peerIdentity(tls: PeerTls, member: PeerNames): Promise<Ser
   );
   const asks = { requestCert: true, minVersion: "TLSv1.2" } as const;
   const fixed = { ...pair, ca: authority.cert, ...asks };
-  return await ServerIdentity.open({ files: null, fixed, tellsWhy: true });
+  return await ServerIdentity.open({ files: null, fixed, explainsRefusals: true });
 }
 
 /** Returns a getter for the TLS dial options. Its result is the same object until files change. */

@@ -14,7 +14,7 @@ import type { ClientTls, ClientTlsFiles } from "./types.js";
 import { loadX509, type X509 } from "./x509.js";
 
 /** Minimum interval between checks of the files for changes. */
-const LOOK_MS = 1000;
+const RELOAD_CHECK_MS = 1000;
 
 /** The source of an identity: files, or fixed options that were generated once. */
 export interface IdentityParts {
@@ -24,7 +24,7 @@ export interface IdentityParts {
   /**
    * Completes the handshake with untrusted clients, so {@link ServerIdentity.refuses} can explain.
    */
-  readonly tellsWhy?: boolean;
+  readonly explainsRefusals?: boolean;
 }
 
 /**
@@ -48,13 +48,13 @@ export async function clientIdentity(
 export class ServerIdentity {
   readonly #files: ClientTlsFiles | null;
   readonly #allowed: AllowedNames;
-  readonly #tellsWhy: boolean;
+  readonly #explainsRefusals: boolean;
   /** Loaded only if there is a revocation list. */
   readonly #x509: X509 | null;
   #options: TlsOptions;
   #revoked: ReadonlySet<string> = new Set();
   #stamp = "";
-  #looked = performance.now();
+  #checkedAt = performance.now();
 
   /** Throws KvError `invalid-options` if a file is unreadable or invalid. */
   static async open(parts: IdentityParts): Promise<ServerIdentity> {
@@ -62,14 +62,14 @@ export class ServerIdentity {
   }
 
   private constructor(
-    { files, fixed, commonNames = [], tellsWhy = false }: IdentityParts,
+    { files, fixed, commonNames = [], explainsRefusals = false }: IdentityParts,
     x509: X509 | null,
   ) {
     this.#x509 = x509;
     this.#files = files;
-    this.#tellsWhy = tellsWhy;
+    this.#explainsRefusals = explainsRefusals;
     this.#allowed = { commonNames, hostnames: files?.allowedHostnames ?? [] };
-    this.#options = this.#asking(files === null ? fixed : readOptions(files));
+    this.#options = this.#withRefusalMode(files === null ? fixed : readOptions(files));
     if (files === null) return;
     this.#revoked = readRevoked(files, x509);
     this.#stamp = stampOf(files);
@@ -82,13 +82,13 @@ export class ServerIdentity {
 
   /** The current TLS options. The object is the same until the files change. */
   get options(): TlsOptions {
-    this.#look();
+    this.#reloadIfChanged();
     return this.#options;
   }
 
   /** Returns why the client's certificate is rejected, or null if it is accepted. */
   refuses(socket: TLSSocket): string | null {
-    if (this.#tellsWhy) {
+    if (this.#explainsRefusals) {
       // Node reports a resumed session without a certificate as authorized.
       if (socket.getPeerX509Certificate() === undefined) return "no certificate was presented";
       if (!socket.authorized) return inWords(socket.authorizationError);
@@ -100,19 +100,19 @@ export class ServerIdentity {
     return refusalOf(certificate, this.#allowed);
   }
 
-  #asking(options: TlsOptions): TlsOptions {
-    return this.#tellsWhy ? { ...options, rejectUnauthorized: false } : options;
+  #withRefusalMode(options: TlsOptions): TlsOptions {
+    return this.#explainsRefusals ? { ...options, rejectUnauthorized: false } : options;
   }
 
-  #look(): void {
+  #reloadIfChanged(): void {
     const now = performance.now();
-    if (this.#files === null || now - this.#looked < LOOK_MS) return;
-    this.#looked = now;
+    if (this.#files === null || now - this.#checkedAt < RELOAD_CHECK_MS) return;
+    this.#checkedAt = now;
     try {
       const stamp = stampOf(this.#files);
       if (stamp === this.#stamp) return;
       const revoked = readRevoked(this.#files, this.#x509);
-      this.#options = this.#asking(readOptions(this.#files));
+      this.#options = this.#withRefusalMode(readOptions(this.#files));
       this.#revoked = revoked;
       this.#stamp = stamp;
     } catch {

@@ -60,7 +60,7 @@ describe("floods", () => {
   };
 
   /** While `attack` runs and after it, another client is served and memory stays within its bound. */
-  const withstands = async (attack: () => Promise<void>): Promise<void> => {
+  const expectServiceDuring = async (attack: () => Promise<void>): Promise<void> => {
     globalThis.gc?.();
     const before = process.memoryUsage().rss;
     let over = false;
@@ -79,20 +79,20 @@ describe("floods", () => {
   test("SETTINGS", async () => {
     const bytes = repeated(200, frame(FRAME.settings, 0, 0, setting(SETTING_WINDOW, 65_535)));
     const connection = await open();
-    await withstands(async () => await connection.flood(() => bytes, 500));
+    await expectServiceDuring(async () => await connection.flood(() => bytes, 500));
     await expect.poll(() => connection.closed).toBe(true);
   });
 
   test("PING", async () => {
     const connection = await open();
     const bytes = repeated(200, frame(FRAME.ping, 0, 0, Buffer.alloc(8)));
-    await withstands(async () => await connection.flood(() => bytes, 500));
+    await expectServiceDuring(async () => await connection.flood(() => bytes, 500));
     await expect.poll(() => connection.closed).toBe(true);
   });
 
   test("streams reset as soon as they are opened", async () => {
     const connection = await open();
-    await withstands(async () => {
+    await expectServiceDuring(async () => {
       await connection.flood((round) => {
         const streams = Array.from({ length: 100 }, (_, i) => 2 * (round * 100 + i) + 1);
         return Buffer.concat(
@@ -110,7 +110,7 @@ describe("floods", () => {
     const connection = await open();
     const more = frame(FRAME.continuation, 0, 1, headerBlock({ x: "y".repeat(100) }));
     connection.socket.write(request(1, RANGE, 0));
-    await withstands(async () => await connection.flood(() => repeated(100, more), 500));
+    await expectServiceDuring(async () => await connection.flood(() => repeated(100, more), 500));
     await expect.poll(() => connection.closed).toBe(true);
   });
 
@@ -118,7 +118,7 @@ describe("floods", () => {
     const connection = await open();
     connection.socket.write(request(1, RANGE));
     const bytes = repeated(500, frame(FRAME.data, 0, 1, NONE));
-    await withstands(async () => await connection.flood(() => bytes, 300));
+    await expectServiceDuring(async () => await connection.flood(() => bytes, 300));
     await expect.poll(() => connection.closed).toBe(true);
   });
 
@@ -149,13 +149,13 @@ describe("floods", () => {
     connection.socket.write(request(1, RANGE));
     connection.socket.write(frame(FRAME.data, 0, 1, Buffer.from("0000200000", "hex")));
     const bytes = repeated(10_000, frame(FRAME.data, 0, 1, Buffer.of(0)));
-    await withstands(async () => await connection.flood(() => bytes, 200));
+    await expectServiceDuring(async () => await connection.flood(() => bytes, 200));
     expect(connection.closed).toBe(false);
   });
 
   test("a window of zero, and many calls whose answers are not taken", async () => {
     const connection = await open(setting(SETTING_WINDOW, 0));
-    await withstands(async () => {
+    await expectServiceDuring(async () => {
       await connection.flood(
         (round) =>
           Buffer.concat([
@@ -173,7 +173,7 @@ describe("floods", () => {
       connection.socket.write(request(id, WATCH));
       connection.socket.write(frame(FRAME.data, 0, id, WATCH_BODY));
     }
-    await withstands(async () => {
+    await expectServiceDuring(async () => {
       for (let i = 0; i < 100; i++) await client.put("k", Buffer.alloc(64 * 1024));
     });
   });
@@ -210,7 +210,7 @@ describe("floods", () => {
     const body = document.repeat(1000);
     const chunk = `${body.length.toString(16)}\r\n${body}\r\n`;
     let isTaken = true;
-    await withstands(async () => {
+    await expectServiceDuring(async () => {
       for (let i = 0; i < times && isTaken; i++) {
         if (socket.write(chunk)) continue;
         const drained = new Promise<true>((resolve) => socket.once("drain", () => resolve(true)));
@@ -231,7 +231,7 @@ describe("floods", () => {
         return socket;
       }),
     );
-    await withstands(async () => {
+    await expectServiceDuring(async () => {
       for (const byte of "PRI * HT") {
         for (const socket of sockets) socket.write(byte);
         await sleep(5);
@@ -240,7 +240,7 @@ describe("floods", () => {
   });
 
   test("bytes that are no HTTP/2 after its preface", async () => {
-    await withstands(async () => {
+    await expectServiceDuring(async () => {
       for (let i = 0; i < 20; i++) {
         const connection = await open();
         await connection.flood(() => Buffer.alloc(16 * 1024, i), 20);

@@ -116,7 +116,7 @@ const anyFrame = fc.oneof(
 );
 
 /** Feeds a connection and closes it. Returns its frames and the memory that it still accounts for. */
-async function converse(chunks: readonly Buffer[]): Promise<{ sent: Buffer; keptBytes: number }> {
+async function exchange(chunks: readonly Buffer[]): Promise<{ sent: Buffer; keptBytes: number }> {
   const sent: Buffer[] = [];
   const kept = { bytes: 0 };
   const socket = new Duplex({
@@ -146,7 +146,7 @@ test("HTTP/2 never fails internally, writes whole frames and leaks nothing", TIM
       fc.oneof(frames, mutated(frames)),
       fc.integer({ min: 1, max: 200 }),
       async (input, size) => {
-        const { sent, keptBytes } = await converse([...opening, ...pieces(input, size)]);
+        const { sent, keptBytes } = await exchange([...opening, ...pieces(input, size)]);
         expect(keptBytes).toBe(0);
         let at = 0;
         for (; at < sent.length; at += 9 + sent.readUIntBE(at, 3)) {

@@ -87,9 +87,9 @@ test("a call aborted while the server is unreachable reports the connection erro
   const [port] = await freePorts(1);
   await using kv = connect({ endpoints: [`http://127.0.0.1:${port}`] });
   // One that stood still from its beginning has nothing to say.
-  const told = (): Promise<string> =>
+  const reported = (): Promise<string> =>
     kv.get("a", { signal: AbortSignal.timeout(500) }).then(String, ({ code, message }) => {
       return `${code}: ${message}`;
     });
-  await expect.poll(told).toMatch(/^cancelled: the call was aborted: .*ECONNREFUSED/);
+  await expect.poll(reported).toMatch(/^cancelled: the call was aborted: .*ECONNREFUSED/);
 });

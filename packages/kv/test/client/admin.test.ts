@@ -9,7 +9,7 @@ import * as pb from "../../src/gen/etcdserverpb/rpc_pb.js";
 import { startStore } from "../../src/index.js";
 import { startCluster } from "../support/cluster.js";
 import { hasEtcd, NO_ETCD, startRealEtcd } from "../support/etcd.js";
-import { startFalseServer } from "../support/false-server.js";
+import { startMalformedServer } from "../support/malformed-server.js";
 import { startProxy } from "../support/proxy.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
@@ -64,7 +64,7 @@ test.each(stores.filter(({ available }) => available))(
 test("a snapshot that arrives damaged is refused, and leaves no file", async () => {
   await using directory = await temporaryDirectory();
   const whole = Buffer.concat([Buffer.from("content"), Buffer.alloc(32)]);
-  await using server = await startFalseServer(
+  await using server = await startMalformedServer(
     "/etcdserverpb.Maintenance/Snapshot",
     "serverStream",
     (call) => {
@@ -94,7 +94,7 @@ test("saving a snapshot from a hung server fails with the call timeout", async (
 
 test("a server may take longer to defragment than a call may take", async () => {
   const path = "/etcdserverpb.Maintenance/Defragment";
-  await using server = await startFalseServer(path, "serverStream", (call) => {
+  await using server = await startMalformedServer(path, "serverStream", (call) => {
     setTimeout(() => {
       call.write(Buffer.alloc(0));
       call.end();

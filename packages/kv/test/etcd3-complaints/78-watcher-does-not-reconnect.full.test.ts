@@ -23,10 +23,10 @@ test.each(STORES)(
       }
     };
     await until(revision);
-    for (const trouble of ["cut", "block"] as const) {
-      proxy[trouble]();
-      const meanwhile = await direct.put(`w/${trouble}`, "1");
-      const second = await direct.put(`w/${trouble}`, "2");
+    for (const fault of ["cut", "block"] as const) {
+      proxy[fault]();
+      const meanwhile = await direct.put(`w/${fault}`, "1");
+      const second = await direct.put(`w/${fault}`, "2");
       proxy.heal();
       await until(second.revision);
       expect(seen).toContain(meanwhile.revision);

@@ -17,15 +17,15 @@ test("watches that end leave nothing on the server, and closing ends those that 
   await expect.poll(watchers).toBe(0);
 
   const abort = new AbortController();
-  const going = Array.from({ length: 20 }, async (_, i) => {
+  const running = Array.from({ length: 20 }, async (_, i) => {
     const options = { startRevision: revision + 1, ...(i < 10 ? { signal: abort.signal } : {}) };
     for await (const _ of kv.watch("a", options)) throw new Error("nothing is put");
   });
   await expect.poll(watchers).toBe(20);
   abort.abort();
-  await Promise.all(going.slice(0, 10));
+  await Promise.all(running.slice(0, 10));
   await expect.poll(watchers).toBe(10);
   await kv.close();
-  await Promise.all(going);
+  await Promise.all(running);
   await expect.poll(watchers).toBe(0);
 });

@@ -83,8 +83,8 @@ function responseToJson(op: ResponseOp): object {
     case "delete": {
       const { deleted, prevKvs } = op.result;
       if (deleted === 0) return { response_delete_range: {} };
-      const told = { deleted: String(deleted), prev_kvs: prevKvs.map(pairToJson) };
-      return { response_delete_range: told };
+      const reported = { deleted: String(deleted), prev_kvs: prevKvs.map(pairToJson) };
+      return { response_delete_range: reported };
     }
     case "range": {
       const { kvs, more, count } = op.result;

@@ -47,7 +47,7 @@ function filled(): DrivenStore {
 async function expectSame(one: DrivenStore, other: DrivenStore): Promise<void> {
   expect(await one.store.hash(0)).toEqual(await other.store.hash(0));
   const [seen, expected] = [one, other].map(({ store }) => {
-    const kvs = store.range(ALL).kvs.map(told);
+    const kvs = store.range(ALL).kvs.map(describePair);
     const { key, rangeEnd } = interval(keyOf(100), keyOf(400));
     const from = Math.max(1, store.compactRevision);
     const history = store.history(key, rangeEnd, from, { prevKv: true, maxRevisions: 10_000 });
@@ -55,14 +55,14 @@ async function expectSame(one: DrivenStore, other: DrivenStore): Promise<void> {
       kvs,
       leased: store.lease(1n)?.keys.map(text).sort(),
       history: history.flatMap(({ events }) =>
-        events.map(({ kv, prevKv }) => `${told(kv)}, before ${told(prevKv)}`),
+        events.map(({ kv, prevKv }) => `${describePair(kv)}, before ${describePair(prevKv)}`),
       ),
     };
   });
   expect(seen).toEqual(expected);
 }
 
-function told(pair: KeyValuePair | null): string {
+function describePair(pair: KeyValuePair | null): string {
   if (pair === null) return "none";
   const { key, value, createRevision, modRevision, version, lease } = pair;
   return [text(key), value.length, createRevision, modRevision, version, lease].join(" ");

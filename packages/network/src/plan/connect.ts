@@ -27,7 +27,7 @@ export interface Connection extends ConnectOptions {
 const ALWAYS_NEEDED = "net.core.somaxconn";
 
 /** The link group that veth pairs join just before they are deleted: "flot" in ASCII. */
-const DOOMED_GROUP = 0x666c6f74;
+const DELETION_GROUP = 0x666c6f74;
 
 /**
  * Returns the shell lines that connect containers. They share one `ip` on the host. The steps inside
@@ -55,8 +55,8 @@ export function planDisconnect(
   connections: readonly Pick<Connection, "address" | "namespace">[],
 ): string[] {
   return [
-    ...connections.map(({ address }) => `link set ${vethName(address)} group ${DOOMED_GROUP}`),
-    `link delete group ${DOOMED_GROUP}`,
+    ...connections.map(({ address }) => `link set ${vethName(address)} group ${DELETION_GROUP}`),
+    `link delete group ${DELETION_GROUP}`,
     ...connections.map(({ namespace }) => `netns delete ${namespace}`),
   ];
 }

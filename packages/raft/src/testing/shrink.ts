@@ -121,7 +121,7 @@ class Shrinking {
 
   /** Tries removing halves of the faults, then quarters, and so on down to single faults. */
   #dropFaults(): void {
-    let faults = this.#faultsThatStrike();
+    let faults = this.#injectedFaults();
     for (let size = Math.ceil(faults.length / 2); size >= 1; size = Math.floor(size / 2)) {
       for (let at = 0; at < faults.length && this.#runs < this.#maxRuns; ) {
         const fewer = [...faults.slice(0, at), ...faults.slice(at + size)];
@@ -132,7 +132,7 @@ class Shrinking {
     }
   }
 
-  #faultsThatStrike(): number[] {
+  #injectedFaults(): number[] {
     const numbers: number[] = [];
     this.#try(this.#seconds, this.#scenario, (line) => {
       const number = / fault number=(\d+)/.exec(line)?.[1];

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
-import { calm } from "../../test/sim/calm.js";
+import { faultFree } from "../../test/sim/fault-free.js";
 import { InvariantViolation, type Scenario, scenarioOf, simulate } from "./index.js";
 
-const quiet: Scenario = { ...calm, keys: 3 };
+const quiet: Scenario = { ...faultFree, keys: 3 };
 
 function traced(seed: number, seconds: number, scenario: Partial<Scenario>): string[] {
   const lines: string[] = [];

@@ -1,6 +1,6 @@
 import { FaultSchedule } from "./faults/schedule.js";
 import { type CoreBuild, THIS_BUILD } from "./group/core-build.js";
-import { everybody, SimulatedGroup } from "./group/group.js";
+import { allMembers, SimulatedGroup } from "./group/group.js";
 import { violated } from "./invariants/violation.js";
 import { Random } from "./random.js";
 import { drawScenario } from "./scenario/draw.js";
@@ -132,14 +132,14 @@ function converge(group: SimulatedGroup, faults: FaultSchedule): boolean {
       nudge(group);
     }
   }
-  if (group.leader() === null && someoneMissedTheLastChange(group)) return false;
-  if (someLearnerIsDeaf(group)) return false;
+  if (group.leader() === null && hasMemberWithStaleConfig(group)) return false;
+  if (hasLearnerAheadInTerm(group)) return false;
   violated("a healed group serves", describeMembers(group));
 }
 
 /** Returns a measure of the slowest member's progress. */
 function slowest({ confState, members }: SimulatedGroup): number {
-  const reached = everybody(confState).map((id) => {
+  const reached = allMembers(confState).map((id) => {
     const { storage, appliedIndex } = members.get(id)!;
     return storage.lastIndex() + appliedIndex;
   });
@@ -159,15 +159,15 @@ function nudge(group: SimulatedGroup): void {
   group.start(leader);
 }
 
-function someoneMissedTheLastChange({ confState, confIndex, members }: SimulatedGroup): boolean {
-  return everybody(confState).some((id) => {
+function hasMemberWithStaleConfig({ confState, confIndex, members }: SimulatedGroup): boolean {
+  return allMembers(confState).some((id) => {
     const { lost, appliedIndex } = members.get(id)!;
     return !lost && appliedIndex < confIndex;
   });
 }
 
 /** True if a learner's term is still above the leader's, even after `nudge`. */
-function someLearnerIsDeaf(group: SimulatedGroup): boolean {
+function hasLearnerAheadInTerm(group: SimulatedGroup): boolean {
   const { preVote, checkQuorum } = group.config;
   const term = group.leader()?.node?.basicStatus().term;
   if (preVote || checkQuorum || term === undefined) return false;
@@ -186,7 +186,7 @@ function describeMembers(group: SimulatedGroup): string {
 /** True when all members are up and have applied what was committed a while ago. */
 function caughtUp(group: SimulatedGroup, committed: number): boolean {
   if (group.leader() === null) return false;
-  return everybody(group.confState).every((id) => {
+  return allMembers(group.confState).every((id) => {
     const member = group.members.get(id)!;
     return member.node !== null && member.appliedIndex >= committed;
   });

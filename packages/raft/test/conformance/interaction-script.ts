@@ -184,10 +184,10 @@ export class InteractionScript {
 
   #proposeConfChange(command: Command): void {
     const node = this.#first(command);
-    const strange = command.args.find(
+    const unexpected = command.args.find(
       ({ key, values }) => values.length > 0 && key !== "v1" && key !== "transition",
     );
-    if (strange !== undefined) throw new ScriptError(`unknown command ${strange.key}`);
+    if (unexpected !== undefined) throw new ScriptError(`unknown command ${unexpected.key}`);
     const v1 = valuesOf(command.args, "v1").map(parseBoolean).at(-1) ?? false;
     const name = lastValueOf(command.args, "transition") ?? "auto";
     const transition = TRANSITIONS.get(name);

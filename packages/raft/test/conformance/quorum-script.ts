@@ -29,8 +29,8 @@ export function quorumScript(): (command: Command) => string {
 
 function parse(command: Command): Case | string {
   const { name, args } = command;
-  const strange = args.find(({ key }) => !["cfg", "cfgj", "idx", "votes"].includes(key));
-  if (strange !== undefined) throw new Error(`the script gives ${name} ${strange.key}`);
+  const unexpected = args.find(({ key }) => !["cfg", "cfgj", "idx", "votes"].includes(key));
+  if (unexpected !== undefined) throw new Error(`the script gives ${name} ${unexpected.key}`);
   const first = valuesOf(args, "cfg").map(Number);
   const joint = valuesOf(args, "cfgj");
   const second = joint.filter((value) => value !== "zero").map(Number);

@@ -35,7 +35,7 @@ class Leader {
       .filter(({ type }) => type === MessageType.App);
   }
 
-  hear(fields: Partial<Message> & Pick<Message, "type">): void {
+  receive(fields: Partial<Message> & Pick<Message, "type">): void {
     const term = this.group.term(1);
     this.group.node(1).step(createMessage({ from: 2, to: 1, term, ...fields }));
   }
@@ -59,11 +59,11 @@ describe("replication to one member", () => {
     expect(leader.propose("b", "c")).toEqual([]);
     for (let i = 0; i < 3; i++) {
       expect(leader.tick().map(({ type }) => type)).toEqual([MessageType.Heartbeat]);
-      leader.hear({ type: MessageType.HeartbeatResp });
+      leader.receive({ type: MessageType.HeartbeatResp });
       expect(indexes(leader.appends())).toEqual([[3]]);
       expect(leader.progress.paused).toBe(true);
     }
-    leader.hear({ type: MessageType.AppResp, index: 3 });
+    leader.receive({ type: MessageType.AppResp, index: 3 });
     expect(leader.progress).toMatchObject({ state: ProgressState.Replicate, match: 3 });
     expect(indexes(leader.appends())).toEqual([[4], [5]]);
   });
@@ -80,7 +80,7 @@ describe("replication to one member", () => {
       const leader = new Leader();
       leader.propose("a", "b");
       if (lost === "refused")
-        leader.hear({ type: MessageType.AppResp, index: 4, reject: true, rejectHint: 2 });
+        leader.receive({ type: MessageType.AppResp, index: 4, reject: true, rejectHint: 2 });
       else leader.group.node(1).reportUnreachable(2);
       expect(leader.progress).toMatchObject({ state: ProgressState.Probe, match: 2, next: 3 });
     }
@@ -89,12 +89,12 @@ describe("replication to one member", () => {
   it("ignores stale rejections of matched entries and of earlier probes", () => {
     const leader = new Leader();
     leader.propose("a", "b");
-    leader.hear({ type: MessageType.AppResp, index: 4 });
+    leader.receive({ type: MessageType.AppResp, index: 4 });
     const before = leader.progress;
-    leader.hear({ type: MessageType.AppResp, index: 3, reject: true, rejectHint: 0 });
+    leader.receive({ type: MessageType.AppResp, index: 3, reject: true, rejectHint: 0 });
     expect(leader.progress).toEqual(before);
     leader.group.node(1).reportUnreachable(2);
-    leader.hear({ type: MessageType.AppResp, index: 9, reject: true, rejectHint: 0 });
+    leader.receive({ type: MessageType.AppResp, index: 9, reject: true, rejectHint: 0 });
     expect(leader.progress).toMatchObject({ state: ProgressState.Probe, next: 5 });
   });
 
@@ -103,12 +103,12 @@ describe("replication to one member", () => {
     expect(leader.propose("a", "b", "c")).toHaveLength(3);
     expect(leader.progress).toMatchObject({ inflight: 3, inflightFull: true, paused: true });
     expect(leader.propose("d")).toEqual([]);
-    leader.hear({ type: MessageType.AppResp, index: 4 });
+    leader.receive({ type: MessageType.AppResp, index: 4 });
     expect(leader.progress).toMatchObject({ match: 4, inflight: 2 });
     expect(indexes(leader.appends()).flat()).toEqual([6]);
     leader.propose("e");
     const full = leader.progress;
-    leader.hear({ type: MessageType.AppResp, index: 3 });
+    leader.receive({ type: MessageType.AppResp, index: 3 });
     expect(leader.progress).toEqual(full);
     expect(leader.appends()).toEqual([]);
   });
@@ -117,7 +117,7 @@ describe("replication to one member", () => {
     const leader = new Leader({ maxInflightMsgs: 2 });
     leader.propose("a", "b", "c");
     for (let i = 0; i < 3; i++) {
-      leader.hear({ type: MessageType.HeartbeatResp });
+      leader.receive({ type: MessageType.HeartbeatResp });
       expect(indexes(leader.appends())).toEqual([[]]);
       leader.propose("d");
       expect(leader.progress.paused).toBe(true);
@@ -129,8 +129,8 @@ describe("replication to one member", () => {
     group.elect(1);
     group.delivered.length = 0;
     group.propose(1, "a");
-    const told = group.delivered.filter((m) => m.type === MessageType.App && m.commit === 3);
-    expect(new Set(told.map(({ to }) => to))).toEqual(new Set([2, 3]));
+    const reported = group.delivered.filter((m) => m.type === MessageType.App && m.commit === 3);
+    expect(new Set(reported.map(({ to }) => to))).toEqual(new Set([2, 3]));
     // A late acknowledgement of what is committed meanwhile is answered with the commit.
     expect(group.node(3).status().commit).toBe(3);
   });

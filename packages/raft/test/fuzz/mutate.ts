@@ -4,7 +4,7 @@ import { FRAME_HEADER, readFrame } from "../../src/node/wal/frame.js";
 export type Random = () => number;
 
 /** Numbers that lengths, indexes and terms lie with. */
-const LIES: readonly number[] = [
+const BOGUS_NUMBERS: readonly number[] = [
   0,
   1,
   7,
@@ -45,10 +45,10 @@ const MUTATIONS: readonly Mutation[] = [
   cutOrGrow,
   moveRange,
   spliceOther,
-  lyingFrame,
-  lyingFrame,
+  bogusFrame,
+  bogusFrame,
   doubledFrame,
-  lyingNumber,
+  bogusNumber,
 ];
 
 function flipBits(random: Random, bytes: Uint8Array): Uint8Array {
@@ -90,14 +90,14 @@ function spliceOther(random: Random, bytes: Uint8Array, other: Uint8Array): Uint
 }
 
 /** A frame that says something else than was written, with a checksum that fits. */
-function lyingFrame(random: Random, bytes: Uint8Array): Uint8Array {
+function bogusFrame(random: Random, bytes: Uint8Array): Uint8Array {
   const at = pick(random, framesOf(bytes));
   if (at === undefined) return bytes;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const field = pick(random, [4, 8, 12, 16, 20, 24, 28]);
   if (at + FRAME_HEADER > bytes.length) return bytes;
   if (field === 8) bytes[at + 8] = below(random, 8);
-  else view.setUint32(at + field, pick(random, LIES), true);
+  else view.setUint32(at + field, pick(random, BOGUS_NUMBERS), true);
   sign(bytes, at);
   return bytes;
 }
@@ -112,11 +112,11 @@ function doubledFrame(random: Random, bytes: Uint8Array): Uint8Array {
 }
 
 /** A number anywhere: most of all the lengths in a snapshot's pieces. */
-function lyingNumber(random: Random, bytes: Uint8Array): Uint8Array {
+function bogusNumber(random: Random, bytes: Uint8Array): Uint8Array {
   if (bytes.length < 8) return bytes;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const at = random() < 0.4 ? 0 : below(random, bytes.length - 7);
-  view.setUint32(at, pick(random, LIES), true);
+  view.setUint32(at, pick(random, BOGUS_NUMBERS), true);
   return bytes;
 }
 
@@ -134,7 +134,7 @@ function sign(bytes: Uint8Array, at: number): void {
 }
 
 /** A snapshot's piece with another content, its checksum right: what then has to stop it is its content. */
-export function lyingPiece(random: Random, bytes: Uint8Array): Uint8Array {
+export function bogusPiece(random: Random, bytes: Uint8Array): Uint8Array {
   const result = bytes.slice();
   const view = new DataView(result.buffer);
   const length = view.getUint32(0, true);

@@ -8,7 +8,7 @@ import { WalReplay } from "../../src/node/wal/replay.js";
 import { generator } from "../node/helpers.js";
 import { IDENTITY, recordFolder } from "../node/recorded-folder.js";
 import { type RecordedLog, recordLog } from "../node/recorded-log.js";
-import { below, lyingPiece, mutated, type Random } from "./mutate.js";
+import { below, bogusPiece, mutated, type Random } from "./mutate.js";
 
 /** Time (ms) and memory (bytes) limits for reading one file of some tens of KiB. */
 const SLOW_MS = 5000;
@@ -81,7 +81,7 @@ function checkContent({ base, entries, hardState, snapshots }: WalContent): void
 }
 
 function readSnapshot(snapshot: Uint8Array, random: Random): boolean {
-  const bytes = random() < 0.5 ? lyingPiece(random, snapshot) : mutated(random, snapshot, snapshot);
+  const bytes = random() < 0.5 ? bogusPiece(random, snapshot) : mutated(random, snapshot, snapshot);
   return refused(() => {
     const parser = new PieceParser("f.snap", (head) => {
       const at = { index: 20, term: 2, clusterId: IDENTITY.clusterId };

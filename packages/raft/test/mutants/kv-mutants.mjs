@@ -11,7 +11,7 @@ export const kvMutants = [
   },
   {
     name: "an expiry is proposed by whoever, in whatever term (etcd #12528, #15247)",
-    file: "kv/src/member/routines/expiry.ts",
+    file: "kv/src/member/tasks/expiry.ts",
     find: '{ type: "lease-revoke", id, term }, { onlyAsLeader: true, term }',
     replace: '{ type: "lease-revoke", id }, {}',
     by: "kv/test/mutants-lease-expiry.test.ts",

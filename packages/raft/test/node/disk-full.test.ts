@@ -21,7 +21,7 @@ describe("a full file system", () => {
     const unmount = mountSmall(folder.path);
     if (!unmount) return test.skip("mounting a small tmpfs takes root");
     try {
-      const told: boolean[] = [];
+      const reported: boolean[] = [];
       const disk = new NodeDisk();
       const settings = {
         disk,
@@ -30,7 +30,7 @@ describe("a full file system", () => {
         id: 1,
         segmentBytes: 1024 * 1024,
         diskFullRetryMs: 5,
-        onDiskFull: (full: boolean) => void told.push(full),
+        onDiskFull: (full: boolean) => void reported.push(full),
       };
       const { wal } = await Wal.open(settings);
       const data = new Uint8Array(50_000).fill(7);
@@ -40,14 +40,14 @@ describe("a full file system", () => {
         await wal.append({ entries: [entry], sync: true });
       };
       await append();
-      while (!told.includes(true)) await append();
+      while (!reported.includes(true)) await append();
       // The spare takes what was accepted when it was told, and what comes still until it is full.
       const acknowledged = index;
       await append();
       expect(acknowledged).toBeGreaterThan(60);
       const waiting = Array.from({ length: 30 }, () => append());
       await wal.release(acknowledged - 20);
-      await until("there is room again", () => told.at(-1) === false);
+      await until("there is room again", () => reported.at(-1) === false);
       await Promise.all(waiting);
       await wal.close();
       const again = await Wal.open(settings);

@@ -22,22 +22,24 @@ async function damagesAfter(
 
 describe("what an older release wrote is called old, not damaged", () => {
   it("a log, whose layout 2 had CRC-32C for checksums", async () => {
-    const told = await damagesAfter(".wal", (bytes, view) => {
+    const reported = await damagesAfter(".wal", (bytes, view) => {
       view.setUint32(FRAME, 2, true);
       view.setUint32(0, crc32c(bytes, 4, FRAME + view.getUint32(4, true)), true);
     });
-    expect(told[0]).toMatch(/layout version 2; this program reads 3: written by an older release/);
+    expect(reported[0]).toMatch(
+      /layout version 2; this program reads 3: written by an older release/,
+    );
   });
 
   it("a snapshot, whose layout 1 had them, too", async () => {
-    const told = await damagesAfter(".snap", (bytes, view) => {
+    const reported = await damagesAfter(".snap", (bytes, view) => {
       view.setUint32(4, crc32c(bytes, PIECE, PIECE + view.getUint32(0, true)), true);
     });
-    expect(told[0]).toMatch(/layout version 1: written by an older release/);
+    expect(reported[0]).toMatch(/layout version 1: written by an older release/);
   });
 
   it("but a head with any other checksum is damaged", async () => {
-    const told = await damagesAfter(".wal", (_, view) => view.setUint32(0, 1, true));
-    expect(told[0]).toBe("the segment header is damaged");
+    const reported = await damagesAfter(".wal", (_, view) => view.setUint32(0, 1, true));
+    expect(reported[0]).toBe("the segment header is damaged");
   });
 });

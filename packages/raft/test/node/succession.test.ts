@@ -13,7 +13,7 @@ type Group = RaftGroup<string, number>;
 const open: Group[] = [];
 
 /** An election timeout of 20 s at least: who leads before that was not elected by one. */
-const PATIENT = { tickMs: 20, electionTicks: 1_000 };
+const SLOW_ELECTIONS = { tickMs: 20, electionTicks: 1_000 };
 
 afterEach(async () => {
   await Promise.all(open.splice(0).map((group) => group.close()));
@@ -23,7 +23,7 @@ async function three(transports: readonly Transport[], addresses: string[] = [])
   const members = transports.map((_, at) => member(at + 1, addresses[at]));
   const groups = await Promise.all(
     transports.map((transport, at) =>
-      openGroup({ id: at + 1, transport, members, stateMachine: new Words(), ...PATIENT }),
+      openGroup({ id: at + 1, transport, members, stateMachine: new Words(), ...SLOW_ELECTIONS }),
     ),
   );
   open.push(...groups);

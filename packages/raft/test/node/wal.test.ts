@@ -99,8 +99,8 @@ describe("the write-ahead log", () => {
 
   it("reports free space again after a single write failed with ENOSPC", async () => {
     const disk = new MemoryDisk();
-    const told: boolean[] = [];
-    const onDiskFull = (full: boolean) => void told.push(full);
+    const reported: boolean[] = [];
+    const onDiskFull = (full: boolean) => void reported.push(full);
     let spares = 0;
     disk.faults.onOperation = (operation, path) => {
       if (operation === "sync" && path.endsWith("spare.tmp")) spares++;
@@ -111,11 +111,11 @@ describe("the write-ahead log", () => {
       if (operation === "write") throw Object.assign(new Error("ENOSPC"), { code: "ENOSPC" });
     };
     const written = wal.append({ entries: [entry(1)], sync: true });
-    await until("it is told", () => told.length > 0);
+    await until("it is told", () => reported.length > 0);
     disk.faults.onOperation = () => {};
     await written;
-    await until("it is told again", () => told.length > 1);
-    expect([told, wal.diskFull]).toEqual([[true, false], false]);
+    await until("it is told again", () => reported.length > 1);
+    expect([reported, wal.diskFull]).toEqual([[true, false], false]);
     await wal.close();
   });
 
@@ -265,8 +265,8 @@ describe("the write-ahead log", () => {
 
   it("reports a full disk before writes block, loses nothing, and resumes when space is free", async () => {
     const disk = new MemoryDisk();
-    const told: boolean[] = [];
-    const more = { onDiskFull: (full: boolean) => told.push(full), diskFullRetryMs: 5 };
+    const reported: boolean[] = [];
+    const more = { onDiskFull: (full: boolean) => reported.push(full), diskFullRetryMs: 5 };
     const { wal } = await Wal.open(settings(disk, more));
     await wal.append({ entries: [entry(1)], sync: true });
     await until("the spare is there", () => disk.used() === 8192);
@@ -280,7 +280,7 @@ describe("the write-ahead log", () => {
       });
       await new Promise((resolve) => setTimeout(resolve, 2));
     }
-    expect(told).toEqual([true]);
+    expect(reported).toEqual([true]);
     expect(durable).toBeGreaterThan(4);
     expect(durable).toBeLessThan(19);
     disk.crash();
@@ -293,19 +293,19 @@ describe("the write-ahead log", () => {
 
   it("resumes automatically once space is free", async () => {
     const disk = new MemoryDisk();
-    const told: boolean[] = [];
-    const more = { onDiskFull: (full: boolean) => told.push(full), diskFullRetryMs: 5 };
+    const reported: boolean[] = [];
+    const more = { onDiskFull: (full: boolean) => reported.push(full), diskFullRetryMs: 5 };
     const { wal } = await Wal.open(settings(disk, more));
     await until("the spare is there", () => disk.used() === 8192);
     disk.faults.capacity = disk.used();
     const appended = Array.from({ length: 12 }, (_, at) =>
       wal.append({ entries: [entry(at + 1, 1, 1000)], sync: true }),
     );
-    await until("it is full", () => told.length === 1);
+    await until("it is full", () => reported.length === 1);
     disk.faults.capacity = Number.POSITIVE_INFINITY;
     await Promise.all(appended);
-    await until("it says so", () => told.length === 2);
-    expect(told).toEqual([true, false]);
+    await until("it says so", () => reported.length === 2);
+    expect(reported).toEqual([true, false]);
     await wal.close();
     expect((await reopen(disk)).entries).toHaveLength(12);
   });

@@ -11,7 +11,7 @@ export class Counter {
   readonly #lines: string[] = [];
   readonly #ended: Promise<unknown>;
   #leader = 0;
-  #news: () => void = () => {};
+  #wake: () => void = () => {};
 
   constructor(folder: string, id: number, ports: readonly number[]) {
     const args = ["three-processes.js", `${id}`, ports.join(",")];
@@ -22,7 +22,7 @@ export class Counter {
         const leads = /^member (\d+) leads/.exec(line);
         if (leads) this.#leader = Number(leads[1]);
         else this.#lines.push(line);
-        this.#news();
+        this.#wake();
       });
     }
   }
@@ -65,7 +65,7 @@ export class Counter {
     await new Promise<void>((resolve, reject) => {
       const wait = end - performance.now();
       const timer = setTimeout(() => reject(new Error("the process says nothing")), wait);
-      this.#news = () => {
+      this.#wake = () => {
         clearTimeout(timer);
         resolve();
       };

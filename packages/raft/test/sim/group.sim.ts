@@ -34,6 +34,8 @@ for (let seed = from; seed < from + count; seed++) {
   }
 }
 const wall = ((performance.now() - began) / 1000).toFixed(1);
-const told = Object.entries(totals).map(([name, sum]) => `${name} ${Math.round(sum)}`);
-console.log(`${count - failed} seeds passed, ${failed} failed in ${wall} s: ${told.join(", ")}`);
+const reported = Object.entries(totals).map(([name, sum]) => `${name} ${Math.round(sum)}`);
+console.log(
+  `${count - failed} seeds passed, ${failed} failed in ${wall} s: ${reported.join(", ")}`,
+);
 process.exitCode = failed === 0 ? 0 : 1;

@@ -1,5 +1,5 @@
 import type { Scenario } from "../../src/testing/index.js";
-import { calm } from "./calm.js";
+import { faultFree } from "./fault-free.js";
 
 /** A run that once revealed a problem, replayed unchanged. */
 export interface KeptRun {
@@ -11,7 +11,7 @@ export interface KeptRun {
   readonly breaks: string | null;
 }
 
-const deposing = { ...calm, crashEvery: 3_000, partitionEvery: 3_000, transferEvery: 2_000 };
+const deposing = { ...faultFree, crashEvery: 3_000, partitionEvery: 3_000, transferEvery: 2_000 };
 
 function reading(readOnly: "lease" | "lease-based"): Scenario {
   const { member } = deposing;
@@ -38,7 +38,7 @@ export const KEPT_RUNS: readonly KeptRun[] = [
     note: "a member that was wiped comes back under its old ID (etcd #20269)",
     seed: 1,
     seconds: 30,
-    scenario: { ...calm, wipeEvery: 4_000, crashEvery: 5_000, reuseIds: true },
+    scenario: { ...faultFree, wipeEvery: 4_000, crashEvery: 5_000, reuseIds: true },
     breaks: "what is durable never goes back",
   },
   {
@@ -46,12 +46,12 @@ export const KEPT_RUNS: readonly KeptRun[] = [
     seed: 3,
     seconds: 120,
     scenario: {
-      ...calm,
+      ...faultFree,
       voters: 1,
       spares: 1,
       churnEvery: 20_000,
       member: {
-        ...calm.member,
+        ...faultFree.member,
         config: {
           electionTick: 5,
           heartbeatTick: 2,

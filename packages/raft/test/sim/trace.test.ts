@@ -1,15 +1,15 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { type Scenario, simulate } from "../../src/testing/index.js";
-import { calm } from "./calm.js";
+import { faultFree } from "./fault-free.js";
 
 const GOLDEN = new URL("golden-trace.txt", import.meta.url);
 
 /** A leader that stops: small enough to be read. */
 const scenario: Scenario = {
-  ...calm,
+  ...faultFree,
   member: {
-    ...calm.member,
+    ...faultFree.member,
     config: { electionTick: 5, heartbeatTick: 2, preVote: true, checkQuorum: true },
     disk: "bytes",
     minWrite: 2,

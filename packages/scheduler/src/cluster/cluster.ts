@@ -153,14 +153,14 @@ export class Cluster {
    */
   settleGlobals(machine: MachineNode): void {
     const eligible = this.#eligibleGlobals(machine);
-    if (machine.globals.length < eligible.length) this.resettleGlobals(machine);
+    if (machine.globals.length < eligible.length) this.recomputeGlobals(machine);
   }
 
   /**
    * Recomputes a machine's global units after any change. They are admitted in name order if they
    * have no conflict and there is room.
    */
-  resettleGlobals(machine: MachineNode): void {
+  recomputeGlobals(machine: MachineNode): void {
     for (const unit of machine.globals) this.removeFrom(unit, machine);
     for (const unit of this.#eligibleGlobals(machine)) {
       if (!this.hasConflict(unit, machine) && this.hasRoom(unit, machine)) {

@@ -35,8 +35,9 @@ export function assign(
     if (!round.placedAny && !undoNeedlessEvictions(scheduling, back)) return { waiting, pushed };
     // A unit that moved may have made room for one that was refused earlier.
     waiting = waiting.filter((unit) => unit.machine === undefined);
-    const leavers = round.leavers.filter((unit) => unit.machine === undefined);
-    if (leavers.length > 0) waiting = [...new Set([...waiting, ...leavers])].sort(inOrder);
+    const displacedUnits = round.displacedUnits.filter((unit) => unit.machine === undefined);
+    if (displacedUnits.length > 0)
+      waiting = [...new Set([...waiting, ...displacedUnits])].sort(inOrder);
   }
 }
 
@@ -47,7 +48,7 @@ class Round {
   readonly #pushed: Map<UnitNode, string>;
   readonly #scheduling: Scheduling;
   /** The units that were preempted in this round. */
-  readonly leavers: UnitNode[] = [];
+  readonly displacedUnits: UnitNode[] = [];
   placedAny = false;
 
   constructor(
@@ -157,7 +158,7 @@ class Round {
     for (const unit of group) this.#placed(unit);
     const names = group.map(({ name }) => name).join(" and ");
     for (const victim of preemption.victims) {
-      this.leavers.push(victim);
+      this.displacedUnits.push(victim);
       const reason = `preempted by ${names}, priority ${preemption.priority} over ${victim.priority}`;
       this.#pushed.set(victim, reason);
     }

@@ -52,7 +52,8 @@ export class Candidates {
 
   /** Returns true if all machines refused an equivalent unit and none has changed since. */
   exhausted(unit: UnitNode): boolean {
-    if (unit.replaces !== undefined || this.#keeper(unit) !== undefined) return false;
+    if (unit.replaces !== undefined || this.#closedPreviousMachine(unit) !== undefined)
+      return false;
     return unit.kind?.exhaustedAt === this.#cluster.machines.recency.clock;
   }
 
@@ -86,14 +87,14 @@ export class Candidates {
     }
     const { closed } = fit;
     if (closed === undefined) return;
-    const keeper = this.#keeper(unit);
-    const back = keeper !== undefined && set.has(keeper.rank);
+    const previous = this.#closedPreviousMachine(unit);
+    const back = previous !== undefined && set.has(previous.rank);
     set.removeAll(closed);
-    if (back) set.add(keeper.rank);
+    if (back) set.add(previous.rank);
   }
 
   /** Returns the unit's previous machine if that machine accepts no new units. */
-  #keeper({ assigned }: UnitNode): MachineNode | undefined {
+  #closedPreviousMachine({ assigned }: UnitNode): MachineNode | undefined {
     if (assigned === undefined) return undefined;
     const machine = this.#cluster.machines.byId.get(assigned);
     return machine?.availability === "active" ? undefined : machine;

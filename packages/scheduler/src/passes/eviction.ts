@@ -64,9 +64,9 @@ function evictWithoutPeers(
 ): void {
   for (;;) {
     cluster.settleGlobals(machine);
-    const lonely = machine.placed.filter((unit) => !cluster.hasPeers(unit, machine));
-    if (lonely.length === 0) return;
-    for (const unit of lonely) leave(unit);
+    const withoutPeers = machine.placed.filter((unit) => !cluster.hasPeers(unit, machine));
+    if (withoutPeers.length === 0) return;
+    for (const unit of withoutPeers) leave(unit);
   }
 }
 

@@ -68,11 +68,13 @@ function displace(
 ): boolean {
   const { cluster } = scheduling;
   const mark = cluster.mark();
-  const leavers = withFollowers(victims, machine);
-  for (const leaver of leavers) cluster.remove(leaver);
+  const displacedUnits = withFollowers(victims, machine);
+  for (const displaced of displacedUnits) cluster.remove(displaced);
   const done =
     admit([unit], machine, cluster) &&
-    connected(sortedByName(leavers)).every((group) => moveTogether(group, machine, scheduling));
+    connected(sortedByName(displacedUnits)).every((group) =>
+      moveTogether(group, machine, scheduling),
+    );
   if (!done) cluster.rollback(mark);
   return done;
 }

@@ -162,12 +162,12 @@ export class Base {
   }
 
   /** Places a unit. If it passes all filters and displaces no unit, a clean machine stays clean. */
-  #come(unit: UnitNode, machine: MachineNode): void {
+  #placeTracked(unit: UnitNode, machine: MachineNode): void {
     const { cluster, dirty } = this;
     if (!dirty.has(machine)) {
-      const well =
+      const isValid =
         passesAll(unit, machine, cluster) && cluster.victimsOf(unit, machine).length === 0;
-      if (!well) dirty.add(machine);
+      if (!isValid) dirty.add(machine);
     }
     cluster.place(unit, machine);
   }
@@ -187,7 +187,7 @@ export class Base {
     const home = validAssignedMachine(unit, this.cluster);
     if (unit.machine !== home) {
       if (unit.machine !== undefined) this.#leave(unit, unit.machine);
-      if (home !== undefined) this.#come(unit, home);
+      if (home !== undefined) this.#placeTracked(unit, home);
     }
     if (unit.assigned !== undefined && home === undefined) this.misplaced.add(unit);
     else this.misplaced.delete(unit);

@@ -3,7 +3,7 @@ import { WEEKDAYS } from "./format.js";
 const MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 const DAYS = WEEKDAYS.map((day) => day.toLowerCase());
 
-const NICKNAMES: ReadonlyMap<string, string> = new Map([
+const CRON_MACROS: ReadonlyMap<string, string> = new Map([
   ["@hourly", "hourly"],
   ["@daily", "daily"],
   ["@midnight", "daily"],
@@ -25,7 +25,7 @@ const NICKNAMES: ReadonlyMap<string, string> = new Map([
 export function fromCron(text: string): string | undefined {
   const fields = text.toLowerCase().trim().split(/\s+/);
   const [minute = "", hour = "", day = "", month = "", weekday = ""] = fields;
-  if (fields.length === 1) return NICKNAMES.get(minute);
+  if (fields.length === 1) return CRON_MACROS.get(minute);
   if (fields.length !== 5 || fields.some((field) => !/^[\da-z*,/-]+$/.test(field)))
     return undefined;
   if (day !== "*" && weekday !== "*") return undefined;

@@ -28,7 +28,7 @@ export function checkContainer(
       if (line.isEmpty) continue;
       const problem =
         line.section === "Container" ? checkLine(settings, name, line) : checkServiceLine(line);
-      if (problem) settings.complainAt({ severity: "error", ...problem }, file, line);
+      if (problem) settings.reportProblemAt({ severity: "error", ...problem }, file, line);
     }
   }
   refuseDroppedValues(settings, name, files);
@@ -113,7 +113,7 @@ export function refuseDroppedValues(
 }
 
 function refuse(settings: Settings, at: string, code: string, message: string, hint: string): void {
-  settings.complain({ code, severity: "error", message, hint }, [at]);
+  settings.reportProblem({ code, severity: "error", message, hint }, [at]);
 }
 
 function checkImage(settings: Settings, own: ContainerSettings, imageIsOpen: boolean): void {
@@ -189,7 +189,11 @@ export function checkNetwork(
   for (const file of files) {
     for (const line of file.assignments.filter((one) => !one.isEmpty && namesPort(one))) {
       const message = `${line.key}= names a port that cannot be reached: the ${section.toLowerCase()} has no network.`;
-      settings.complainAt({ code: "no-network", severity: "error", message, hint }, file, line);
+      settings.reportProblemAt(
+        { code: "no-network", severity: "error", message, hint },
+        file,
+        line,
+      );
     }
   }
 }

@@ -73,8 +73,8 @@ function unknown(
 ): false {
   const near = closest(word, known);
   const message = `${JSON.stringify(word)} is not ${what}.`;
-  const mend = near === undefined ? {} : { hint: `Did you mean ${near}?`, replacement: near };
-  context.report({ message, ...mend, ...place(at) });
+  const fix = near === undefined ? {} : { hint: `Did you mean ${near}?`, replacement: near };
+  context.report({ message, ...fix, ...place(at) });
   return false;
 }
 
@@ -223,11 +223,11 @@ function isCapability(word: string, context: ValueContext, at: Word): boolean {
   if (isNumber || CAPABILITIES.has(word.toUpperCase())) return true;
   const near = closest(word, CAPABILITIES);
   const message = `Unknown capability ${word}; it is ignored.`;
-  const mend =
+  const fix =
     near === undefined
       ? { hint: "See capabilities(7)." }
       : { hint: `Did you mean ${near}?`, replacement: near };
-  context.report({ severity: "info", message, ...mend, ...place(at) });
+  context.report({ severity: "info", message, ...fix, ...place(at) });
   return false;
 }
 

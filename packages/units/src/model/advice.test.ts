@@ -3,7 +3,7 @@ import { parseUnitFile } from "../syntax/parse.js";
 import { checkDropIn, checkUnit, loadUnit } from "./load.js";
 
 /** `line:column code text` of each diagnostic of a service. */
-function told(lines: string, name = "a.service"): string[] {
+function summaries(lines: string, name = "a.service"): string[] {
   const text = `[Service]\nExecStart=/bin/true\n${lines}\n`;
   return checkUnit(name, parseUnitFile(text)).map(({ code, span: { start, end } }) => {
     return `${start.line}:${start.column} ${code} ${text.slice(start.offset, end.offset)}`;
@@ -12,7 +12,7 @@ function told(lines: string, name = "a.service"): string[] {
 
 describe("shell syntax", () => {
   const command = (line: string): string[] =>
-    told(`ExecStartPre=${line}`).map((one) => one.replace(/^\d+:\d+ /, ""));
+    summaries(`ExecStartPre=${line}`).map((one) => one.replace(/^\d+:\d+ /, ""));
 
   it("is reported if no shell interprets it", () => {
     const shell = (text: string): string[] => [`shell-syntax ${text}`];
@@ -81,7 +81,7 @@ describe("shell syntax", () => {
   });
 
   it("is reported for unexpanded variables in Environment=", () => {
-    const value = (text: string): string[] => told(`Environment=${text}`);
+    const value = (text: string): string[] => summaries(`Environment=${text}`);
     expect(value("PATH=$PATH:/a")).toEqual(["3:18 shell-syntax $PATH"]);
     expect(value(`A=1 "B=/b/\${HOME}/c"`)).toEqual([`3:23 shell-syntax \${HOME}`]);
     expect(value("A=1 B=$A")).toEqual(["3:19 shell-syntax $A"]);
@@ -89,28 +89,29 @@ describe("shell syntax", () => {
   });
 
   it("is reported in templates too", () => {
-    expect(told("ExecStartPre=/bin/a %i | b", "a@.service")).toEqual(["3:24 shell-syntax |"]);
+    expect(summaries("ExecStartPre=/bin/a %i | b", "a@.service")).toEqual(["3:24 shell-syntax |"]);
   });
 });
 
 describe("a line absorbed by a trailing backslash", () => {
   it("is reported if it is a key or a section header", () => {
-    expect(told("ExecStartPre=/bin/a \\\n  --b \\\nRestart=always")).toEqual([
+    expect(summaries("ExecStartPre=/bin/a \\\n  --b \\\nRestart=always")).toEqual([
       "5:1 swallowed-line Restart",
     ]);
-    expect(told("Environment=A=b \\\n# x\n[Install]\nWantedBy=a.target")).toContain(
+    expect(summaries("Environment=A=b \\\n# x\n[Install]\nWantedBy=a.target")).toContain(
       "5:1 swallowed-line [Install]",
     );
   });
 
   it("is not reported if it only resembles one", () => {
-    expect(told("Environment=A=b \\\nHOME=/x \\\n  Other=y")).toEqual([]);
+    expect(summaries("Environment=A=b \\\nHOME=/x \\\n  Other=y")).toEqual([]);
   });
 });
 
 describe("users and groups", () => {
   it("are reported if their names are unusual, and rejected if they are invalid", () => {
-    const account = (name: string): string | undefined => told(`User=${name}`)[0]?.split(" ")[1];
+    const account = (name: string): string | undefined =>
+      summaries(`User=${name}`)[0]?.split(" ")[1];
     for (const usual of ["www-data", "_x", "12", "A1", "x".repeat(31)]) {
       expect([usual, account(usual)]).toEqual([usual, undefined]);
     }
@@ -120,41 +121,41 @@ describe("users and groups", () => {
     for (const bad of ["65535", "4294967295", "007", "-1", "-", "..", "a:b"]) {
       expect([bad, account(bad)]).toEqual([bad, "bad-value"]);
     }
-    expect(told("SupplementaryGroups=a b.c d")).toEqual(["3:23 unusual-account b.c"]);
+    expect(summaries("SupplementaryGroups=a b.c d")).toEqual(["3:23 unusual-account b.c"]);
   });
 });
 
 describe("syntax from other tools", () => {
-  const mend = (section: string, line: string, name: string): string | undefined => {
+  const fixOf = (section: string, line: string, name: string): string | undefined => {
     const file = parseUnitFile(`[${section}]\n${line}\n`);
     return checkUnit(name, file).find(({ replacement }) => replacement)?.replacement;
   };
 
   it("gets a suggested fix: commas between words", () => {
-    expect(mend("Unit", "After=a.service,b.service", "a.target")).toBe("a.service b.service");
-    expect(mend("Service", "RestrictAddressFamilies=AF_UNIX, AF_INET", "a.service")).toBe(
+    expect(fixOf("Unit", "After=a.service,b.service", "a.target")).toBe("a.service b.service");
+    expect(fixOf("Service", "RestrictAddressFamilies=AF_UNIX, AF_INET", "a.service")).toBe(
       "AF_UNIX",
     );
-    expect(mend("Service", "CapabilityBoundingSet=CAP_KILL,CAP_BPF", "a.service")).toBe(
+    expect(fixOf("Service", "CapabilityBoundingSet=CAP_KILL,CAP_BPF", "a.service")).toBe(
       "CAP_KILL CAP_BPF",
     );
-    expect(mend("Service", "SuccessExitStatus=1,2", "a.service")).toBe("1 2");
-    expect(mend("Service", "ReadWritePaths=/a,/b", "a.service")).toBe("/a /b");
-    expect(mend("Service", "TemporaryFileSystem=a:ro,mode=1", "a.service")).toBeUndefined();
-    expect(told("Environment=A=1, B=2,3 C=4")).toEqual(["3:16 stray-comma ,"]);
-    expect(told('Environment="A=1, B=2" C=4')).toEqual([]);
+    expect(fixOf("Service", "SuccessExitStatus=1,2", "a.service")).toBe("1 2");
+    expect(fixOf("Service", "ReadWritePaths=/a,/b", "a.service")).toBe("/a /b");
+    expect(fixOf("Service", "TemporaryFileSystem=a:ro,mode=1", "a.service")).toBeUndefined();
+    expect(summaries("Environment=A=1, B=2,3 C=4")).toEqual(["3:16 stray-comma ,"]);
+    expect(summaries('Environment="A=1, B=2" C=4')).toEqual([]);
   });
 
   it("gets a suggested fix: unit names without a type, and output files", () => {
-    expect(mend("Install", "WantedBy=multi-user", "a.service")).toBe("multi-user.target");
-    expect(mend("Unit", "After=network web.service", "a.target")).toBe("network.target");
-    expect(mend("Unit", "Wants=db", "a.target")).toBe("db.service");
-    expect(mend("Install", "Alias=b", "a.timer")).toBe("b.timer");
-    expect(mend("Service", "StandardOutput=/a", "a.service")).toBe("append:/a");
+    expect(fixOf("Install", "WantedBy=multi-user", "a.service")).toBe("multi-user.target");
+    expect(fixOf("Unit", "After=network web.service", "a.target")).toBe("network.target");
+    expect(fixOf("Unit", "Wants=db", "a.target")).toBe("db.service");
+    expect(fixOf("Install", "Alias=b", "a.timer")).toBe("b.timer");
+    expect(fixOf("Service", "StandardOutput=/a", "a.service")).toBe("append:/a");
   });
 
   it("gets a suggested fix: cron schedules", () => {
-    const calendar = (text: string) => mend("Timer", `OnCalendar=${text}`, "a.timer");
+    const calendar = (text: string) => fixOf("Timer", `OnCalendar=${text}`, "a.timer");
     expect(calendar("0 5 * * 1-5")).toBe("Mon..Fri *-*-* 05:00:00");
     expect(calendar("*/15 8-18/2 1,15 jan-mar *")).toBe("*-01..03-01,15 08..18/2:00/15:00");
     expect(calendar("0 0 * * 0,sat")).toBe("Sat,Sun *-*-* 00:00:00");
@@ -169,20 +170,20 @@ describe("syntax from other tools", () => {
 });
 
 it("is reported: globs in keys that do not support them", () => {
-  const codes = (key: string): string[] => told(`[Unit]\n${key}=/a/*.conf`);
+  const codes = (key: string): string[] => summaries(`[Unit]\n${key}=/a/*.conf`);
   expect(codes("ConditionPathExists")).toEqual(["4:21 literal-pattern /a/*.conf"]);
   expect(codes("ConditionPathExistsGlob")).toEqual([]);
-  expect(told("EnvironmentFile=/a/*.conf")).toEqual([]);
+  expect(summaries("EnvironmentFile=/a/*.conf")).toEqual([]);
 });
 
 describe("lookalike characters", () => {
   it("are reported outside quotes", () => {
-    expect(told("ExecStartPre=/bin/a –b")).toEqual(["3:21 lookalike-character –"]);
-    expect(told("Nice=5\u00a0")).toContain("3:7 lookalike-character \u00a0");
-    expect(told("ExecStartPre=/bin/a “b c”")).toEqual(["3:21 lookalike-character “"]);
-    expect(told('ExecStartPre=/bin/a "It’s – “so”" it’s a–b')).toEqual([]);
-    expect(told("SyslogIdentifier=a – b")).toEqual([]);
-    expect(told("WorkingDirectory=/srv/a – b")).toEqual([]);
+    expect(summaries("ExecStartPre=/bin/a –b")).toEqual(["3:21 lookalike-character –"]);
+    expect(summaries("Nice=5\u00a0")).toContain("3:7 lookalike-character \u00a0");
+    expect(summaries("ExecStartPre=/bin/a “b c”")).toEqual(["3:21 lookalike-character “"]);
+    expect(summaries('ExecStartPre=/bin/a "It’s – “so”" it’s a–b')).toEqual([]);
+    expect(summaries("SyslogIdentifier=a – b")).toEqual([]);
+    expect(summaries("WorkingDirectory=/srv/a – b")).toEqual([]);
   });
 });
 
@@ -219,17 +220,17 @@ it("allows a FileDescriptorName= that expands to an empty string", () => {
 
 describe("an instance specifier", () => {
   it("is reported once, with its location, in a unit without an instance", () => {
-    expect(told("Environment=B=%%i A=%i%I C=%i")).toEqual(["3:21 missing-instance %i"]);
-    expect(told("ExecStartPre=/bin/a 'b %I'")).toEqual(["3:24 missing-instance %I"]);
-    expect(told("ExecStartPre=/bin/date +%I:%M").map((one) => one.split(" ")[1])).toEqual([
+    expect(summaries("Environment=B=%%i A=%i%I C=%i")).toEqual(["3:21 missing-instance %i"]);
+    expect(summaries("ExecStartPre=/bin/a 'b %I'")).toEqual(["3:24 missing-instance %I"]);
+    expect(summaries("ExecStartPre=/bin/date +%I:%M").map((one) => one.split(" ")[1])).toEqual([
       "shell-syntax",
     ]);
   });
 
   it("is allowed in templates, instances and type-wide drop-ins", () => {
     const lines = "Environment=A=%i%I";
-    expect(told(lines, "a@.service")).toEqual([]);
-    expect(told(lines, "a@b.service")).toEqual([]);
+    expect(summaries(lines, "a@.service")).toEqual([]);
+    expect(summaries(lines, "a@b.service")).toEqual([]);
     const common = parseUnitFile(`[Service]\n${lines}\n`, { file: "/etc/service.d/a.conf" });
     expect(checkDropIn("any.service", common)).toEqual([]);
   });

@@ -44,29 +44,41 @@ export function checkAutoscale(settings: Settings, name: UnitName): void {
   if (!settings.has(SECTION)) return;
   const first = KEYS.find((key) => settings.fills(SECTION, key));
   if (first === undefined) return;
-  const complain = (key: string, message: string, hint: string): void => {
+  const reportProblem = (key: string, message: string, hint: string): void => {
     const problem = { code: "bad-autoscale", severity: "error", message, hint } as const;
-    settings.complain(problem, [`${SECTION}.${key}`]);
+    settings.reportProblem(problem, [`${SECTION}.${key}`]);
   };
   const lacks = (key: string): boolean =>
     !settings.fills(SECTION, key) && !settings.isBroken(SECTION, key);
   if (name.type !== "service" || (!name.isTemplate && name.template === undefined)) {
     const hint = `Name the file ${name.prefix}@.service or ${name.prefix}@.container.`;
-    complain(first, "Only a service template can be autoscaled.", hint);
+    reportProblem(first, "Only a service template can be autoscaled.", hint);
   }
   if (lacks("AutoscaleMax")) {
-    complain(first, `${first}= needs AutoscaleMax=.`, "Add the largest number of instances.");
+    reportProblem(first, `${first}= needs AutoscaleMax=.`, "Add the largest number of instances.");
   }
   if (lacks("AutoscaleCPU") && lacks("AutoscaleMemory")) {
-    complain(first, "Autoscaling needs a target.", "Add AutoscaleCPU=60% or AutoscaleMemory=70%.");
+    reportProblem(
+      first,
+      "Autoscaling needs a target.",
+      "Add AutoscaleCPU=60% or AutoscaleMemory=70%.",
+    );
   }
   const { min = 1, max = min } = readAutoscale(settings) ?? {};
   if (min > max) {
-    complain("AutoscaleMin", `AutoscaleMin=${min} exceeds AutoscaleMax=${max}.`, "Change either.");
+    reportProblem(
+      "AutoscaleMin",
+      `AutoscaleMin=${min} exceeds AutoscaleMax=${max}.`,
+      "Change either.",
+    );
   }
   for (const [key, { keys, hint }] of Object.entries(BASES)) {
     const hasBase = keys.some((one) => settings.fills(...(one.split(".") as [string, string])));
     if (hasBase || !settings.fills(SECTION, key)) continue;
-    complain(key, `${key}= is a percentage of a reservation or limit, and there is none.`, hint);
+    reportProblem(
+      key,
+      `${key}= is a percentage of a reservation or limit, and there is none.`,
+      hint,
+    );
   }
 }

@@ -46,7 +46,7 @@ export function checkFleetSection(settings: Settings): void {
   const moved = settings.list(replaces, SECTION, "Replaces").length;
   if (moved > 1) {
     const message = `Replaces= takes one glob; only the first of the ${moved} given is used.`;
-    settings.complain({ code: "bad-value", message }, [`${SECTION}.Replaces`]);
+    settings.reportProblem({ code: "bad-value", message }, [`${SECTION}.Replaces`]);
   }
   checkCombinations(readFleetSection(settings), settings);
 }
@@ -79,7 +79,7 @@ function checkCombinations(section: FleetSection, settings: Settings): void {
     if (!set.has(option)) continue;
     for (const other of others.filter((name) => set.has(name))) {
       const message = `${other}= cannot be combined with ${option}=.`;
-      complain(settings, message, `Remove one of the two.`, other);
+      reportProblem(settings, message, `Remove one of the two.`, other);
     }
   }
   checkPeers(section, settings);
@@ -91,18 +91,18 @@ function checkPeers(section: FleetSection, settings: Settings): void {
     const clash = section.conflicts.find((glob) => pathMatch(glob, peer));
     if (clash !== undefined) {
       const message = `MachineOf=${peer} matches the unit's own Conflicts=${clash}.`;
-      complain(settings, message, "Narrow the glob.", "MachineOf");
+      reportProblem(settings, message, "Narrow the glob.", "MachineOf");
     }
     if (section.replaces !== undefined && pathMatch(section.replaces, peer)) {
       const message = `MachineOf=${peer} matches the unit's own Replaces=${section.replaces}.`;
-      complain(settings, message, "Narrow the glob.", "MachineOf");
+      reportProblem(settings, message, "Narrow the glob.", "MachineOf");
     }
   }
 }
 
-function complain(settings: Settings, message: string, hint: string, key: string): void {
+function reportProblem(settings: Settings, message: string, hint: string, key: string): void {
   const problem = { code: "fleet-conflict", severity: "error", message, hint } as const;
-  settings.complain(problem, [`${SECTION}.${key}`, `${SECTION}.X-ConditionMachineID`]);
+  settings.reportProblem(problem, [`${SECTION}.${key}`, `${SECTION}.X-ConditionMachineID`]);
 }
 
 /** [X-Flotilla]. */

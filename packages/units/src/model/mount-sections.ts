@@ -28,7 +28,9 @@ export function checkMount(settings: Settings, name: UnitName): void {
   if (settings.fills("Mount", "What")) return;
   const message = "The mount unit has no What=.";
   const hint = "Add What= with a device, a path or a file system's name.";
-  settings.complain({ code: "missing-what", severity: "error", message, hint }, ["Mount.What"]);
+  settings.reportProblem({ code: "missing-what", severity: "error", message, hint }, [
+    "Mount.What",
+  ]);
 }
 
 export function readAutomountSection(settings: Settings, name: UnitName): AutomountSection {
@@ -71,7 +73,7 @@ function checkName(settings: Settings, section: string, key: string, name: UnitN
   const message = `A unit for ${given} must be named ${expected ?? "after its path"}, not ${name.name}.`;
   const hint = `Rename the file, or change ${key}=.`;
   const problem = { code: "wrong-name", severity: "error", message, hint } as const;
-  settings.complain(problem, [`${section}.${key}`]);
+  settings.reportProblem(problem, [`${section}.${key}`]);
 }
 
 function attempt(run: () => string): string | undefined {

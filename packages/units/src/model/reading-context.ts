@@ -4,7 +4,7 @@ import type { MachineSpecifiers, Severity, Span, UnitName } from "../types.js";
 import { type Expansion, expandSpecifiers, OLD_SPECIFIERS } from "../values/specifiers.js";
 
 /** Diagnostics that apply to a template regardless of the instance name. */
-const SURE: ReadonlySet<string> = new Set(["unknown-specifier", "shell-syntax"]);
+const INSTANCE_INDEPENDENT: ReadonlySet<string> = new Set(["unknown-specifier", "shell-syntax"]);
 
 /** A quick test for deprecated specifiers. It also matches a letter after `%%`. */
 const OLD = new RegExp(`%[${OLD_SPECIFIERS}]`);
@@ -42,17 +42,17 @@ export class ReadingContext implements ValueContext {
   report(problem: ValueProblem): undefined {
     const { assignment } = this;
     if (assignment === undefined) throw new Error("no value is being read");
-    if (this.#waits(assignment.value) && !SURE.has(problem.code ?? "")) return;
+    if (this.#waits(assignment.value) && !INSTANCE_INDEPENDENT.has(problem.code ?? "")) return;
     const { index = 0, length = assignment.value.length - index } = problem;
     const word = assignment.value.slice(index, index + length);
     // After a colon or an equals sign, commas legitimately separate options.
     const isList = this.isSpaced && /^[^\s,"':=]+,[^\s"':=]*$/.test(word);
     const spaced = isList && word.replaceAll(",", " ");
-    const mend = spaced && {
+    const fix = spaced && {
       hint: `Separate values with spaces, not commas: ${spaced.trim()}.`,
       replacement: spaced.trim(),
     };
-    this.#report({ ...problem, ...mend }, assignment.spanInValue(index, length));
+    this.#report({ ...problem, ...fix }, assignment.spanInValue(index, length));
   }
 
   /** True if the value depends on the instance, so that it cannot be checked in a template. */

@@ -11,8 +11,8 @@ export function checkService(settings: Settings, machine: MachineSize): void {
   const type = readType(settings);
   const hasCommand = checkCommands(type, settings);
   // A service without a command defaults to oneshot, which its author did not intend.
-  const isMeant = hasCommand || settings.fills("Service", "Type");
-  if (type === "oneshot" && isMeant) checkOneshot(settings);
+  const isIntended = hasCommand || settings.fills("Service", "Type");
+  if (type === "oneshot" && isIntended) checkOneshot(settings);
   checkOthers(type, settings);
   if (!settings.isPlain) checkPercentages(settings, machine);
 }
@@ -35,7 +35,7 @@ function refuse(
   message: string,
   hint: string,
 ): void {
-  settings.complain({ code, severity: "error", message, hint }, at);
+  settings.reportProblem({ code, severity: "error", message, hint }, at);
 }
 
 /** Checks ExecStart=. Returns false if a required command is missing or invalid. */
@@ -47,8 +47,8 @@ function checkCommands(type: ServiceType, settings: Settings): boolean {
   const at = ["Service.Type", "Service.ExecStart"];
   if (starts > 1 && type !== "oneshot") {
     const message = `There are ${starts} ExecStart= commands, which only Type=oneshot allows.`;
-    const mend = "Keep one, clear earlier ones with an empty ExecStart=, or set Type=oneshot.";
-    refuse(settings, "multiple-exec-start", ["Service.ExecStart"], message, mend);
+    const fix = "Keep one, clear earlier ones with an empty ExecStart=, or set Type=oneshot.";
+    refuse(settings, "multiple-exec-start", ["Service.ExecStart"], message, fix);
   }
   if (starts > 0) return true;
   if (settings.isBroken("Service", "ExecStart")) return false;
@@ -88,7 +88,7 @@ function checkOneshot(settings: Settings): void {
   if (settings.fills("Service", "RuntimeMaxSec")) {
     const message = "RuntimeMaxSec= has no effect with Type=oneshot.";
     const hint = "Use TimeoutStartSec=.";
-    settings.complain({ code: "no-effect", message, hint }, ["Service.RuntimeMaxSec"]);
+    settings.reportProblem({ code: "no-effect", message, hint }, ["Service.RuntimeMaxSec"]);
   }
 }
 
@@ -99,7 +99,7 @@ function checkOthers(type: ServiceType, settings: Settings): void {
   }
   if (type === "notify-reload") {
     const message = "Type=notify-reload needs systemd 253 or later.";
-    settings.complain({ code: "newer-systemd", severity: "info", message }, ["Service.Type"]);
+    settings.reportProblem({ code: "newer-systemd", severity: "info", message }, ["Service.Type"]);
   }
   if (!settings.fills("Service", "PAMName")) return;
   const mode = settings.last(killMode, "Service", "KillMode") ?? "control-group";
@@ -115,7 +115,7 @@ function checkPercentages(settings: Settings, machine: MachineSize): void {
     if (percent === undefined || whole !== undefined) return;
     const message = `The machine's capacity is not known here: ${key}=${percent}% sets no limit.`;
     const problem = { code: "unresolved-percentage", severity: "info", message } as const;
-    settings.complain(problem, [`Service.${key}`]);
+    settings.reportProblem(problem, [`Service.${key}`]);
   };
   const memory = settings.last(memoryLimit, "Service", "MemoryMax");
   const tasks = settings.last(tasksLimit, "Service", "TasksMax");

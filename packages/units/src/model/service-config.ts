@@ -14,7 +14,9 @@ export function readServiceConfig(
   const entries = [...new Map(settings.list(serviceConfigEntries, "X-Flotilla", "ServiceConfig"))];
   if (entries.length === 0) return {};
   const refuse = (code: string, message: string, hint: string): void =>
-    settings.complain({ code, severity: "error", message, hint }, ["X-Flotilla.ServiceConfig"]);
+    settings.reportProblem({ code, severity: "error", message, hint }, [
+      "X-Flotilla.ServiceConfig",
+    ]);
   const bytes = new TextEncoder().encode(entries.flat().join("")).length;
   if (!hasEndpoint) {
     const message = "ServiceConfig= is published with an endpoint, and the unit has none.";

@@ -50,7 +50,7 @@ export class Settings {
    * is cheaper than indexing them by key.
    */
   readonly #assignments: AssignmentNode[] = [];
-  #lastAsked = 0;
+  #lastLookup = 0;
   readonly #rows: KeyRow[] = [];
   /** The union of the slot bits of `#rows`. */
   #filled = 0;
@@ -108,8 +108,8 @@ export class Settings {
 
   /** True if a reported error may explain why the key has no value. */
   isBroken(section: string, key: string): boolean {
-    const hasError = (told: readonly Diagnostic[]): boolean =>
-      told.some(({ severity }) => severity === "error");
+    const hasError = (found: readonly Diagnostic[]): boolean =>
+      found.some(({ severity }) => severity === "error");
     if (!hasError(this.diagnostics)) return false;
     return this.#files.some(
       ({ diagnostics, assignments }) =>
@@ -192,7 +192,7 @@ export class Settings {
    * Reports a unit-level problem at the first of the keys `at` that is set, or else at the section
    * header or the start of the file.
    */
-  complain(problem: ValueProblem & { code: string }, at: readonly string[]): void {
+  reportProblem(problem: ValueProblem & { code: string }, at: readonly string[]): void {
     const found = at
       .map((name) => name.split(".") as [string, string])
       .map(([section, key]) => this.#assignments[this.#last(section, key)])
@@ -208,7 +208,7 @@ export class Settings {
   }
 
   /** Reports a problem at the key of one line. */
-  complainAt(problem: ValueProblem, file: UnitFile, line: AssignmentNode): void {
+  reportProblemAt(problem: ValueProblem, file: UnitFile, line: AssignmentNode): void {
     this.#file = file;
     this.#report(problem, line.keySpan);
   }
@@ -221,9 +221,9 @@ export class Settings {
   /** Returns the value of one line, or undefined if it is invalid. */
   valueAt(line: AssignmentNode): unknown {
     // Callers go through the lines in order, so the search continues from the last one.
-    let at = this.#assignments.indexOf(line, this.#lastAsked);
+    let at = this.#assignments.indexOf(line, this.#lastLookup);
     if (at === -1) at = this.#assignments.indexOf(line);
-    this.#lastAsked = Math.max(0, at);
+    this.#lastLookup = Math.max(0, at);
     return at === -1 ? undefined : this.#valueOf(this.#rows[at]!.type, at);
   }
 
@@ -350,8 +350,8 @@ export class Settings {
   #oldKey({ section, key, keySpan }: AssignmentNode, spec: KeySpec): void {
     const state =
       spec.removed === true ? "was removed from systemd and is ignored" : "is deprecated";
-    const loud = spec.removed === true || spec.warns === true;
-    const severity = loud ? "warning" : "info";
+    const warns = spec.removed === true || spec.warns === true;
+    const severity = warns ? "warning" : "info";
     const message = `${key}= ${state} in [${section}].`;
     const hint = spec.deprecated ?? "";
     this.#report({ code: "deprecated", severity, message, hint }, keySpan);

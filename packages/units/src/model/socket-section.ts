@@ -47,7 +47,7 @@ function isFile({ kind, address }: Listener): boolean {
 /** Runs systemd's whole-socket checks. */
 export function checkSocket(settings: Settings): void {
   const refuse = (code: string, key: string, message: string, hint: string): void => {
-    settings.complain({ code, severity: "error", message, hint }, [`Socket.${key}`]);
+    settings.reportProblem({ code, severity: "error", message, hint }, [`Socket.${key}`]);
   };
   if (!settings.fills("Socket", LISTENERS)) {
     const hint = "Add ListenStream=, ListenDatagram= or another Listen*= key.";

@@ -38,7 +38,7 @@ export function checkTimer(settings: Settings, name: UnitName): void {
   const message = "The timer never elapses: it has no trigger.";
   const hint = "Add OnCalendar= or one of OnBootSec=, OnActiveSec=, OnUnitActiveSec=.";
   const problem = { code: "missing-trigger", severity: "error", message, hint } as const;
-  settings.complain(problem, ["Timer.Unit"]);
+  settings.reportProblem(problem, ["Timer.Unit"]);
 }
 
 /**
@@ -51,7 +51,7 @@ function checkFirstTime(settings: Settings, name: UnitName): void {
   if (!keys.every((key) => key === "OnUnitActiveSec" || key === "OnUnitInactiveSec")) return;
   const message = `The timer does not elapse until something else starts ${triggered(settings, "Timer", name)}.`;
   const hint = "Add OnActiveSec= or OnBootSec= for the first run.";
-  settings.complain({ code: "no-first-time", severity: "info", message, hint }, [
+  settings.reportProblem({ code: "no-first-time", severity: "info", message, hint }, [
     `Timer.${TIMER_TRIGGERS}`,
   ]);
 }
@@ -75,7 +75,7 @@ export function checkPath(settings: Settings, name: UnitName): void {
   const message = "The path unit has no path to watch.";
   const hint = "Add PathExists=, PathChanged=, PathModified= or DirectoryNotEmpty=.";
   const problem = { code: "missing-trigger", severity: "error", message, hint } as const;
-  settings.complain(problem, ["Path.Unit"]);
+  settings.reportProblem(problem, ["Path.Unit"]);
 }
 
 /** Returns the unit to trigger. systemd uses only the first Unit=, and ignores a self-reference. */
@@ -89,11 +89,13 @@ function checkTriggered(settings: Settings, section: string, name: UnitName): vo
   const [first, ...others] = settings.every(unitReference, section, "Unit");
   for (const other of others) {
     const message = `Unit= is already set: ${other} is ignored.`;
-    settings.complain({ code: "bad-value", message, hint: "Keep one Unit=." }, [`${section}.Unit`]);
+    settings.reportProblem({ code: "bad-value", message, hint: "Keep one Unit=." }, [
+      `${section}.Unit`,
+    ]);
   }
   if (first !== name.name) return;
   const message = "A unit cannot trigger itself.";
-  settings.complain({ code: "bad-value", message, hint: "Name another unit." }, [
+  settings.reportProblem({ code: "bad-value", message, hint: "Name another unit." }, [
     `${section}.Unit`,
   ]);
 }

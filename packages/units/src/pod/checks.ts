@@ -43,7 +43,7 @@ export function checkPod(settings: Settings, name: UnitName, files: readonly Uni
         line.section === "Pod"
           ? checkLine(settings, name, line, { supported: POD_KEYS, hintOf })
           : (checkOtherLine(line) ?? checkAutoscaleLine(line));
-      if (problem) settings.complainAt({ severity: "error", ...problem }, file, line);
+      if (problem) settings.reportProblemAt({ severity: "error", ...problem }, file, line);
     }
   }
   refuseDroppedValues(settings, name, files, "Pod");
@@ -51,7 +51,7 @@ export function checkPod(settings: Settings, name: UnitName, files: readonly Uni
   checkCombinations(settings, own, "Pod");
   checkNetwork(settings, own, files, "Pod");
   const refuse = (at: string, message: string, hint: string): void =>
-    settings.complain({ code: "unsupported-value", severity: "error", message, hint }, [at]);
+    settings.reportProblem({ code: "unsupported-value", severity: "error", message, hint }, [at]);
   if (podNameOf(name.name) === undefined) {
     refuse("Pod.", `${name.name} is not the name of a pod.`, "End the file's name in .pod.");
   }

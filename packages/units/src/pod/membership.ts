@@ -31,12 +31,12 @@ export function checkMembership(
   for (const file of Pod ? files : []) {
     for (const line of file.assignments) {
       const refusal = line.isEmpty ? undefined : checkAutoscaleLine(line);
-      if (refusal) settings.complainAt({ ...refusal, severity: "error" }, file, line);
+      if (refusal) settings.reportProblemAt({ ...refusal, severity: "error" }, file, line);
       if (line.isEmpty || !isSharedKey(line.section, line.key)) continue;
       const message = `${line.key}= cannot be used with Pod=: the pod's containers share it.`;
       const hint = `Move it to [Pod] in ${Pod}.`;
       const problem = { code: "conflicting-settings", severity: "error", message, hint } as const;
-      settings.complainAt(problem, file, line);
+      settings.reportProblemAt(problem, file, line);
     }
   }
 }

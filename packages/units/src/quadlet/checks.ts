@@ -9,7 +9,7 @@ import type {
 } from "./types.js";
 
 /** A problem with a combination of settings. It is reported at the first of `keys`. */
-export interface Complaint {
+export interface SettingsProblem {
   readonly keys: readonly string[];
   readonly message: string;
   readonly hint: string;
@@ -20,7 +20,7 @@ export interface Complaint {
 }
 
 /** A complaint, or a falsy value if the check passes. */
-type Finding = Complaint | "" | false | undefined;
+type Finding = SettingsProblem | "" | false | undefined;
 
 type Checks = {
   readonly [Type in QuadletType]: (
@@ -46,9 +46,9 @@ export function checkSettings<Type extends QuadletType>(
   type: Type,
   own: QuadletSections[Type],
   service: Readonly<Record<string, unknown>>,
-): readonly Complaint[] {
+): readonly SettingsProblem[] {
   return [...CHECKS[type](own, service), ...checkOwner(service)].filter(
-    (one): one is Complaint => typeof one === "object",
+    (one): one is SettingsProblem => typeof one === "object",
   );
 }
 
@@ -62,7 +62,7 @@ function lacks(value: unknown, ...keys: readonly string[]): Finding {
   );
 }
 
-function conflict(first: string, second: string): Complaint {
+function conflict(first: string, second: string): SettingsProblem {
   const message = `${first}= and ${second}= cannot be combined.`;
   return { keys: [second, first], message, hint: "Keep one of them." };
 }
@@ -157,7 +157,7 @@ function checkService({ Type, KillMode }: Readonly<Record<string, unknown>>): re
 }
 
 /** Warns about [Service] keys that would change the user that Podman itself runs as. */
-function checkOwner(service: Readonly<Record<string, unknown>>): readonly Complaint[] {
+function checkOwner(service: Readonly<Record<string, unknown>>): readonly SettingsProblem[] {
   return ["User", "Group", "DynamicUser"]
     .filter((key) => key in service)
     .map((key) => ({

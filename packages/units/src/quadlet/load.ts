@@ -2,7 +2,7 @@ import { Settings, type SettingsBySection } from "../model/settings.js";
 import { tryParseUnitName } from "../names/unit-name.js";
 import type { UnitFile } from "../syntax/tree.js";
 import type { Diagnostic } from "../types.js";
-import { type Complaint, checkSettings } from "./checks.js";
+import { checkSettings, type SettingsProblem } from "./checks.js";
 import { QUADLET_KINDS, type QuadletKind } from "./kinds.js";
 import { references } from "./references.js";
 import type { QuadletSections, QuadletType } from "./types.js";
@@ -77,13 +77,13 @@ export function loadQuadlet(
   const settings = new Settings([file, ...dropIns], service, undefined, kind.table, name);
   const { [kind.section]: own = {}, ...others } = settings.all();
   for (const one of checkSettings(kind.type, own, others["Service"] ?? {})) {
-    complain(one, kind, settings);
+    reportProblem(one, kind, settings);
   }
   for (const { key, name: other } of exists === undefined ? [] : references(own)) {
     if (exists?.(other)) continue;
     const message = `${other} was not found in the same directory.`;
     const hint = "Add the file, or name an existing Podman resource.";
-    complain({ code: "missing-quadlet", keys: [key], message, hint }, kind, settings);
+    reportProblem({ code: "missing-quadlet", keys: [key], message, hint }, kind, settings);
   }
   const diagnostics = settings.sorted();
   if (diagnostics.some(({ severity }) => severity === "error")) return { diagnostics };
@@ -159,9 +159,13 @@ function badName(name: string, file: UnitFile): Diagnostic {
   };
 }
 
-function complain(complaint: Complaint, { section }: QuadletKind, settings: Settings): void {
-  const { keys, message, hint, code = "conflicting-settings", isWarning } = complaint;
+function reportProblem(
+  problem: SettingsProblem,
+  { section }: QuadletKind,
+  settings: Settings,
+): void {
+  const { keys, message, hint, code = "conflicting-settings", isWarning } = problem;
   const severity = isWarning ? "warning" : "error";
   const places = keys.map((key) => (key.includes(".") ? key : `${section}.${key}`));
-  settings.complain({ code, severity, message, hint }, places);
+  settings.reportProblem({ code, severity, message, hint }, places);
 }

@@ -8,7 +8,7 @@ import { checkQuadlet, checkQuadletDropIn, isQuadletName, loadQuadlet } from "./
 import type { ContainerSettings } from "./types.js";
 
 /** Returns a summary of each diagnostic, starting with its line. */
-function told(name: string, text: string): string[] {
+function summaries(name: string, text: string): string[] {
   return checkQuadlet(name, parseUnitFile(text)).map(
     ({ span, code, severity }) => `${span.start.line} ${severity} ${code}`,
   );
@@ -31,7 +31,7 @@ describe("quadlet files", () => {
     expect(isQuadletName("web.container")).toBe(true);
     expect(isQuadletName("web@.pod")).toBe(true);
     expect(isQuadletName("web.service")).toBe(false);
-    expect(told("web.service", "")).toEqual(["1 error invalid-name"]);
+    expect(summaries("web.service", "")).toEqual(["1 error invalid-name"]);
   });
 
   it("take the keys of their section and of the service", () => {
@@ -105,19 +105,19 @@ DefaultDependencies=false
     ...["Memory=lots", "HealthInterval=30", "HealthOnFailure=cry", "StopTimeout=5s", "Retry=-1"],
     ...["AddCapability=CAP_FLY", "StopSignal=SIGNOPE", "CgroupsMode=v2", "PidsLimit=many"],
   ])("warn of %s", (line) => {
-    expect(told("web.container", `[Container]\n${IMAGE}${line}\n`)).toEqual([
+    expect(summaries("web.container", `[Container]\n${IMAGE}${line}\n`)).toEqual([
       "3 warning bad-value",
     ]);
   });
 
   it("skip values that are resolved when the service starts", () => {
     const text = `[Container]\n${IMAGE}PublishPort=\${PORT}:80\nVolume=%h/data:/data\nIP=%i\n`;
-    expect(told("web@.container", text)).toEqual([]);
+    expect(summaries("web@.container", text)).toEqual([]);
   });
 
   it("get diagnostics with a location and a hint", () => {
     const text = "[Container]\nImag=nginx\nRunInit=maybe\nSubnet=10.0.0.0/8\nRemapUsers=x\n[Pod]\n";
-    expect(told("web.container", text)).toEqual([
+    expect(summaries("web.container", text)).toEqual([
       "1 error missing-setting",
       "2 error unknown-key",
       "3 warning bad-value",
@@ -143,13 +143,13 @@ DefaultDependencies=false
     ["web.volume", "[Volume]\nOptions=size=1G\n"],
     ["web.build", "[Build]\nImageTag=a\nFile=Containerfile\n"],
   ])("reject conflicting settings in %s: %j", (name, text) => {
-    const errors = told(name, text).filter((one) => one.includes("error"));
+    const errors = summaries(name, text).filter((one) => one.includes("error"));
     expect(errors).toEqual([expect.stringContaining("conflicting-settings")]);
   });
 
   it("may not have a user in [Service]", () => {
     const text = `[Container]\n${IMAGE}[Service]\nUser=web\n`;
-    expect(told("web.container", text)).toEqual(["4 warning wrong-section"]);
+    expect(summaries("web.container", text)).toEqual(["4 warning wrong-section"]);
   });
 
   it("require referenced files to exist", () => {
@@ -163,7 +163,8 @@ DefaultDependencies=false
   });
 
   it("warn of shell syntax in Exec=", () => {
-    const exec = (line: string) => told("web.container", `[Container]\n${IMAGE}Exec=${line}\n`);
+    const exec = (line: string) =>
+      summaries("web.container", `[Container]\n${IMAGE}Exec=${line}\n`);
     expect(exec("a | b")).toEqual(["3 warning shell-syntax"]);
     expect(exec("sh -c 'a | b'")).toEqual([]);
     expect(exec("--listen=:80 -config=/a")).toEqual([]);

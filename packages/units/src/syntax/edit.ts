@@ -89,13 +89,14 @@ export function removeAssignment(
 }
 
 /** Matches text that ends in a continuation, possibly followed by comment lines. */
-const GOES_ON = /(?<!\\)(?:\\\\)*\\(?:[\n\r\0]+[ \t]*[#;][^\n\r\0]*)*(?:(?:\n\r?|\r\n?)\0?|\0)?$/;
+const ENDS_IN_CONTINUATION =
+  /(?<!\\)(?:\\\\)*\\(?:[\n\r\0]+[ \t]*[#;][^\n\r\0]*)*(?:(?:\n\r?|\r\n?)\0?|\0)?$/;
 
 function insert(file: UnitFile, offset: number, lines: string): UnitFile {
   const eol = lineEndOf(file.text);
   const head = file.text.slice(0, offset);
   const open = head !== "" && !/[\n\r\0]$/.test(head);
-  const gap = (open ? eol : "") + (GOES_ON.test(head) ? eol : "");
+  const gap = (open ? eol : "") + (ENDS_IN_CONTINUATION.test(head) ? eol : "");
   return reparse(file, `${head}${gap}${lines}${eol}${file.text.slice(offset)}`);
 }
 

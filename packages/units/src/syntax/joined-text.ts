@@ -9,10 +9,10 @@ export class JoinedText {
   #offsets: number[] = [];
 
   /** Appends part of the file. A trailing continuation backslash becomes a space. */
-  add(file: string, from: number, to: number, goesOn: boolean): void {
+  add(file: string, from: number, to: number, continues: boolean): void {
     this.#indexes.push(this.text.length);
     this.#offsets.push(from);
-    this.text += goesOn ? `${file.slice(from, to - 1)} ` : file.slice(from, to);
+    this.text += continues ? `${file.slice(from, to - 1)} ` : file.slice(from, to);
   }
 
   slice(from: number, to: number): JoinedText {

@@ -242,13 +242,13 @@ class Parser {
     const joined = new JoinedText();
     joined.add(text, start, firstEnd, true);
     let bytes = utf8Length(text.slice(start, firstEnd));
-    for (let goesOn = true; goesOn && this.#next < text.length; ) {
+    for (let continues = true; continues && this.#next < text.length; ) {
       const from = this.#next;
       const end = this.#readLine();
       const first = skipBlanks(this.#codes, from, end);
       if (first < end && isComment(this.#codes[first]!)) continue;
-      goesOn = isContinued(this.#codes, from, end);
-      joined.add(text, from, end, goesOn);
+      continues = isContinued(this.#codes, from, end);
+      joined.add(text, from, end, continues);
       bytes += utf8Length(text.slice(from, end));
       if (bytes > LINE_BYTES_MAX) this.#reportLength(this.#start, end);
     }
@@ -336,7 +336,7 @@ class Parser {
 
   #reportLength(start: number, end: number): void {
     if (this.#diagnostics.some(({ code }) => code === TOO_LONG.code)) return;
-    this.#tell(TOO_LONG, start, end);
+    this.#reportProblem(TOO_LONG, start, end);
   }
 
   /**
@@ -350,7 +350,7 @@ class Parser {
       if (at === -1) continue;
       const offset = node.start + at;
       const isLone = this.#text.charCodeAt(offset) !== REPLACEMENT_CHARACTER;
-      this.#tell(isLone ? LONE_SURROGATE : REPLACED, offset, offset + 1);
+      this.#reportProblem(isLone ? LONE_SURROGATE : REPLACED, offset, offset + 1);
     }
   }
 
@@ -358,11 +358,11 @@ class Parser {
   #report(problem: Problem, from: number, to: number): void {
     if (this.#quiet) return;
     const joined = this.#joined;
-    if (joined === undefined) this.#tell(problem, from, to);
-    else this.#tell(problem, joined.offsetOf(from), joined.endOf(to));
+    if (joined === undefined) this.#reportProblem(problem, from, to);
+    else this.#reportProblem(problem, joined.offsetOf(from), joined.endOf(to));
   }
 
-  #tell(problem: Problem, start: number, end: number): void {
+  #reportProblem(problem: Problem, start: number, end: number): void {
     const span = this.#lines.span(start, end);
     this.#diagnostics.push({ ...problem, file: this.#file, span });
   }

@@ -250,11 +250,11 @@ function isFileName(text: string): boolean {
 }
 
 /** Matches a redundant slash or a `.` component. */
-const UNSIMPLE = /\/\.?(?:\/|$)|^\.(?:\/|$)/;
+const REDUNDANT_COMPONENT = /\/\.?(?:\/|$)|^\.(?:\/|$)/;
 
 /** systemd's path_simplify(): no doubled or trailing slashes, no `.` components. */
 export function simplifyPath(path: string): string {
-  if (!UNSIMPLE.test(path)) return path;
+  if (!REDUNDANT_COMPONENT.test(path)) return path;
   const parts = path.split("/").filter((part) => part !== "" && part !== ".");
   return `${path.startsWith("/") ? "/" : ""}${parts.join("/")}`;
 }

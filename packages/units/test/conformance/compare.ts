@@ -25,7 +25,7 @@ export interface Comparison {
 /** Maximum arguments per call. The tools set no limit, but the command line has one. */
 const BATCH = 400;
 
-interface Said {
+interface ToolOutput {
   readonly stdout: string;
   readonly stderr: string;
   readonly exitCode: number | null;
@@ -35,7 +35,7 @@ function environment(zone: string): NodeJS.ProcessEnv {
   return { PATH: process.env["PATH"], LC_ALL: "C.UTF-8", TZ: zone, SYSTEMD_COLORS: "0" };
 }
 
-function ask(tool: string, args: readonly string[], zone: string): Said {
+function ask(tool: string, args: readonly string[], zone: string): ToolOutput {
   const { status, stdout, stderr, error } = spawnSync(tool, args, {
     encoding: "latin1",
     maxBuffer: 256 * 1024 * 1024,
@@ -75,7 +75,7 @@ const CALENDAR_BATCH = 100;
 const withoutNow = (text: string): string => text.replace(/^ *From now:.*\n/gm, "");
 
 /** Matches the start of an error. An endless search is reported in two lines. */
-const COMPLAINT = /(?<!^Infinite .*\n)(?=^Failed |^Infinite )/m;
+const ERROR_START = /(?<!^Infinite .*\n)(?=^Failed |^Infinite )/m;
 
 export function compareCalendars(texts: readonly string[]): Comparison {
   const differences: Difference[] = [];
@@ -83,18 +83,18 @@ export function compareCalendars(texts: readonly string[]): Comparison {
   for (const batch of batches(texts, CALENDAR_BATCH)) {
     const [zone, base] = BASES[turn++ % BASES.length]!;
     const args = ["calendar", "--iterations=4", `--base-time=${base}`, "--", ...batch];
-    const said = ask("systemd-analyze", args, zone);
+    const output = ask("systemd-analyze", args, zone);
     const zones = systemTimeZones({ local: zone });
     const baseTime = parseTimestamp(base, { zones });
-    const blocks = withoutNow(said.stdout).split(/^\n/m);
-    const complaints = new Map<string, string>();
-    for (const message of said.stderr.split(COMPLAINT)) {
-      complaints.set(/'(.*)': /s.exec(message)?.[1] ?? message, message);
+    const blocks = withoutNow(output.stdout).split(/^\n/m);
+    const errors = new Map<string, string>();
+    for (const message of output.stderr.split(ERROR_START)) {
+      errors.set(/'(.*)': /s.exec(message)?.[1] ?? message, message);
     }
     for (const [index, text] of batch.entries()) {
       const one = analyzeCalendar([text], { iterations: 4, baseTime, zones });
       const ours = bytes(withoutNow(one.stdout) + one.stderr);
-      const theirs = `${blocks[index] ?? ""}${complaints.get(bytes(text)) ?? ""}`;
+      const theirs = `${blocks[index] ?? ""}${errors.get(bytes(text)) ?? ""}`;
       if (ours !== theirs)
         differences.push({ what: `calendar in ${zone}`, input: text, ours, theirs });
     }
@@ -149,10 +149,10 @@ function inOrder(
   what: string,
   texts: readonly string[],
   [tool = "", ...args]: readonly string[],
-  ours: (batch: readonly string[]) => Said,
+  ours: (batch: readonly string[]) => ToolOutput,
 ): Comparison {
   const differences: Difference[] = [];
-  const check = (input: string, mine: Said, yours: Said): boolean => {
+  const check = (input: string, mine: ToolOutput, yours: ToolOutput): boolean => {
     const [left, right] = [JSON.stringify(mine), JSON.stringify(yours)];
     if (left === right) return true;
     if (input !== "") differences.push({ what, input, ours: left, theirs: right });
@@ -168,7 +168,7 @@ function inOrder(
   const right = texts.filter((text) => ours([text]).exitCode === 0);
   const wrong = texts.filter((text) => ours([text]).exitCode !== 0);
   for (const batch of batches(right, BATCH)) look(batch);
-  const answers = askEach(tool, args, wrong);
+  const answers = runOnEach(tool, args, wrong);
   for (const [index, text] of wrong.entries()) {
     const { stdout, stderr, exitCode } = ours([text]);
     check(text, { stdout: stdout + stderr, stderr: "", exitCode }, answers[index]!);
@@ -180,7 +180,7 @@ function inOrder(
 const EACH = `while IFS= read -r -d '' one; do "$@" -- "$one" 2>&1; printf '\\0%s\\0' $?; done`;
 
 /** Runs the tool on each text separately. `stdout` also contains stderr. */
-function askEach(tool: string, args: readonly string[], texts: readonly string[]): Said[] {
+function runOnEach(tool: string, args: readonly string[], texts: readonly string[]): ToolOutput[] {
   const { stdout, error } = spawnSync("bash", ["-c", EACH, "each", tool, ...args], {
     encoding: "latin1",
     input: Buffer.from(texts.map((text) => `${text}\0`).join("")).toString("latin1"),

@@ -1,7 +1,7 @@
 import { type Assignment, loadUnit, parseUnitFile, parseUnitName } from "../../src/index.js";
+import { type Assessment, ourAssessment, theirAssessment } from "../assessment.js";
 import { dumpUnits } from "../debug-output/dump.js";
 import { differingFacts } from "../debug-output/facts.js";
-import { type Judgement, ourJudgement, theirJudgement } from "../judge.js";
 import type { CorpusFile } from "./gather.js";
 import { verdictsOf } from "./verdicts.js";
 
@@ -63,13 +63,13 @@ function compareVerdicts(batch: ReadonlyMap<string, CorpusFile>): FileDifference
   for (const [name, { text, origin }] of batch) {
     const verdict = verdicts.get(name);
     if (verdict === undefined) continue;
-    const theirs = theirJudgement(verdict);
-    const ours = upTo(ourJudgement(name, text), theirs);
+    const theirs = theirAssessment(verdict);
+    const ours = upTo(ourAssessment(name, text), theirs);
     if (JSON.stringify(ours) === JSON.stringify(theirs)) continue;
     const all = new Map(
       parseUnitFile(text).assignments.map((one) => [one.keySpan.start.line, one] as const),
     );
-    const only = (some: Judgement, others: Judgement): (Assignment | undefined)[] =>
+    const only = (some: Assessment, others: Assessment): (Assignment | undefined)[] =>
       some.lines.filter((line) => !others.lines.includes(line)).map((line) => all.get(line));
     differences.push({
       ...{ origin, name, what: "verdict", ours: JSON.stringify(ours) },
@@ -81,7 +81,7 @@ function compareVerdicts(batch: ReadonlyMap<string, CorpusFile>): FileDifference
 }
 
 /** systemd reads no further than the first line that makes it refuse the unit. */
-function upTo(ours: Judgement, theirs: Judgement): Judgement {
+function upTo(ours: Assessment, theirs: Assessment): Assessment {
   if (!ours.refused || !theirs.refused) return ours;
   const last = theirs.lines.at(-1) ?? 0;
   return { ...ours, lines: ours.lines.filter((line) => line <= last) };

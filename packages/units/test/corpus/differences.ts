@@ -12,6 +12,6 @@ export function explain({ lines }: FileDifference): string | undefined {
 
 function onlyTheirs(line: Assignment | undefined): string | undefined {
   if (line === undefined) return undefined;
-  const isUnlooked = SECTIONS[line.section]?.keys[line.key]?.type.name === "text";
-  return isUnlooked ? "values of keys that are known by name only" : undefined;
+  const isUnchecked = SECTIONS[line.section]?.keys[line.key]?.type.name === "text";
+  return isUnchecked ? "values of keys that are known by name only" : undefined;
 }

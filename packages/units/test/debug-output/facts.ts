@@ -165,7 +165,7 @@ const DEPENDENCIES: readonly string[] = (
 ).split(" ");
 
 /** Other settings imply these: Slice=, PrivateTmp=, RuntimeDirectory=, BindToDevice=. */
-function isBrought(key: string, name: string): boolean {
+function isImplied(key: string, name: string): boolean {
   const isType = /\.(slice|mount|socket|device)$|^(systemd-|dbus)/.test(name);
   return key === "RequiresMountsFor" || isType;
 }
@@ -180,7 +180,7 @@ function dependenciesIn(
   return (dump.get(key) ?? [])
     .filter((line) => line.includes("origin-file"))
     .map((line) => line.slice(0, line.lastIndexOf(" (")))
-    .filter((name) => ours.has(name) || !(isBrought(key, name) || name === started));
+    .filter((name) => ours.has(name) || !(isImplied(key, name) || name === started));
 }
 
 /** Lines that are a set of words. */

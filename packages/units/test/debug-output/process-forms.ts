@@ -73,8 +73,8 @@ const capabilities: Form = (value: readonly string[], key, others) => {
   const taken = isBounding ? Object.entries(TAKEN).filter(([other]) => others[other] === true) : [];
   const gone = taken.flatMap(([, names]) => names);
   const left = value.filter((name) => !gone.includes(name));
-  const isUnsaid = left.length === (isBounding ? CAPABILITIES.size : 0);
-  return { [key]: isUnsaid ? [] : [words(left).toLowerCase()] };
+  const isDefault = left.length === (isBounding ? CAPABILITIES.size : 0);
+  return { [key]: isDefault ? [] : [words(left).toLowerCase()] };
 };
 
 const TAKEN: Readonly<Record<string, readonly string[]>> = {

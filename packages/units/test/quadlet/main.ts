@@ -47,8 +47,10 @@ for (const name of names) {
     quadlet === undefined && errors.every(({ message }) => /boolean/.test(message));
   if (isSystemds) continue;
   differences++;
-  const told = errors.map((one) => formatDiagnostic(one, text)).join("\n");
-  console.log(`${name}\n  podman ${theirs.get(name) ?? "takes it"}\n  here   ${told || "taken"}`);
+  const reported = errors.map((one) => formatDiagnostic(one, text)).join("\n");
+  console.log(
+    `${name}\n  podman ${theirs.get(name) ?? "takes it"}\n  here   ${reported || "taken"}`,
+  );
 }
 console.log(`${names.length} files, ${theirs.size} refused by podman: ${differences} differences`);
 process.exitCode = differences === 0 ? 0 : 1;

@@ -54,12 +54,12 @@ export const mutants = [
     name: "a lease is revoked by a deposed leader (etcd #12528, #15247)",
     changes: [
       {
-        file: "kv/src/member/routines/expiry.ts",
+        file: "kv/src/member/tasks/expiry.ts",
         find: "this.stop();\n    if (!leads) return;",
         replace: "if (!leads) return;",
       },
       {
-        file: "kv/src/member/routines/expiry.ts",
+        file: "kv/src/member/tasks/expiry.ts",
         find: '{ type: "lease-revoke", id, term }, { onlyAsLeader: true, term }',
         replace: '{ type: "lease-revoke", id }, {}',
       },

@@ -53,7 +53,7 @@ export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
     // Copy the event now, because its `prevKv` may be loaded lazily from disk.
     const shown = (event: WatchEvent) => ({ ...event });
     const events = batch.events.map(this.#prevKv ? shown : withoutPrevious);
-    return this.#queue.give({ ...batch, events });
+    return this.#queue.deliver({ ...batch, events });
   }
 
   #ended(end: WatchEnd): void {

@@ -46,7 +46,11 @@ export async function healthAnswer(backend: Backend, url: URL): Promise<HealthAn
   const { pathname, searchParams } = url;
   const excluded = new Set(searchParams.getAll("exclude"));
   if (pathname === "/health") {
-    const reason = await illness(backend, excluded, searchParams.get("serializable") === "true");
+    const reason = await unhealthyReason(
+      backend,
+      excluded,
+      searchParams.get("serializable") === "true",
+    );
     const isHealthy = reason === null;
     // etcd reports the reason only from 3.5 on.
     const why = isHealthy || backend.version.startsWith("3.4.") ? {} : { reason };
@@ -81,7 +85,7 @@ function checksAt(path: string): readonly CheckName[] | undefined {
 }
 
 /** Returns why the member is unhealthy, or null if it is healthy. */
-async function illness(
+async function unhealthyReason(
   backend: Backend,
   excluded: ReadonlySet<string>,
   isLocal: boolean,

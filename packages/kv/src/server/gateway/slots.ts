@@ -24,7 +24,7 @@ export class Slots {
     return () => {
       if (!taken) return;
       taken = false;
-      this.#give();
+      this.#grant();
     };
   }
 
@@ -43,7 +43,7 @@ export class Slots {
     });
   }
 
-  #give(): void {
+  #grant(): void {
     const next = this.#waiting.shift();
     if (next === undefined) this.#free++;
     else next();

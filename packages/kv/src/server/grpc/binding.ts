@@ -153,8 +153,10 @@ export class GrpcBinding {
 }
 
 /** Returns the error for an address that cannot be bound. */
-export function cannotListen(whom: string, address: string, cause: Error): KvError {
+export function cannotListen(audience: string, address: string, cause: Error): KvError {
   const inUse = cause.message.includes("EADDRINUSE");
   const why = inUse ? "the address is in use" : cause.message;
-  return new KvError("unavailable", `cannot listen for ${whom} on ${address}: ${why}`, { cause });
+  return new KvError("unavailable", `cannot listen for ${audience} on ${address}: ${why}`, {
+    cause,
+  });
 }

@@ -14,7 +14,7 @@ const CONTINUATIONS_MAX = 8;
 
 /** Time budget of one `push`, and the bytes parsed between two clock checks. */
 const TURN_MS = 1;
-const LOOK_BYTES = 2 * 1024;
+const CLOCK_CHECK_BYTES = 2 * 1024;
 
 /** Receives frames. A header block and its continuations arrive as one HEADERS frame. */
 export type FrameSink = (
@@ -60,7 +60,7 @@ export class FrameReader {
 
   #read(bytes: Buffer): boolean {
     const end = performance.now() + TURN_MS;
-    let looked = 0;
+    let scanned = 0;
     let isLate = false;
     let at = 0;
     if (!this.#begun) at = this.#preface(bytes);
@@ -75,8 +75,8 @@ export class FrameReader {
       const stream = bytes.readUInt32BE(at + 5) & 0x7fffffff;
       this.#frame(bytes[at + 3] as number, bytes[at + 4] as number, stream, bytes, start, next);
       at = next;
-      if (at - looked < LOOK_BYTES) continue;
-      looked = at;
+      if (at - scanned < CLOCK_CHECK_BYTES) continue;
+      scanned = at;
       isLate = performance.now() > end;
     }
     this.#rest = at < bytes.length ? bytes.subarray(at) : null;

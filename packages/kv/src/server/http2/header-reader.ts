@@ -5,7 +5,7 @@ import { ConnectionError, ErrorCode } from "./protocol.js";
 import { RequestHeaders } from "./request-headers.js";
 
 /** Longer blocks are not cached, because they contain values that change with each call. */
-const REMEMBERED_BYTES = 256;
+const CACHED_BYTES_MAX = 256;
 
 /**
  * Decodes a connection's header blocks. A client that repeats a call sends the same few indexes, so
@@ -13,7 +13,7 @@ const REMEMBERED_BYTES = 256;
  */
 export class HeaderReader {
   readonly #decoder = new HpackDecoder();
-  readonly #last: Buffer = Buffer.alloc(REMEMBERED_BYTES);
+  readonly #last: Buffer = Buffer.alloc(CACHED_BYTES_MAX);
   #lastLength = -1;
   #lastHeaders = new RequestHeaders();
 
@@ -28,7 +28,7 @@ export class HeaderReader {
       if (!(error instanceof HpackError)) throw error;
       throw new ConnectionError(ErrorCode.CompressionError, error.message);
     }
-    if (this.#decoder.changes === changes && end - start <= REMEMBERED_BYTES) {
+    if (this.#decoder.changes === changes && end - start <= CACHED_BYTES_MAX) {
       bytes.copy(this.#last, 0, start, end);
       this.#lastLength = end - start;
       this.#lastHeaders = headers;

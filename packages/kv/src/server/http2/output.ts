@@ -16,7 +16,7 @@ export class Output {
   constructor(socket: Duplex, onRoom: () => void) {
     this.#socket = socket;
     this.#onRoom = onRoom;
-    socket.on("drain", () => this.#tellRoom());
+    socket.on("drain", () => this.#notifyRoom());
   }
 
   /** Bytes buffered for the peer. */
@@ -53,10 +53,10 @@ export class Output {
     if (!this.#socket.writable) return;
     this.#socket.write(pieces.length === 1 ? first : Buffer.concat(pieces, bytes));
     // If the kernel took everything, no `drain` follows. Resume in a new turn, for fairness.
-    if (this.#isAwaited) setImmediate(() => this.#tellRoom());
+    if (this.#isAwaited) setImmediate(() => this.#notifyRoom());
   }
 
-  #tellRoom(): void {
+  #notifyRoom(): void {
     if (!this.#isAwaited || this.length > ROOM_BYTES) return;
     this.#isAwaited = false;
     this.#onRoom();

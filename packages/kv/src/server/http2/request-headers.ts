@@ -32,7 +32,7 @@ export class RequestHeaders {
     if (this.isTooLarge) return;
     const { name, value } = field;
     const isPseudo = name.startsWith(":");
-    if (!field.isValid || !this.#mayCome(name, value, isPseudo)) this.#isMalformed = true;
+    if (!field.isValid || !this.#isAllowedField(name, value, isPseudo)) this.#isMalformed = true;
     else if (!this.#fields.has(name)) this.#fields.set(name, value);
   }
 
@@ -78,7 +78,7 @@ export class RequestHeaders {
     return text === undefined ? null : Number(text);
   }
 
-  #mayCome(name: string, value: string, isPseudo: boolean): boolean {
+  #isAllowedField(name: string, value: string, isPseudo: boolean): boolean {
     if (isPseudo) {
       // Each pseudo-header may appear once, before all regular headers.
       return PSEUDO.has(name) && !this.#fields.has(name) && !this.#pseudoEnded;

@@ -1,11 +1,11 @@
 import { Buffer } from "node:buffer";
 import type { Duplex } from "node:stream";
+import { FrameRateLimiter } from "./frame-rate-limiter.js";
 import { FrameReader } from "./frame-reader.js";
 import { HeaderReader } from "./header-reader.js";
 import { type KeepAlive, Pings } from "./keep-alive.js";
 import { KeptBytes } from "./kept-bytes.js";
 import { Output } from "./output.js";
-import { FrameRateLimiter } from "./patience.js";
 import { PeerSettings } from "./peer-settings.js";
 import {
   ConnectionError,

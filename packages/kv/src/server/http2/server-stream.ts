@@ -235,9 +235,9 @@ export class ServerStream {
    * stream error, or `NoError`.
    */
   receive(chunk: Buffer | null, size: number, isLast: boolean): ErrorCode {
-    const mayCome = this.#receiveWindow.received(size);
+    const isAllowed = this.#receiveWindow.received(size);
     if (this.#hasReceivedAll) return ErrorCode.StreamClosed;
-    if (!mayCome) return ErrorCode.FlowControlError;
+    if (!isAllowed) return ErrorCode.FlowControlError;
     const length = chunk?.length ?? 0;
     this.#received += length;
     this.#hasReceivedAll = isLast;

@@ -1,9 +1,9 @@
 import { Buffer } from "node:buffer";
+import type { FrameRateLimiter } from "./frame-rate-limiter.js";
 import { unpadded } from "./frame-reader.js";
 import { encodeHeaders, NO_TABLE } from "./hpack/encoder.js";
 import type { KeptBytes } from "./kept-bytes.js";
 import type { Output } from "./output.js";
-import type { FrameRateLimiter } from "./patience.js";
 import type { PeerSettings } from "./peer-settings.js";
 import {
   ConnectionError,

@@ -26,6 +26,6 @@ test("a keep-alive is answered with the revision of before the renewal", async (
     };
     method.open({ write } as RpcStream).message(encode(writeLeaseId, 7n));
   });
-  const { ttl, header: told } = readLeaseTtlResponse(new Reader(answer));
-  expect([ttl, told.revision]).toEqual([10, 3]);
+  const { ttl, header: reported } = readLeaseTtlResponse(new Reader(answer));
+  expect([ttl, reported.revision]).toEqual([10, 3]);
 });

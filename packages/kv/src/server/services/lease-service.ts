@@ -95,7 +95,7 @@ export class LeaseService {
     await this.#backend.guard.user(options?.caller, options?.signal);
     const { grantedTtl, ttl } = await this.#atLeader(
       options,
-      () => this.#life(id),
+      () => this.#timeToLive(id),
       () => this.#leader.timeToLive(id, options?.signal),
     );
     return { id, ttl, grantedTtl, keys: keys && ttl >= 0 ? await this.#keys(id, options) : [] };
@@ -149,7 +149,7 @@ export class LeaseService {
     return ttl;
   }
 
-  #life(id: LeaseId): LeaseTime {
+  #timeToLive(id: LeaseId): LeaseTime {
     try {
       return this.#backend.lessor.timeToLive(id);
     } catch (error) {

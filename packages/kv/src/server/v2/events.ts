@@ -84,7 +84,7 @@ function keyEvent(changes: readonly WatchEvent[]): KeyEvent | undefined {
  * Whether a watcher sees the event. As in etcd, a recursive watcher sees hidden nodes only in the
  * history, which ends at `currentIndex`.
  */
-export function concerns(
+export function isVisibleTo(
   { node, removed }: KeyEvent,
   { path, recursive }: { readonly path: string; readonly recursive: boolean },
   currentIndex: number,

@@ -2,7 +2,7 @@ import { KvError } from "../../api/errors.js";
 import { encode, Reader, readWatchResponse, writeWatchRequest } from "../../codec/index.js";
 import type { HttpCall } from "../gateway/gateway.js";
 import type { BidiMethod } from "../rpc/rpc.js";
-import { concerns, eventJson, type KeyEvent, keyEvents } from "./events.js";
+import { eventJson, isVisibleTo, type KeyEvent, keyEvents } from "./events.js";
 import { EVERYTHING } from "./layout.js";
 import type { KeyRequest } from "./request.js";
 
@@ -64,7 +64,7 @@ export async function watchNode(
     }
     if (!response.headersSent) begin();
     for (const event of events) {
-      if (isOver || !concerns(event, request, revision)) continue;
+      if (isOver || !isVisibleTo(event, request, revision)) continue;
       response.write(`${JSON.stringify(eventJson(event, Date.now()))}\n`);
       if (!request.stream) finish();
     }

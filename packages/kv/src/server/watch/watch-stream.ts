@@ -29,7 +29,7 @@ const ZERO = Uint8Array.of(0);
 const WATCH_BYTES = 1024;
 
 /** Called when a watch is created or rejected. */
-export type WatchTold = (
+export type OnWatchCreated = (
   keys: { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array | undefined },
   user: string,
   error: KvError | null,
@@ -66,7 +66,7 @@ export class WatchStream {
   readonly #backend: WatchBackend;
   readonly #output: WatchOutput;
   readonly #caller: Caller | undefined;
-  readonly #told: WatchTold | null;
+  readonly #onCreated: OnWatchCreated | null;
   /** The user name; empty for an unauthenticated client. */
   #user: string;
   /** While authentication is on, requests are chained here to keep them in order. */
@@ -81,18 +81,18 @@ export class WatchStream {
   #open = true;
 
   /**
-   * Without a `caller`, any key may be watched. `told` is called for each created or rejected
+   * Without a `caller`, any key may be watched. `onCreated` is called for each created or rejected
    * watch.
    */
   constructor(
     backend: WatchBackend,
     output: WatchOutput,
     caller?: Caller,
-    told: WatchTold | null = null,
+    onCreated: OnWatchCreated | null = null,
   ) {
     this.#backend = backend;
     this.#output = output;
-    this.#told = told;
+    this.#onCreated = onCreated;
     this.#caller = caller;
     this.#user = caller?.commonName ?? "";
   }
@@ -138,7 +138,7 @@ export class WatchStream {
         if (range !== null) guard.checkRead(author, range.key, range.rangeEnd);
       } catch (error) {
         const refusal = toKvError(error);
-        this.#told?.(message.request, this.#user, refusal);
+        this.#onCreated?.(message.request, this.#user, refusal);
         this.#refuse(grpcText(refusal));
         return;
       }
@@ -150,7 +150,7 @@ export class WatchStream {
   #handle(message: WatchRequest): void {
     if (message.type === "create") this.#create(message.request);
     else if (message.type === "cancel") this.#cancel(message.watchId);
-    else if (message.type === "progress") this.#askProgress();
+    else if (message.type === "progress") this.#requestProgress();
   }
 
   /** The transport has room again. */
@@ -181,7 +181,7 @@ export class WatchStream {
       this.#start(id, request);
     } catch (error) {
       if (!KvError.is(error)) throw error;
-      this.#told?.(request, this.#user, error);
+      this.#onCreated?.(request, this.#user, error);
       this.#refuse(error.code === "permission-denied" ? grpcText(error) : error.message);
     }
   }
@@ -218,8 +218,8 @@ export class WatchStream {
     const entry: Entry = { ...range, id, prevKv, fragment, watcher, left, allowedBy };
     this.#entries.set(id, entry);
     this.#bytes += costOf(entry);
-    this.#told?.(range, this.#user, null);
-    this.#tell({ watchId: id, created: true });
+    this.#onCreated?.(range, this.#user, null);
+    this.#sendResponse({ watchId: id, created: true });
     if (this.#awaited?.add(id)) watcher.requestProgress();
   }
 
@@ -229,10 +229,10 @@ export class WatchStream {
   }
 
   #refuse(cancelReason: string): void {
-    this.#tell({ watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason });
+    this.#sendResponse({ watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason });
   }
 
-  #tell(head: {
+  #sendResponse(head: {
     readonly watchId: number;
     readonly created?: boolean;
     readonly canceled?: boolean;
@@ -248,7 +248,7 @@ export class WatchStream {
     if (entry === undefined) return;
     entry.watcher.cancel();
     this.#remove(entry);
-    this.#tell({ watchId: id, canceled: true });
+    this.#sendResponse({ watchId: id, canceled: true });
   }
 
   #remove(entry: Entry): void {
@@ -278,7 +278,7 @@ export class WatchStream {
     entry.watcher.cancel();
     this.#remove(entry);
     const cancelReason = grpcText(new KvError("permission-denied"));
-    this.#tell({ watchId: entry.id, canceled: true, cancelReason });
+    this.#sendResponse({ watchId: entry.id, canceled: true, cancelReason });
     return false;
   }
 
@@ -313,11 +313,11 @@ export class WatchStream {
     this.#remove(entry);
     if (end.reason === "compacted") {
       const { compactRevision } = end;
-      this.#tell({ watchId: entry.id, canceled: true, compactRevision });
+      this.#sendResponse({ watchId: entry.id, canceled: true, compactRevision });
       return;
     }
     if (end.reason === "refused") {
-      this.#tell({ watchId: entry.id, canceled: true, cancelReason: end.error.message });
+      this.#sendResponse({ watchId: entry.id, canceled: true, cancelReason: end.error.message });
       return;
     }
     if (!this.#open) return;
@@ -332,7 +332,7 @@ export class WatchStream {
    * Requests stream-wide progress. The response has ID −1 and is sent once every watcher has caught
    * up with the store. Concurrent requests share one response.
    */
-  #askProgress(): void {
+  #requestProgress(): void {
     if (this.#awaited !== null) return;
     this.#awaited = new Set(this.#entries.keys());
     for (const entry of [...this.#entries.values()]) entry.watcher.requestProgress();
@@ -349,8 +349,8 @@ export class WatchStream {
     if (this.#awaited.size === 0) {
       this.#awaited = null;
       const areSynced = [...this.#entries.values()].every(({ watcher }) => watcher.synced);
-      if (areSynced) this.#tell({ watchId: NO_WATCH_ID });
-      else this.#askProgress();
+      if (areSynced) this.#sendResponse({ watchId: NO_WATCH_ID });
+      else this.#requestProgress();
     }
     return awaited;
   }

@@ -27,7 +27,7 @@ export class KeyIndex {
   #leaf: LeafNode = this.#root as LeafNode;
   #at = 0;
   #found = false;
-  #sought: Key = "";
+  #searchKey: Key = "";
   readonly #sizeOf: SizeOf;
 
   constructor(sizeOf: SizeOf) {
@@ -80,13 +80,13 @@ export class KeyIndex {
     if (!this.#isBehindLast(key)) this.#leaf = this.#leafFor(key);
     this.#at = this.#leaf.lowerBound(key);
     this.#found = this.#leaf.keys[this.#at] === key;
-    this.#sought = this.#found ? this.#leaf.keys[this.#at]! : key;
+    this.#searchKey = this.#found ? this.#leaf.keys[this.#at]! : key;
     return this.#found ? this.#leaf.rows[this.#at] : undefined;
   }
 
   /** The index's string for the key of the last `seek`. Sharing it avoids a second copy. */
-  get soughtKey(): Key {
-    return this.#sought;
+  get searchKey(): Key {
+    return this.#searchKey;
   }
 
   /** Sets the entry for the key of the last `seek`. */
@@ -105,7 +105,7 @@ export class KeyIndex {
       this.#append(leaf, entry);
       return;
     }
-    leaf.keys.splice(this.#at, 0, this.#sought);
+    leaf.keys.splice(this.#at, 0, this.#searchKey);
     leaf.rows.splice(this.#at, 0, entry);
     if (entry >= 0) count(leaf, 1, this.#sizeOf(entry));
     if (leaf.keys.length > NODE_MAX) this.#splitLeaf(leaf);
@@ -282,7 +282,7 @@ export class KeyIndex {
    * Starts a new last leaf, so that sequential inserts leave full leaves instead of half-full ones.
    */
   #append(leaf: LeafNode, entry: number): void {
-    const right = new LeafNode([this.#sought], [entry]);
+    const right = new LeafNode([this.#searchKey], [entry]);
     this.#addLeafAfter(leaf, right);
     if (entry >= 0) count(right, 1, this.#sizeOf(entry));
   }

@@ -2,7 +2,7 @@ import { type Key, toKey } from "../key-range.js";
 import type { Row, VersionTable } from "../versions/version-table.js";
 
 /** Size of each block that keys are packed into. */
-const STRETCH_BYTES = 1024 * 1024;
+const BLOCK_BYTES = 1024 * 1024;
 /** Two lengths of up to five bytes. */
 const LENGTHS_BYTES_MAX = 10;
 
@@ -75,7 +75,7 @@ export class PackedKeys {
 /** Packs sorted keys into runs. */
 export class KeyPacker {
   readonly #table: VersionTable;
-  #bytes: Uint8Array = new Uint8Array(STRETCH_BYTES);
+  #bytes: Uint8Array = new Uint8Array(BLOCK_BYTES);
   #start = 0;
   #at = 0;
 
@@ -115,7 +115,7 @@ export class KeyPacker {
   #move(own: number): void {
     const run = this.#bytes.subarray(this.#start, this.#at);
     const needed = run.length + LENGTHS_BYTES_MAX + own;
-    this.#bytes = new Uint8Array(Math.max(STRETCH_BYTES, 2 * needed));
+    this.#bytes = new Uint8Array(Math.max(BLOCK_BYTES, 2 * needed));
     this.#bytes.set(run);
     this.#start = 0;
     this.#at = run.length;

@@ -79,7 +79,8 @@ export function* countSteps(keyspace: Keyspace, range: KeyRange, revision: numbe
   const isNewest = revision === 0 || (revision === keyspace.revision && !keyspace.isWriting);
   if (isNewest) return now;
   const [since, end] = [log.find(revision + 1), log.end];
-  if (end - since <= index.size) return now - (yield* bornSteps(keyspace, range, since, end));
+  if (end - since <= index.size)
+    return now - (yield* countCreatedSteps(keyspace, range, since, end));
   const search = { range, revision, descending: false, wants: () => true, keysOnly: true };
   let count = 0;
   for (const group of rowGroups(keyspace, search)) {
@@ -90,22 +91,22 @@ export function* countSteps(keyspace: Keyspace, range: KeyRange, revision: numbe
 }
 
 /** Returns the net number of keys created in the range between log positions `since` and `end`. */
-function* bornSteps(
+function* countCreatedSteps(
   { log, table }: Keyspace,
   range: KeyRange,
   since: number,
   end: number,
 ): Steps<number> {
-  let born = 0;
+  let created = 0;
   for (let place = since; place < end; place++) {
     if ((place - since) % STEP_ENTRIES === STEP_ENTRIES - 1) yield;
     const row = log.at(place);
     if (!inRange(range, table.key(row))) continue;
     const previous = table.previous(row);
     const existed = previous !== NO_ROW && !table.isTombstone(previous);
-    born += Number(!table.isTombstone(row)) - Number(existed);
+    created += Number(!table.isTombstone(row)) - Number(existed);
   }
-  return born;
+  return created;
 }
 
 export function hasFilter(request: RangeRequest): boolean {

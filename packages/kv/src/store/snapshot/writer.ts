@@ -22,7 +22,7 @@ import {
 const KEYS_PER_CHUNK = 2000;
 
 /** The point-in-time state that a snapshot records. */
-export interface SnapshotMoment {
+export interface SnapshotState {
   readonly revision: number;
   readonly compactRevision: number;
   readonly appliedIndex: number;
@@ -52,26 +52,26 @@ export function* withoutAhead(chunks: SnapshotChunks): Generator<Uint8Array, voi
 }
 
 /** Makes the bytes of a snapshot. */
-export type SnapshotWriter = (keyspace: Keyspace, moment: SnapshotMoment) => SnapshotChunks;
+export type SnapshotWriter = (keyspace: Keyspace, state: SnapshotState) => SnapshotChunks;
 
 /**
- * Yields the state at `moment` in chunks. Writes may continue between chunks, because versions are
+ * Yields the state at `state` in chunks. Writes may continue between chunks, because versions are
  * immutable and newer ones are skipped. The caller must keep the revision pinned, so that no
  * version is freed. `places` records each version's position.
  */
 export function* writeSnapshot(
   keyspace: Keyspace,
-  moment: SnapshotMoment,
+  state: SnapshotState,
   places: VersionPlaces | null = null,
 ): SnapshotChunks {
   const writer = new FrameWriter();
-  yield writer.frame(FRAME.header, headerPayload(moment));
-  for (const payload of leasePayloads(moment)) yield writer.frame(FRAME.leases, payload);
-  for (const payload of recordPayloads(moment.auth)) yield writer.frame(FRAME.auth, payload);
-  for (const payload of recordPayloads(moment.alarms)) yield writer.frame(FRAME.alarms, payload);
-  for (const payload of recordPayloads(moment.limits)) yield writer.frame(FRAME.limits, payload);
+  yield writer.frame(FRAME.header, headerPayload(state));
+  for (const payload of leasePayloads(state)) yield writer.frame(FRAME.leases, payload);
+  for (const payload of recordPayloads(state.auth)) yield writer.frame(FRAME.auth, payload);
+  for (const payload of recordPayloads(state.alarms)) yield writer.frame(FRAME.alarms, payload);
+  for (const payload of recordPayloads(state.limits)) yield writer.frame(FRAME.limits, payload);
   let versions = 0;
-  for (const part of versionFrames(keyspace, moment)) {
+  for (const part of versionFrames(keyspace, state)) {
     if (typeof part === "function") {
       yield part;
       continue;
@@ -81,7 +81,7 @@ export function* writeSnapshot(
     places?.add(writer.bytes + FRAME_HEAD, rows);
     yield writer.head(FRAME.versions, frame);
   }
-  yield writer.frame(FRAME.end, endPayload(moment.leases.size, versions, writer.count));
+  yield writer.frame(FRAME.end, endPayload(state.leases.size, versions, writer.count));
 }
 
 /** Versions in snapshot format, preceded by room for the frame header. */
@@ -90,14 +90,14 @@ export interface VersionFrame {
   readonly frame: Uint8Array;
 }
 
-/** Yields all versions retained at `moment`, about 64 KiB at a time. */
+/** Yields all versions retained at `state`, about 64 KiB at a time. */
 export function* versionFrames(
   keyspace: Keyspace,
-  moment: Pick<SnapshotMoment, "revision" | "compactRevision">,
+  state: Pick<SnapshotState, "revision" | "compactRevision">,
 ): Generator<VersionFrame | Ahead, void, undefined> {
   let from: string | undefined = "";
   while (from !== undefined) {
-    const chunk = collectChunk(keyspace, moment, from);
+    const chunk = collectChunk(keyspace, state, from);
     for (const { rows, bytes } of splitChunk(keyspace, chunk)) {
       const ahead = keyspace.table.ahead(rows);
       if (ahead !== undefined) yield ahead;
@@ -121,23 +121,23 @@ function* splitChunk({ table }: Keyspace, chunk: Chunk): Generator<Omit<Chunk, "
   yield { rows: first === 0 ? rows : rows.slice(first), bytes: left };
 }
 
-/** Returns a key's versions retained at `moment`, oldest first. */
+/** Returns a key's versions retained at `state`, oldest first. */
 function keptVersions(
   keyspace: Keyspace,
   newest: Row,
-  moment: Pick<SnapshotMoment, "revision" | "compactRevision">,
+  state: Pick<SnapshotState, "revision" | "compactRevision">,
 ): Row[] {
   const { table } = keyspace;
   const rows: Row[] = [];
   let row = newest;
-  while (row !== NO_ROW && table.mod(row) > moment.revision) row = table.previous(row);
-  while (row !== NO_ROW && table.mod(row) >= moment.compactRevision) {
+  while (row !== NO_ROW && table.mod(row) > state.revision) row = table.previous(row);
+  while (row !== NO_ROW && table.mod(row) >= state.compactRevision) {
     rows.push(row);
     row = table.previous(row);
   }
   // Add the version visible at the compacted revision, unless that revision replaced it.
   const oldest = rows.at(-1);
-  const isHidden = oldest !== undefined && table.mod(oldest) === moment.compactRevision;
+  const isHidden = oldest !== undefined && table.mod(oldest) === state.compactRevision;
   if (row !== NO_ROW && !isHidden && !table.isTombstone(row)) rows.push(row);
   return rows.reverse();
 }
@@ -151,7 +151,7 @@ interface Chunk {
 
 function collectChunk(
   keyspace: Keyspace,
-  moment: Pick<SnapshotMoment, "revision" | "compactRevision">,
+  state: Pick<SnapshotState, "revision" | "compactRevision">,
   from: Key,
 ): Chunk {
   const rows: Row[] = [];
@@ -163,7 +163,7 @@ function collectChunk(
       next = key;
       return false;
     }
-    for (const row of keptVersions(keyspace, rowOf(entry), moment)) {
+    for (const row of keptVersions(keyspace, rowOf(entry), state)) {
       rows.push(row);
       bytes += versionSize(keyspace.table.length(row));
     }
@@ -172,18 +172,18 @@ function collectChunk(
   return { rows, bytes, next };
 }
 
-function headerPayload(moment: SnapshotMoment): Uint8Array {
+function headerPayload(state: SnapshotState): Uint8Array {
   const payload = Buffer.alloc(MAGIC.length + 4 + 32);
   payload.set(MAGIC);
-  let at = payload.writeUInt32LE(versionOf(moment), MAGIC.length);
-  at = payload.writeDoubleLE(moment.revision, at);
-  at = payload.writeDoubleLE(moment.compactRevision, at);
-  at = payload.writeDoubleLE(moment.appliedIndex, at);
-  payload.writeDoubleLE(moment.appliedTerm, at);
+  let at = payload.writeUInt32LE(versionOf(state), MAGIC.length);
+  at = payload.writeDoubleLE(state.revision, at);
+  at = payload.writeDoubleLE(state.compactRevision, at);
+  at = payload.writeDoubleLE(state.appliedIndex, at);
+  payload.writeDoubleLE(state.appliedTerm, at);
   return payload;
 }
 
-function versionOf({ auth, leases, alarms, limits }: SnapshotMoment): number {
+function versionOf({ auth, leases, alarms, limits }: SnapshotState): number {
   if (limits.length > 0) return FORMAT_VERSION.withLimits;
   if (alarms.length > 0) return FORMAT_VERSION.withAlarms;
   if (leases.hasCheckpoints) return FORMAT_VERSION.withCheckpoints;
@@ -198,7 +198,7 @@ function* leaseRecords(leases: Iterable<LeaseTtl>): Generator<readonly [LeaseId,
   }
 }
 
-function* leasePayloads({ leases }: SnapshotMoment): Generator<Uint8Array, void, undefined> {
+function* leasePayloads({ leases }: SnapshotState): Generator<Uint8Array, void, undefined> {
   let payload = Buffer.alloc(FRAME_TARGET_BYTES);
   let at = 0;
   for (const [id, seconds] of leaseRecords(leases)) {

@@ -64,7 +64,7 @@ export class MemoryDisk implements Disk {
   #unsyncedNames: { readonly path: string; readonly keep: () => void }[] = [];
   readonly #directories: Set<string> = new Set();
   /** Incremented by each crash or kill, which invalidates the handles opened before it. */
-  #life = 0;
+  #generation = 0;
 
   async makeDirectory(path: string): Promise<void> {
     this.#directories.add(path);
@@ -87,8 +87,8 @@ export class MemoryDisk implements Disk {
       this.#rename(null, path, inode);
     }
     if (!inode) throw systemError("ENOENT", path);
-    const life = this.#life;
-    return new MemoryFile(this, inode, path, () => life === this.#life);
+    const generation = this.#generation;
+    return new MemoryFile(this, inode, path, () => generation === this.#generation);
   }
 
   readNow(path: string, into: Uint8Array, position: number): number {
@@ -130,7 +130,7 @@ export class MemoryDisk implements Disk {
    * start failing.
    */
   crash(options: CrashOptions = {}): void {
-    this.#life++;
+    this.#generation++;
     for (const { keep } of this.#unsyncedNames.slice(0, options.keepNames ?? 0)) keep();
     this.#unsyncedNames = [];
     this.#names = new Map(this.#durableNames);
@@ -144,7 +144,7 @@ export class MemoryDisk implements Disk {
    * still not durable.
    */
   kill(): void {
-    this.#life++;
+    this.#generation++;
   }
 
   #rename(from: string | null, to: string | null, inode: Inode | null): void {

@@ -226,7 +226,7 @@ export class Driver<Command, Result> {
 
   #send(): void {
     if (this.#outbox.length === 0) return;
-    this.#lingered = !this.#lingered && this.#isNewsOfCommit();
+    this.#lingered = !this.#lingered && this.#hasOnlyCommitUpdates();
     if (this.#lingered) {
       this.schedule();
       return;
@@ -242,7 +242,7 @@ export class Driver<Command, Result> {
    * Their proposers often propose again immediately. Delaying by one turn lets the update share
    * those appends, which halves the number of messages.
    */
-  #isNewsOfCommit(): boolean {
+  #hasOnlyCommitUpdates(): boolean {
     if (this.#toApply.length === 0) return false;
     // Never delay a membership change: once a removal is applied here, the removed member gets no
     // more messages, so it must be notified first.

@@ -158,7 +158,7 @@ export class Proposals {
 
   /** Resolves a proposal whose entry was applied. Ignores other members' proposals. */
   settle(id: ProposalId, result: unknown): void {
-    if (!this.#mine(id)) return;
+    if (!this.#isOwn(id)) return;
     const waiter = this.#take(id.sequence);
     if (!waiter) return;
     this.#metrics?.count("proposals_committed", 1);
@@ -166,7 +166,7 @@ export class Proposals {
   }
 
   fail(id: ProposalId, error: RaftError): void {
-    if (this.#mine(id)) this.#reject(id.sequence, error);
+    if (this.#isOwn(id)) this.#reject(id.sequence, error);
   }
 
   /**
@@ -195,7 +195,7 @@ export class Proposals {
     }
   }
 
-  #mine(id: ProposalId): boolean {
+  #isOwn(id: ProposalId): boolean {
     return id.origin === this.#origin && id.epoch === this.#epoch;
   }
 

@@ -62,20 +62,20 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   ): Promise<RaftGroup<Command, Result>> {
     const settings = resolveSettings(options);
     const random = options.random ?? Math.random;
-    const told: { runtime: MemberRuntime<Command, Result> | null; full: boolean } = {
+    const diskState: { runtime: MemberRuntime<Command, Result> | null; full: boolean } = {
       runtime: null,
       full: false,
     };
     const storage = await prepare(options, (full) => {
-      told.full = full;
-      told.runtime?.setDiskFull(full);
+      diskState.full = full;
+      diskState.runtime?.setDiskFull(full);
     });
     let runtime: MemberRuntime<Command, Result> | null = null;
     try {
       const draw = (n: number): number => Math.floor(random() * n);
       runtime = new MemberRuntime(settings, storage, draw);
-      told.runtime = runtime;
-      runtime.setDiskFull(told.full);
+      diskState.runtime = runtime;
+      runtime.setDiskFull(diskState.full);
       await runtime.start();
       return new RaftGroup(runtime);
     } catch (error) {

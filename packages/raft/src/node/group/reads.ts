@@ -17,7 +17,7 @@ interface Waiter {
  * it. An unanswered round is retried with a new token.
  */
 export class Reads {
-  readonly #ask: (context: Uint8Array) => void;
+  readonly #requestReadIndex: (context: Uint8Array) => void;
   readonly #origin: NodeId;
   readonly #metrics: RaftMetrics | undefined;
   readonly #epoch: number = randomInt(2 ** 47);
@@ -30,11 +30,11 @@ export class Reads {
   constructor(
     origin: NodeId,
     metrics: RaftMetrics | undefined,
-    ask: (context: Uint8Array) => void,
+    requestReadIndex: (context: Uint8Array) => void,
   ) {
     this.#origin = origin;
     this.#metrics = metrics;
-    this.#ask = ask;
+    this.#requestReadIndex = requestReadIndex;
   }
 
   /** The number of pending reads. */
@@ -118,7 +118,7 @@ export class Reads {
     setUint64(view, 8, this.#epoch);
     setUint64(view, 16, ++this.#sequence);
     this.#round = { waiters, token: tokenOf(context), ticks: 0 };
-    this.#ask(context);
+    this.#requestReadIndex(context);
   }
 
   #expire(waiters: Waiter[], now: number): Waiter[] {

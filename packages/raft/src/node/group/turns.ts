@@ -17,7 +17,7 @@ const TURNS: WeakMap<Clock, Turns> = new WeakMap();
 export class Turns {
   readonly #clock: Clock;
   #waiting: Turn[] = [];
-  #asked = false;
+  #isRequested = false;
 
   private constructor(clock: Clock) {
     this.#clock = clock;
@@ -36,17 +36,17 @@ export class Turns {
   /** Schedules one turn. */
   add(turn: Turn): void {
     this.#waiting.push(turn);
-    this.#ask();
+    this.#requestTurn();
   }
 
-  #ask(): void {
-    if (this.#asked) return;
-    this.#asked = true;
+  #requestTurn(): void {
+    if (this.#isRequested) return;
+    this.#isRequested = true;
     soon(this.#clock, this.#run);
   }
 
   readonly #run = (): void => {
-    this.#asked = false;
+    this.#isRequested = false;
     const turns = this.#waiting;
     this.#waiting = [];
     const until = this.#clock.now() + BUDGET_MS;
@@ -54,7 +54,7 @@ export class Turns {
       turn(until);
       if (at + 1 < turns.length && this.#clock.now() >= until) {
         this.#waiting = [...turns.slice(at + 1), ...this.#waiting];
-        this.#ask();
+        this.#requestTurn();
         return;
       }
     }

@@ -27,7 +27,7 @@ interface Read {
 }
 
 /** Determines the outcome of each damage, and the snapshot from which the member would start. */
-export function judge(read: Read): {
+export function assessDamage(read: Read): {
   readonly start: ReadSnapshot | null;
   readonly damages: readonly FolderDamage[];
 } {

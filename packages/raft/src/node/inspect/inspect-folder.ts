@@ -7,7 +7,7 @@ import type { Damage } from "../wal/damage.js";
 import { readSegments } from "../wal/open.js";
 import type { SegmentSummary } from "../wal/replay.js";
 import { segmentSequence } from "../wal/segment.js";
-import { judge } from "./damages.js";
+import { assessDamage } from "./damages.js";
 import { findFolder } from "./find-folder.js";
 import { membershipAfter } from "./membership-after.js";
 import { type ReadSnapshot, readIncoming, readSnapshotFiles } from "./snapshot-files.js";
@@ -60,7 +60,7 @@ export async function readFolder(
   const snapshots = await readSnapshotFiles(disk, kept, clusterId, content.snapshots);
   const hasLog = names.some((name) => segmentSequence(name) !== null);
   const { last } = replay;
-  const { start, damages } = judge({ directory, hasLog, content, last, found, snapshots });
+  const { start, damages } = assessDamage({ directory, hasLog, content, last, found, snapshots });
   const refused = damages.some(({ outcome }) => outcome === "refused");
   return {
     directory,

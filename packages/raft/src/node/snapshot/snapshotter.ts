@@ -2,8 +2,8 @@ import { type ConfState, type MemoryStorage, RaftError } from "../../index.js";
 import { encodeMembers } from "../group/members.js";
 import type { Clock, Member, OpenStoredState, StateChunks, StateMachine } from "../types.js";
 import type { DurableLog, SnapshotPoint } from "../wal/types.js";
+import { intervalFactorFor } from "./interval-factor.js";
 import type { SnapshotStore } from "./snapshot-store.js";
-import { stretchFor } from "./stretch.js";
 
 /** Snapshots kept: the newest, and the one before in case the newest turns out damaged. */
 const KEPT = 2;
@@ -30,7 +30,7 @@ export interface SnapshotterOptions {
 }
 
 /** Number of samples of the applied byte count per `bytes` of log. */
-const NOTES = 256;
+const SAMPLES = 256;
 
 /** The log position and membership that a snapshot corresponds to. */
 export interface SnapshotPlace {
@@ -49,9 +49,9 @@ export class Snapshotter {
   /** The index at which the last snapshot was started. */
   #index: number;
   #bytes = 0;
-  /** Bytes applied since startup. `#notes` samples this total by index. */
+  /** Bytes applied since startup. `#samples` samples this total by index. */
   #total = 0;
-  readonly #notes: { readonly index: number; readonly total: number }[];
+  readonly #samples: { readonly index: number; readonly total: number }[];
   /** Size of the last local snapshot, or 0 if none was taken yet. */
   #size = 0;
   #wanted = false;
@@ -67,7 +67,7 @@ export class Snapshotter {
   constructor(options: SnapshotterOptions, index: number) {
     this.#options = options;
     this.#index = index;
-    this.#notes = [{ index, total: 0 }];
+    this.#samples = [{ index, total: 0 }];
     this.#marks = options.marks.slice(-KEPT);
   }
 
@@ -75,8 +75,8 @@ export class Snapshotter {
   count(index: number, bytes: number): void {
     this.#bytes += bytes;
     this.#total += bytes;
-    if (this.#total - this.#notes.at(-1)!.total < this.#options.bytes / NOTES) return;
-    this.#notes.push({ index, total: this.#total });
+    if (this.#total - this.#samples.at(-1)!.total < this.#options.bytes / SAMPLES) return;
+    this.#samples.push({ index, total: this.#total });
   }
 
   /** The newest snapshot's index, 0 where there is none. */
@@ -122,9 +122,9 @@ export class Snapshotter {
 
   #isDue(index: number): boolean {
     const { entries, bytes, clock } = this.#options;
-    const stretch = stretchFor(this.#size);
-    if (index - this.#index >= entries * stretch) return true;
-    if (index !== this.#index && this.#bytes >= bytes * stretch) return true;
+    const factor = intervalFactorFor(this.#size);
+    if (index - this.#index >= entries * factor) return true;
+    if (index !== this.#index && this.#bytes >= bytes * factor) return true;
     // A snapshot taken since the request already satisfies it.
     if (this.newest >= index) this.#wanted = false;
     return this.#wanted && clock.now() >= this.#notBefore;
@@ -201,11 +201,11 @@ export class Snapshotter {
    */
   #lastDropped(index: number, total: number): number {
     const { keepEntries, bytes } = this.#options;
-    this.#notes.splice(
+    this.#samples.splice(
       0,
-      this.#notes.findIndex((note) => total - note.total <= bytes),
+      this.#samples.findIndex((note) => total - note.total <= bytes),
     );
-    return Math.min(index, Math.max(index - keepEntries, this.#notes[0]!.index));
+    return Math.min(index, Math.max(index - keepEntries, this.#samples[0]!.index));
   }
 
   /** True if a later snapshot arrived from the leader while this one was being written. */

@@ -38,8 +38,8 @@ export class DirectStream {
   #bytes = 0;
   #needed = LENGTH_BYTES;
   /** Whether data arrived since the last keepalive check, and whether a ping is outstanding. */
-  #heard = true;
-  #asked = false;
+  #hasReceived = true;
+  #isPingPending = false;
 
   constructor(options: DirectStreamOptions) {
     const { socket, onDrain, onClose, keepaliveMs } = options;
@@ -87,17 +87,17 @@ export class DirectStream {
    * The keepalive check. It is needed besides gRPC's, as packet loss may hit only this connection.
    */
   #check(): void {
-    if (this.#heard) this.#asked = false;
-    else if (this.#asked) this.destroy();
+    if (this.#hasReceived) this.#isPingPending = false;
+    else if (this.#isPingPending) this.destroy();
     else {
-      this.#asked = true;
+      this.#isPingPending = true;
       this.write(EMPTY);
     }
-    this.#heard = false;
+    this.#hasReceived = false;
   }
 
   #take(chunk: Buffer): void {
-    this.#heard = true;
+    this.#hasReceived = true;
     this.#parts.push(chunk);
     this.#bytes += chunk.length;
     if (this.#bytes < this.#needed) return;

@@ -7,7 +7,7 @@ import type { Addressed } from "./grpc-lane.js";
 import { GrpcPeer, type SnapshotOutcome } from "./grpc-peer.js";
 import { GrpcServer } from "./grpc-server.js";
 import { channelOptions, dialAddress, type TlsSource } from "./grpc-service.js";
-import { hasEnded } from "./has-ended.js";
+import { hasExited } from "./has-exited.js";
 import { messageName } from "./message-names.js";
 import type { Envelope } from "./wire.js";
 
@@ -36,7 +36,7 @@ export class GrpcHub {
   /** Per unreachable peer, the groups to notify after the current turn. */
   readonly #lost: Map<NodeId, Set<number>> = new Map();
   /** Peers being probed to see whether their process has exited. */
-  readonly #doubted: Set<NodeId> = new Set();
+  readonly #probing: Set<NodeId> = new Set();
   #closed = false;
 
   constructor(options: HubOptions) {
@@ -166,7 +166,7 @@ export class GrpcHub {
       onRefused,
       onBroken: () => {
         this.#lose(peer, [...this.#ports.keys()]);
-        void this.#doubt(peer, address);
+        void this.#probeExit(peer, address);
       },
       onDropped: (addressed) => this.#dropped(peer, addressed),
       onUnknown: (groups) => this.#lose(peer, groups),
@@ -205,12 +205,12 @@ export class GrpcHub {
     if (!lost) {
       lost = new Set();
       this.#lost.set(peer, lost);
-      setImmediate(() => this.#tellLost(peer));
+      setImmediate(() => this.#notifyLost(peer));
     }
     for (const group of groups) lost.add(group);
   }
 
-  #tellLost(peer: NodeId): void {
+  #notifyLost(peer: NodeId): void {
     const groups = this.#lost.get(peer) ?? [];
     this.#lost.delete(peer);
     for (const group of groups) this.#ports.get(group)?.handlers?.unreachable(peer);
@@ -219,11 +219,11 @@ export class GrpcHub {
   /**
    * After a broken connection, probes the peer and notifies its groups if its process has exited.
    */
-  async #doubt(peer: NodeId, address: string): Promise<void> {
-    if (this.#doubted.has(peer)) return;
-    this.#doubted.add(peer);
-    const ended = await hasEnded(address);
-    this.#doubted.delete(peer);
+  async #probeExit(peer: NodeId, address: string): Promise<void> {
+    if (this.#probing.has(peer)) return;
+    this.#probing.add(peer);
+    const ended = await hasExited(address);
+    this.#probing.delete(peer);
     if (!ended) return;
     for (const { handlers, peers } of this.#ports.values()) {
       if (peers.get(peer) === address) handlers?.ended?.(peer);

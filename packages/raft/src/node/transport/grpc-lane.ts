@@ -60,7 +60,7 @@ export class GrpcLane {
   /** The negotiated protocol. Null until the handshake completes. */
   #agreement: Agreement | null = null;
   /** Callers waiting for the handshake. They receive null if the attempt fails. */
-  #curious: ((agreement: Agreement | null) => void)[] = [];
+  #handshakeWaiters: ((agreement: Agreement | null) => void)[] = [];
   #queue: Addressed[] = [];
   #bytes = 0;
   #flushing = false;
@@ -95,7 +95,9 @@ export class GrpcLane {
   async agreed(): Promise<Agreement> {
     if (this.#agreement) return this.#agreement;
     if (this.#closed) throw new RaftError("stopped", "the connection is closed");
-    const agreement = await new Promise<Agreement | null>((resolve) => this.#curious.push(resolve));
+    const agreement = await new Promise<Agreement | null>((resolve) =>
+      this.#handshakeWaiters.push(resolve),
+    );
     if (agreement) return agreement;
     throw new RaftError("unavailable", `member ${this.#options.peer} cannot be reached`);
   }
@@ -124,7 +126,7 @@ export class GrpcLane {
     if (this.#closed) return;
     this.#flush();
     this.#closed = true;
-    this.#tellCurious();
+    this.#notifyHandshakeWaiters();
     if (this.#timer) clearTimeout(this.#timer);
     if (this.#stream) this.#stream.end();
     else this.#client.close();
@@ -133,7 +135,7 @@ export class GrpcLane {
   /** Closes immediately, without flushing. */
   destroy(): void {
     this.#closed = true;
-    this.#tellCurious();
+    this.#notifyHandshakeWaiters();
     if (this.#timer) clearTimeout(this.#timer);
     this.#stream?.destroy();
     this.#client.close();
@@ -173,15 +175,15 @@ export class GrpcLane {
       tls: this.#tls,
       onAgreed: (agreement) => {
         this.#agreement = agreement;
-        this.#tellCurious();
+        this.#notifyHandshakeWaiters();
       },
       onWritable: () => this.#flush(),
       onEnd: (refusal) => this.#broken(refusal),
     });
   }
 
-  #tellCurious(): void {
-    for (const tell of this.#curious.splice(0)) tell(this.#agreement);
+  #notifyHandshakeWaiters(): void {
+    for (const notify of this.#handshakeWaiters.splice(0)) notify(this.#agreement);
   }
 
   /** Handles the end of the stream. Reconnects with jitter, so that members do not dial in step. */
@@ -191,7 +193,7 @@ export class GrpcLane {
     this.#agreement = null;
     this.#failures = wasReady ? 0 : this.#failures + 1;
     if (wasReady) this.#dialedAt = performance.now();
-    this.#tellCurious();
+    this.#notifyHandshakeWaiters();
     if (this.#closed) {
       this.#client.close();
       return;

@@ -60,8 +60,8 @@ export class ListeningSource implements ConnectionSource {
     const tls = this.#tls?.();
     if (!tls) return createServer({ noDelay: true, ...ALIVE }, (socket) => this.#accept(socket));
     const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((pem) => Buffer.from(pem));
-    const asks = { requestCert: true, rejectUnauthorized: true, ALPNProtocols: ["h2"] };
-    return createTlsServer({ ca, cert, key, noDelay: true, ...ALIVE, ...asks }, (socket) =>
+    const clientAuth = { requestCert: true, rejectUnauthorized: true, ALPNProtocols: ["h2"] };
+    return createTlsServer({ ca, cert, key, noDelay: true, ...ALIVE, ...clientAuth }, (socket) =>
       this.#accept(socket),
     );
   }

@@ -100,7 +100,7 @@ class MemoryTransport implements Transport {
   #handlers: TransportHandlers | null = null;
   #inbox: Message[] = [];
   /** Number of delayed messages not yet in the inbox. */
-  #coming = 0;
+  #delayedCount = 0;
 
   constructor(id: NodeId, group: number, network: MemoryNetwork, clock: Clock) {
     if (!Number.isSafeInteger(group) || group < 0) {
@@ -146,12 +146,12 @@ class MemoryTransport implements Transport {
   /** Queues a message for this member; false when its queue is full. */
   take(message: Message): boolean {
     for (let copy = this.#network.copies(message, this.group); copy > 0; copy--) {
-      if (this.#inbox.length + this.#coming >= MAX_QUEUED) return false;
+      if (this.#inbox.length + this.#delayedCount >= MAX_QUEUED) return false;
       const ms = this.#network.delay(message, this.group);
       if (ms > 0) {
-        this.#coming++;
+        this.#delayedCount++;
         this.#clock.setTimeout(() => {
-          this.#coming--;
+          this.#delayedCount--;
           this.#enqueue(message);
         }, ms);
       } else this.#enqueue(message);

@@ -135,7 +135,7 @@ class Answers {
   }
 
   async next(): Promise<Buffer> {
-    if (this.#unread.length === 0 && !this.#end) await this.#news(STALL_MS);
+    if (this.#unread.length === 0 && !this.#end) await this.#waitForResponse(STALL_MS);
     const bytes = this.#unread.shift();
     if (bytes) return bytes;
     this.check();
@@ -144,12 +144,12 @@ class Answers {
 
   /** Resolves once the peer has stored the snapshot. There is no timeout. */
   async ended(): Promise<void> {
-    while (!this.#end) await this.#news(0);
+    while (!this.#end) await this.#waitForResponse(0);
     if (this.#end.error) throw this.#end.error;
   }
 
   /** Waits for a response or the final status, for at most `ms`. 0 means no timeout. */
-  async #news(ms: number): Promise<void> {
+  async #waitForResponse(ms: number): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = ms > 0 ? setTimeout(resolve, ms).unref() : undefined;
       this.#wake = () => {

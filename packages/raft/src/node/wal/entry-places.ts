@@ -11,7 +11,7 @@ interface Run {
 }
 
 /** A range of a segment that contains consecutive entries. */
-export interface Stretch {
+export interface EntryRange {
   readonly path: string;
   readonly nonce: number;
   /** The file offset of each entry's frame. */
@@ -58,7 +58,7 @@ export class EntryPlaces {
    * Locates a contiguous prefix of [low, high): at least one entry, and otherwise at most
    * `maxBytes` of the file. Returns null if `low` is unknown.
    */
-  find(low: number, high: number, maxBytes: number): Stretch | null {
+  find(low: number, high: number, maxBytes: number): EntryRange | null {
     const run = this.#runs.findLast(({ first }) => first <= low);
     if (run === undefined || low >= run.first + run.offsets.length) return null;
     const { path, nonce, first, offsets } = run;

@@ -1,7 +1,7 @@
 import { type Entry, type EntryType, RaftError } from "../../index.js";
 import { type Disk, errorCode } from "../disk/disk.js";
 import { damageError } from "./damage.js";
-import type { Stretch } from "./entry-places.js";
+import type { EntryRange } from "./entry-places.js";
 import { FrameType, readFrame } from "./frame.js";
 
 /**
@@ -9,8 +9,8 @@ import { FrameType, readFrame } from "./frame.js";
  * of a step. One message's worth takes a millisecond or two.
  * @throws RaftError `corrupt` naming file and offset, `storage-failed`
  */
-export function readEntries(disk: Disk, stretch: Stretch, index: number): Entry[] {
-  const { path, nonce, offsets, end } = stretch;
+export function readEntries(disk: Disk, range: EntryRange, index: number): Entry[] {
+  const { path, nonce, offsets, end } = range;
   const from = offsets[0]!;
   const bytes = new Uint8Array(Buffer.allocUnsafeSlow(end - from).buffer);
   const length = readNow(disk, path, bytes, from);

@@ -129,7 +129,7 @@ export class Wal implements DurableLog {
       leaveEntries: false,
       ...rest,
     };
-    const tell = onDiskFull ?? (() => {});
+    const notifyDiskFull = onDiskFull ?? (() => {});
     const { disk, directory } = options;
     const { replay, unread, active } = await openSegments(disk, directory, options);
     if (active) {
@@ -137,7 +137,7 @@ export class Wal implements DurableLog {
       const older = [...unread, ...replay.segments.slice(0, -1)];
       const { batch, last, places } = replay;
       const state = { batch, last, content, older, places };
-      return { wal: new Wal(options, tell, active, state), content };
+      return { wal: new Wal(options, notifyDiskFull, active, state), content };
     }
     const content: WalContent = {
       fresh: true,
@@ -151,7 +151,7 @@ export class Wal implements DurableLog {
     const first = await firstSegment(options);
     const places = new EntryPlaces();
     const state = { batch: 1, last: { index: 0, term: 0 }, content, older: [], places };
-    return { wal: new Wal(options, tell, first, state), content };
+    return { wal: new Wal(options, notifyDiskFull, first, state), content };
   }
 
   /** True while the disk has no room for another segment. */

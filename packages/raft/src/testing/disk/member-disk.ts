@@ -58,7 +58,7 @@ export class MemberDisk {
   }
 
   /** True if the disk may be damaged, which only recovery will reveal. */
-  get inDoubt(): boolean {
+  get mayBeDamaged(): boolean {
     return this.#disk.mayRefuse;
   }
 

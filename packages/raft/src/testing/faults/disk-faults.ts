@@ -4,7 +4,7 @@ import { startAgain } from "./process-faults.js";
 /** Fails a member's next fsync. The member is restarted later if it has stopped by then. */
 export const syncError: Fault = {
   kind: "syncErrorEvery",
-  strike(context) {
+  inject(context) {
     const member = context.random.pick(context.group.present);
     member.failNextSync();
     context.later(2_000, () => startAgain(context, member.id));
@@ -14,7 +14,7 @@ export const syncError: Fault = {
 /** Fills a disk temporarily. If it is the leader's, the leader transfers leadership. */
 export const diskFull: Fault = {
   kind: "diskFullEvery",
-  strike({ group, random, later }) {
+  inject({ group, random, later }) {
     const member = random.pick(group.present);
     member.setDiskFull(true);
     if (group.leader() === member) member.transferLeader(random.pick(group.present).id);
@@ -25,7 +25,7 @@ export const diskFull: Fault = {
 /** Stops a member and corrupts its log, provided that a majority of intact copies remains. */
 export const rot: Fault = {
   kind: "rotEvery",
-  strike(context) {
+  inject(context) {
     const { group, random } = context;
     const member = random.pick(group.present);
     if (!group.canLose(member.id)) return;
@@ -38,7 +38,7 @@ export const rot: Fault = {
 /** Destroys a member's disk, provided that a majority of intact copies remains. */
 export const wipe: Fault = {
   kind: "wipeEvery",
-  strike({ group, random }) {
+  inject({ group, random }) {
     const member = random.pick(group.present);
     if (group.canLose(member.id)) group.lose(member);
   },

@@ -17,5 +17,5 @@ export interface FaultContext {
 /** A kind of fault: the key of its rate in the scenario, and the function that injects it. */
 export interface Fault {
   readonly kind: keyof FaultRates;
-  strike(context: FaultContext): void;
+  inject(context: FaultContext): void;
 }

@@ -6,7 +6,7 @@ import type { Fault } from "./fault.js";
  */
 export const partition: Fault = {
   kind: "partitionEvery",
-  strike({ group, random, later }) {
+  inject({ group, random, later }) {
     const { network } = group;
     const ids = group.present.map(({ id }) => id);
     const [one, other] = [random.pick(ids), random.pick(ids)];

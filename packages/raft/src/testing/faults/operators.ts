@@ -16,7 +16,7 @@ const NO_CONTEXT = new Uint8Array(0);
 /** Calls `transferLeader`, `forgetLeader` or `campaign`, as an operator or a bug might. */
 export const disturb: Fault = {
   kind: "transferEvery",
-  strike({ group, random }) {
+  inject({ group, random }) {
     const member = anyMember(group, random);
     if (member === null) return;
     const choice = random.int(3);
@@ -29,7 +29,7 @@ export const disturb: Fault = {
 /** Members are added, removed, promoted and demoted, one or two at a time. */
 export const churn: Fault = {
   kind: "churnEvery",
-  strike({ group, random, scenario }) {
+  inject({ group, random, scenario }) {
     // Lost members must be replaced first. See `replaceLost`.
     if (group.isImpaired()) return;
     const member = random.chance(0.8) ? group.leader() : anyMember(group, random);

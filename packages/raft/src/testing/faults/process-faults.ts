@@ -3,7 +3,7 @@ import type { Fault, FaultContext } from "./fault.js";
 /** Crashes a member and restarts it, immediately or after a delay. */
 export const crash: Fault = {
   kind: "crashEvery",
-  strike(context) {
+  inject(context) {
     const { group, random } = context;
     const member = random.pick(group.present);
     group.stop(member);
@@ -14,7 +14,7 @@ export const crash: Fault = {
 /** Stalls a member, as garbage collection, a suspended virtual machine or swapping would. */
 export const pause: Fault = {
   kind: "pauseEvery",
-  strike({ group, random }) {
+  inject({ group, random }) {
     group.pause(random.pick(group.present).id, random.between(200, 5_000));
   },
 };
@@ -22,7 +22,7 @@ export const pause: Fault = {
 /** One step of a rolling upgrade: restarts a member on the next version, or an earlier one. */
 export const upgrade: Fault = {
   kind: "upgradeEvery",
-  strike(context) {
+  inject(context) {
     const { group, random } = context;
     const member = random.pick(group.present);
     group.stop(member);

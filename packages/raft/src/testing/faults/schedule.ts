@@ -1,4 +1,4 @@
-import { everybody, type SimulatedGroup } from "../group/group.js";
+import { allMembers, type SimulatedGroup } from "../group/group.js";
 import { QUIET_NETWORK } from "../group/network.js";
 import type { Random } from "../random.js";
 import type { Scenario } from "../scenario/scenario.js";
@@ -52,7 +52,7 @@ export class FaultSchedule {
     this.#over = true;
     network.heal();
     network.setFaults(QUIET_NETWORK);
-    const current = everybody(confState);
+    const current = allMembers(confState);
     const known = current.every((id) => members.get(id)!.appliedIndex >= confIndex);
     for (const member of this.#group.present) {
       if (known && !current.includes(member.id)) {
@@ -69,13 +69,13 @@ export class FaultSchedule {
     if (every === 0) return;
     const again = (): void => {
       if (this.#over) return;
-      this.#strike(fault, random.fork());
+      this.#inject(fault, random.fork());
       this.#group.queue.schedule(random.float() * 2 * every, again);
     };
     this.#group.queue.schedule(random.float() * 2 * every, again);
   }
 
-  #strike(fault: Fault, random: Random): void {
+  #inject(fault: Fault, random: Random): void {
     const number = ++this.count;
     if (this.#only !== null && !this.#only.has(number)) return;
     this.#group.note(null, "fault", { number, kind: fault.kind.slice(0, -"Every".length) });
@@ -84,7 +84,7 @@ export class FaultSchedule {
         if (!this.#over) run();
       });
     };
-    fault.strike({ group: this.#group, random, scenario: this.#scenario, later });
+    fault.inject({ group: this.#group, random, scenario: this.#scenario, later });
   }
 
   /** Periodically replaces lost members, as an operator would, even after healing. */

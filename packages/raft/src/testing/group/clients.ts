@@ -96,19 +96,19 @@ export class Clients {
       return;
     }
     // An accepted write may still take effect, so it must not be proposed twice.
-    if (isRead || waiting.member === null) this.#ask(id, waiting);
+    if (isRead || waiting.member === null) this.#sendToMember(id, waiting);
     if (!this.#waiting.has(id)) return;
     queue.schedule(waiting.retryMs, () => this.#attempt(id, waiting));
     waiting.retryMs *= 2;
   }
 
-  #ask(id: number, waiting: Waiting): void {
+  #sendToMember(id: number, waiting: Waiting): void {
     const leader = this.#random.chance(0.7) ? this.#host.leader() : null;
-    const asked = leader ?? this.#random.pick(this.#host.present);
-    if (asked.node === null) return;
-    waiting.member = asked;
-    this.#host.whenAwake(asked.id, (member) => {
-      if (this.#waiting.get(id) !== waiting || member !== asked) return;
+    const target = leader ?? this.#random.pick(this.#host.present);
+    if (target.node === null) return;
+    waiting.member = target;
+    this.#host.whenAwake(target.id, (member) => {
+      if (this.#waiting.get(id) !== waiting || member !== target) return;
       if (waiting.input.type === "read") member.readIndex(waiting.data);
       else if (!member.propose(waiting.data) && this.#waiting.has(id)) waiting.member = null;
     });

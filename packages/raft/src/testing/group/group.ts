@@ -37,7 +37,7 @@ const TYPE_NAMES = new Map<number, string>(
 );
 
 /** Returns all voters and learners of a configuration. */
-export function everybody(confState: ConfState): NodeId[] {
+export function allMembers(confState: ConfState): NodeId[] {
   const { voters, learners, votersOutgoing } = confState;
   return [...new Set([...voters, ...learners, ...votersOutgoing])];
 }
@@ -202,7 +202,7 @@ export class SimulatedGroup implements MemberContext {
   /** Returns the permanently lost members that are still in the configuration. */
   lostMembers(): NodeId[] {
     if (this.present.length === this.members.size) return [];
-    return everybody(this.confState).filter((id) => this.members.get(id)!.lost);
+    return allMembers(this.confState).filter((id) => this.members.get(id)!.lost);
   }
 
   /**
@@ -210,9 +210,9 @@ export class SimulatedGroup implements MemberContext {
    * proposed then, because `canLose` assumed that the other members stay.
    */
   isImpaired(): boolean {
-    return everybody(this.confState).some((id) => {
-      const { lost, inDoubt } = this.members.get(id)!;
-      return lost || inDoubt;
+    return allMembers(this.confState).some((id) => {
+      const { lost, mayBeDamaged } = this.members.get(id)!;
+      return lost || mayBeDamaged;
     });
   }
 
@@ -227,10 +227,10 @@ export class SimulatedGroup implements MemberContext {
     if (this.#replaced >= MAX_REPLACED || votersOutgoing.length > 0) return false;
     if (this.queue.now < this.#changeProposed + CHANGE_UNDER_WAY_MS) return false;
     if (this.invariants.changePending(this.confIndex)) return false;
-    for (const other of everybody(this.confState)) {
+    for (const other of allMembers(this.confState)) {
       const member = this.members.get(other)!;
       if (other === id) continue;
-      if (member.lost || member.inDoubt || member.appliedIndex < this.confIndex) return false;
+      if (member.lost || member.mayBeDamaged || member.appliedIndex < this.confIndex) return false;
     }
     return !voters.includes(id) || (voters.length - 1) * 2 > voters.length;
   }

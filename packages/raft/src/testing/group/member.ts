@@ -84,7 +84,7 @@ export class SimulatedMember implements Watched {
   /** With synchronous storage: a Ready is being written. */
   #busy = false;
   /** Incremented by each crash, which cancels the callbacks scheduled before it. */
-  #life = 0;
+  #generation = 0;
 
   constructor(options: MemberOptions, context: MemberContext) {
     const { id, minWrite, maxWrite } = options;
@@ -128,8 +128,8 @@ export class SimulatedMember implements Watched {
   }
 
   /** True if the member is down and its disk may be damaged, which only a start will reveal. */
-  get inDoubt(): boolean {
-    return this.node === null && this.#disk.inDoubt;
+  get mayBeDamaged(): boolean {
+    return this.node === null && this.#disk.mayBeDamaged;
   }
 
   /** Writes the group's initial snapshot to the disk. */
@@ -166,7 +166,7 @@ export class SimulatedMember implements Watched {
     this.#disk.crash(this.#random, () => this.#context.canLose(this.id));
     this.#applies = [];
     this.#busy = false;
-    this.#life++;
+    this.#generation++;
     this.#context.invariants.stopped(this.id);
     this.node = null;
     this.diskFull = false;
@@ -332,9 +332,9 @@ export class SimulatedMember implements Watched {
 
   /** Runs an action after a random delay, extended by any pause. A crash cancels it. */
   #after(min: number, max: number, run: () => void): void {
-    const life = this.#life;
+    const generation = this.#generation;
     const due = (): void => {
-      if (life !== this.#life || this.node === null) return;
+      if (generation !== this.#generation || this.node === null) return;
       const paused = this.#context.pausedFor(this.id);
       if (paused > 0) this.#context.queue.schedule(paused, due);
       else run();

@@ -171,7 +171,7 @@ class Search<State, Input, Output> {
         continue;
       }
       // Reached the return of an operation that is not linearized yet: backtrack.
-      const last = this.#giveBack();
+      const last = this.#backtrack();
       if (last === null) return { result: "not-linearizable", longest: this.#longest };
       state = last.state;
       at = last.call.next;
@@ -193,7 +193,7 @@ class Search<State, Input, Output> {
     return next;
   }
 
-  #giveBack(): { call: Event<Input, Output>; state: State } | null {
+  #backtrack(): { call: Event<Input, Output>; state: State } | null {
     if (this.#stack.length > this.#longest.length) this.#longest = this.#order();
     const last = this.#stack.pop();
     if (last === undefined) return null;

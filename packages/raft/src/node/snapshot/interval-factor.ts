@@ -1,13 +1,13 @@
 const MEBIBYTE = 1024 * 1024;
 /** Snapshots up to this size are taken at the configured interval. */
 const SMALL_BYTES = 64 * MEBIBYTE;
-const STRETCH_MAX = 4;
+const FACTOR_MAX = 4;
 
 /**
  * Returns the factor by which to lengthen the snapshot interval, given the last snapshot's size.
  * Writing 300 MiB every 50,000 entries would cost more than the entries do. The factor is at most
  * four, because the log is kept in memory until then and replayed at startup.
  */
-export function stretchFor(snapshotBytes: number): number {
-  return Math.min(STRETCH_MAX, Math.max(1, snapshotBytes / SMALL_BYTES));
+export function intervalFactorFor(snapshotBytes: number): number {
+  return Math.min(FACTOR_MAX, Math.max(1, snapshotBytes / SMALL_BYTES));
 }

@@ -3,7 +3,7 @@ import type { StoreMemberInfo } from "../../api/types.js";
 import type { Backend } from "../../server/backend.js";
 import { memberInfo } from "../../server/member-record.js";
 import { fetchRemoteHash } from "../remote-members.js";
-import type { Routine } from "./routine.js";
+import type { BackgroundTask } from "./background-task.js";
 
 interface MemberHash {
   readonly id: bigint;
@@ -14,7 +14,7 @@ interface MemberHash {
  * Implements etcd's `--corrupt-check-time`. The leader compares all members' hashes at one
  * revision, and raises the CORRUPT alarm for each member that differs from the majority.
  */
-export class CorruptionCheck implements Routine {
+export class CorruptionCheck implements BackgroundTask {
   readonly #backend: Backend;
   readonly #tls: (() => TlsOptions) | null;
   readonly #timer: NodeJS.Timeout;
@@ -49,7 +49,7 @@ export class CorruptionCheck implements Routine {
     const own = await store.hash(0);
     const members = log.members().map(memberInfo);
     const others = members.filter(({ id }) => id !== memberId);
-    const answers = await Promise.all(others.map((one) => this.#ask(one, own)));
+    const answers = await Promise.all(others.map((one) => this.#fetchHash(one, own)));
     const hashes = [{ id: memberId, hash: own.hash }, ...answers.filter((one) => one !== null)];
     const wrong = differing(hashes, members.length);
     for (const member of wrong) {
@@ -59,7 +59,7 @@ export class CorruptionCheck implements Routine {
   }
 
   /** Returns null if the member is down, behind, or has a different compacted revision. */
-  async #ask(
+  async #fetchHash(
     { id, peerUrls }: StoreMemberInfo,
     own: { readonly revision: number; readonly compactRevision: number },
   ): Promise<MemberHash | null> {

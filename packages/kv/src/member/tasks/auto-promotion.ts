@@ -1,13 +1,13 @@
 import type { Backend } from "../../server/backend.js";
 import { attributesOf, publicId } from "../../server/member-record.js";
 import type { ClusterService } from "../../server/services/cluster-service.js";
-import type { Routine } from "./routine.js";
+import type { BackgroundTask } from "./background-task.js";
 
 /** Interval between checks of the learners. */
 const CHECK_MS = 1000;
 
 /** On the leader, promotes learners as soon as they have caught up. */
-export class AutoPromotion implements Routine {
+export class AutoPromotion implements BackgroundTask {
   readonly #backend: Backend;
   readonly #cluster: ClusterService;
   readonly #timer: NodeJS.Timeout;

@@ -1,5 +1,5 @@
 import type { Backend } from "../../server/backend.js";
-import type { Routine } from "./routine.js";
+import type { BackgroundTask } from "./background-task.js";
 
 /** Maximum interval between checks. */
 const CHECK_MS_MAX = 10_000;
@@ -17,7 +17,7 @@ export interface HistoryKept {
  * until the history exceeds the revision count by 10%. Every member samples revisions, but only the
  * leader proposes, and the proposal is never forwarded.
  */
-export class AutoCompaction implements Routine {
+export class AutoCompaction implements BackgroundTask {
   readonly #backend: Backend;
   readonly #kept: HistoryKept;
   readonly #now: () => number;

@@ -2,7 +2,7 @@ import { loadUnit, parseUnitFile } from "../src/index.js";
 import type { Verdict } from "./systemd.js";
 
 /** A unit's diagnostics, in a form that is comparable between this package and systemd. */
-export interface Judgement {
+export interface Assessment {
   readonly lines: readonly number[];
   readonly refused: boolean;
 }
@@ -22,14 +22,16 @@ const OURS: ReadonlySet<string> = new Set([
   "missing-instance",
 ]);
 
-export function ourJudgement(name: string, text: string): Judgement {
+export function ourAssessment(name: string, text: string): Assessment {
   const { unit, diagnostics } = loadUnit(name, parseUnitFile(text));
   // Informational notes do not count.
-  const told = diagnostics.filter(({ severity, code }) => severity !== "info" && !OURS.has(code));
-  const lines = told.filter((one) => !WHOLE.has(one.code)).map((one) => one.span.start.line);
+  const reported = diagnostics.filter(
+    ({ severity, code }) => severity !== "info" && !OURS.has(code),
+  );
+  const lines = reported.filter((one) => !WHOLE.has(one.code)).map((one) => one.span.start.line);
   return { lines: [...new Set(lines)].sort((a, b) => a - b), refused: unit === undefined };
 }
 
-export function theirJudgement({ lines, refused }: Verdict): Judgement {
+export function theirAssessment({ lines, refused }: Verdict): Assessment {
   return { lines: [...lines].sort((a, b) => a - b), refused };
 }

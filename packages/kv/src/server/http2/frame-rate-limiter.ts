@@ -1,5 +1,5 @@
-import { TokenBucket } from "./allowance.js";
 import { ConnectionError, ErrorCode } from "./protocol.js";
+import { TokenBucket } from "./token-bucket.js";
 
 /**
  * Burst and rate limit for streams that are reset right after opening (CVE-2023-44487). Calls that

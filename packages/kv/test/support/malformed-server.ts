@@ -4,7 +4,7 @@ import { Server, ServerCredentials, type ServerDuplexStream } from "@grpc/grpc-j
 const identity = (bytes: Buffer): Buffer => bytes;
 
 /** A gRPC server with a single method that says what no server of a store does. */
-export async function startFalseServer(
+export async function startMalformedServer(
   path: string,
   type: "bidi" | "serverStream",
   handle: (call: ServerDuplexStream<Buffer, Buffer>) => void,

@@ -4,19 +4,19 @@ import type { Services } from "../../server/services/services.js";
 import type { MemberSettings } from "../options.js";
 import { AutoCompaction } from "./auto-compaction.js";
 import { AutoPromotion } from "./auto-promotion.js";
+import type { BackgroundTask } from "./background-task.js";
 import { CorruptionCheck } from "./corruption-check.js";
 import { Expiry } from "./expiry.js";
 import { LeaseCheckpoints } from "./lease-checkpoints.js";
-import type { Routine } from "./routine.js";
 import { SpaceCheck } from "./space-check.js";
 
 /** Starts the background tasks that the settings enable. */
-export function startRoutines(
+export function startTasks(
   backend: Backend,
   services: Services,
   peerTls: (() => TlsOptions) | null,
   settings: MemberSettings,
-): readonly Routine[] {
+): readonly BackgroundTask[] {
   const { historyKept, leaseCheckpointMs, autoPromoteLearners, corruptCheckMs } = settings;
   const keepsAll = historyKept.revisions === null && historyKept.ms === null;
   return [

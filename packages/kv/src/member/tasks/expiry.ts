@@ -1,5 +1,5 @@
 import type { Backend } from "../../server/backend.js";
-import type { Routine } from "./routine.js";
+import type { BackgroundTask } from "./background-task.js";
 
 /** The longest pause between two checks, in milliseconds. The lease clock treats twice this as a stall. */
 const CHECK_MS = 250;
@@ -10,7 +10,7 @@ const CHECK_MS_MIN = 5;
  * On the leader, revokes expired leases. A revoke carries the term in which the lease was found
  * expired and is never forwarded, so a deposed leader revokes nothing.
  */
-export class Expiry implements Routine {
+export class Expiry implements BackgroundTask {
   readonly #backend: Backend;
   #term = 0;
   /** On the `performance.now()` clock. */

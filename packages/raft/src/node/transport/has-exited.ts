@@ -14,15 +14,15 @@ const PAUSE_MS = 25;
  * means that the process has exited. Returns false if it is accepted, or on a timeout, which proves
  * nothing.
  */
-export async function hasEnded(address: string): Promise<boolean> {
+export async function hasExited(address: string): Promise<boolean> {
   for (let left = TRIES; ; left--) {
-    const answer = await knock(address);
+    const answer = await tryConnect(address);
     if (answer !== "taken" || left === 1) return answer === "refused";
     await sleep(PAUSE_MS);
   }
 }
 
-function knock(address: string): Promise<"taken" | "refused" | "silence"> {
+function tryConnect(address: string): Promise<"taken" | "refused" | "silence"> {
   return new Promise((resolve) => {
     const socket = connect({ ...placeOf(address), timeout: ANSWER_MS });
     let answer: "taken" | "refused" | "silence" = "silence";

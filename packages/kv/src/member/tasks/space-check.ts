@@ -1,10 +1,10 @@
 import type { Backend } from "../../server/backend.js";
-import type { Routine } from "./routine.js";
+import type { BackgroundTask } from "./background-task.js";
 
 /** Interval between checks. */
 const CHECK_MS = 5_000;
 /** Consecutive checks that must find free space, so that a manual disarm still finds the alarm. */
-const LOOKS = 6;
+const CHECKS_TO_CLEAR = 6;
 /**
  * Fraction of the quota that must be free, so that the next writes do not raise the alarm again.
  */
@@ -14,10 +14,10 @@ const FREE = 0.1;
  * Clears this member's NOSPACE alarm once deletions and a compaction have left free space for half
  * a minute. etcd requires `etcdctl alarm disarm` for this.
  */
-export class SpaceCheck implements Routine {
+export class SpaceCheck implements BackgroundTask {
   readonly #backend: Backend;
   readonly #timer: NodeJS.Timeout;
-  #roomy = 0;
+  #checksWithRoom = 0;
 
   constructor(backend: Backend) {
     this.#backend = backend;
@@ -28,8 +28,9 @@ export class SpaceCheck implements Routine {
   check(): void {
     const { store, limits, memberId: member, alarms } = this.#backend;
     const hasRoom = store.dbSizeInUse <= limits.quotaBytes * (1 - FREE);
-    this.#roomy = hasRoom && store.alarms.has("no-space", member) ? this.#roomy + 1 : 0;
-    if (this.#roomy < LOOKS) return;
+    this.#checksWithRoom =
+      hasRoom && store.alarms.has("no-space", member) ? this.#checksWithRoom + 1 : 0;
+    if (this.#checksWithRoom < CHECKS_TO_CLEAR) return;
     alarms
       .change({ action: "deactivate", member, alarm: "no-space" })
       // The next check retries.

@@ -2,7 +2,7 @@ import type { TlsOptions } from "@flotilla/raft/node";
 import type { Backend } from "../../server/backend.js";
 import { memberInfo } from "../../server/member-record.js";
 import { fetchRemoteMembers } from "../remote-members.js";
-import type { Routine } from "./routine.js";
+import type { BackgroundTask } from "./background-task.js";
 
 /** Interval between checks, in election timeouts. */
 const ELECTIONS = 5;
@@ -12,13 +12,13 @@ const ELECTIONS = 5;
  * and its elections are ignored. A member without a leader therefore asks the others whether it is
  * still in the cluster.
  */
-export class RemovalCheck implements Routine {
+export class RemovalCheck implements BackgroundTask {
   /** Resolves when the cluster has removed this member. */
   readonly removed: Promise<void>;
   readonly #backend: Backend;
   readonly #tls: (() => TlsOptions) | null;
   readonly #timer: NodeJS.Timeout;
-  #asking = false;
+  #isChecking = false;
 
   constructor(backend: Backend, tls: (() => TlsOptions) | null) {
     this.#backend = backend;
@@ -28,10 +28,10 @@ export class RemovalCheck implements Routine {
       found = resolve;
     });
     this.#timer = setInterval(async () => {
-      if (this.#asking || backend.leadership.leader !== 0) return;
-      this.#asking = true;
+      if (this.#isChecking || backend.leadership.leader !== 0) return;
+      this.#isChecking = true;
       if (await this.#isRemoved()) found();
-      this.#asking = false;
+      this.#isChecking = false;
     }, ELECTIONS * backend.electionMs);
     this.#timer.unref();
   }

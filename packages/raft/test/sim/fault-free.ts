@@ -1,7 +1,7 @@
 import type { Scenario } from "../../src/testing/index.js";
 
 /** Three members on quick disks and a good network, and no faults. */
-export const calm: Scenario = {
+export const faultFree: Scenario = {
   voters: 3,
   spares: 0,
   tickMs: 100,

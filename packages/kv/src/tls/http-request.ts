@@ -13,7 +13,7 @@ export interface HttpTls {
   readonly checkServerIdentity?: () => undefined;
 }
 
-export interface HttpAskOptions {
+export interface HttpRequestOptions {
   readonly tls: HttpTls;
   /** Covers reading the response body too. */
   readonly timeoutMs: number;
@@ -29,10 +29,10 @@ export interface HttpAskOptions {
  * Sends an HTTP request to a member's URL (`http(s)://host:port` or `unix(s)://path`). Rejects on
  * timeout.
  */
-export async function httpAsk(
+export async function sendHttpRequest(
   url: string,
   path: string,
-  { tls, timeoutMs, signal: given, ...options }: HttpAskOptions,
+  { tls, timeoutMs, signal: given, ...options }: HttpRequestOptions,
 ): Promise<IncomingMessage> {
   const timeout = AbortSignal.timeout(timeoutMs);
   const signal = given === undefined ? timeout : AbortSignal.any([given, timeout]);

@@ -1,5 +1,5 @@
 import type { Backend } from "../../server/backend.js";
-import type { Routine } from "./routine.js";
+import type { BackgroundTask } from "./background-task.js";
 
 /** Maximum leases per command, as in etcd. Commands are proposed one at a time. */
 const BATCH_MAX = 1000;
@@ -8,7 +8,7 @@ const BATCH_MAX = 1000;
  * Lease checkpoints, as in etcd. Every `intervalMs`, the leader replicates the remaining time of
  * long leases, so that an election does not reset them to their full TTL.
  */
-export class LeaseCheckpoints implements Routine {
+export class LeaseCheckpoints implements BackgroundTask {
   readonly #backend: Backend;
   readonly #intervalMs: number;
   #timer: NodeJS.Timeout | undefined;
@@ -25,7 +25,7 @@ export class LeaseCheckpoints implements Routine {
     this.stop();
     if (!leads) return;
     this.#term = term;
-    this.#timer = setInterval(() => this.#tell(), this.#intervalMs);
+    this.#timer = setInterval(() => this.#checkpoint(), this.#intervalMs);
     this.#timer.unref();
   }
 
@@ -34,7 +34,7 @@ export class LeaseCheckpoints implements Routine {
     this.#term = 0;
   }
 
-  async #tell(): Promise<void> {
+  async #checkpoint(): Promise<void> {
     if (this.#running) return;
     this.#running = true;
     const term = this.#term;
