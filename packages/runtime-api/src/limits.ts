@@ -1,10 +1,10 @@
-/** Resource limits for a group of processes. */
-export interface ResourceLimits {
-  /** Percent of one CPU. */
+/** Limits on the CPU, memory, tasks and I/O of a group of processes. An absent field means no limit. */
+export interface CgroupLimits {
+  /** Percent of one CPU: 50 for CPUQuota=50%. */
   readonly cpuQuotaPercent?: number;
   /** The period over which the quota is measured, from 1 to 1000. Default 100. */
   readonly cpuQuotaPeriodMs?: number;
-  /** 1 to 10000, default 100. 0 means only idle CPU time. */
+  /** 1 to 10000, default 100. 0 means only idle CPU time. May be fractional if from CPUShares=. */
   readonly cpuWeight?: number;
   /** Numbers and ranges of processors: `0-3,7`. */
   readonly allowedCpus?: string;
@@ -21,6 +21,10 @@ export interface ResourceLimits {
   /** The relative I/O weight, 1 to 10000. Default 100. */
   readonly ioWeight?: number;
   readonly ioDevices?: readonly DeviceLimits[];
+}
+
+/** Resource limits and access rules for a group of processes. */
+export interface ResourceLimits extends CgroupLimits {
   /** The device nodes that processes may open and create. Default: all. */
   readonly devices?: readonly DeviceAccess[];
   /** The remote addresses that processes may communicate with. */

@@ -1,9 +1,12 @@
+import type { CgroupLimits } from "@flotilla/runtime-api/limits";
 import type { CalendarSpec } from "./calendar/spec.js";
 import type { ContainerSection } from "./container/types.js";
 import type { VolumePolicy } from "./keys/volume-policy-key.js";
 import type { PodSection } from "./pod/types.js";
 import type { SecretUse } from "./quadlet/types.js";
 import type { IngressRule } from "./values/ingress-rule.js";
+
+export type { DeviceLimits } from "@flotilla/runtime-api/limits";
 
 /** A position: 1-based physical line and column (UTF-16 units), and 0-based offset. */
 export interface Position {
@@ -154,31 +157,10 @@ export interface ExitStatusSet {
 }
 
 /** A unit's resource limits (systemd.resource-control(5)). An absent field means no limit. */
-export interface ResourceControl {
-  /** Percent of one CPU (CPUQuota=50% → 50). */
-  readonly cpuQuotaPercent?: number;
-  /** The period over which the quota is measured. */
-  readonly cpuQuotaPeriodMs?: number;
-  /** 0 for `idle`. May be fractional if converted from CPUShares=. */
-  readonly cpuWeight?: number;
-  /** Numbers and ranges: `0-3,7`. */
-  readonly allowedCpus?: string;
-  readonly allowedMemoryNodes?: string;
-  /** Memory that is never reclaimed. Infinity protects all of it. */
-  readonly memoryMinBytes?: number;
-  /** Memory that is reclaimed only if no unprotected memory is available. */
-  readonly memoryLowBytes?: number;
-  /** Above this, processes are throttled and their memory is reclaimed. */
-  readonly memoryHighBytes?: number;
-  readonly memoryMaxBytes?: number;
-  readonly memorySwapMaxBytes?: number;
+export interface ResourceControl extends CgroupLimits {
   /** For a slice: the default for its child units. */
   readonly defaultMemoryMinBytes?: number;
   readonly defaultMemoryLowBytes?: number;
-  readonly tasksMax?: number;
-  /** 1 to 10000. Default 100. */
-  readonly ioWeight?: number;
-  readonly ioDevices?: readonly DeviceLimits[];
   /** Default `auto`, which allows all devices if `deviceAllow` is absent. */
   readonly devicePolicy?: "closed" | "strict";
   readonly deviceAllow?: readonly DeviceRights[];
@@ -200,20 +182,6 @@ export interface DeviceRights {
   readonly device: string;
   /** A subset of `rwm`: read, write and mknod. */
   readonly rights: string;
-}
-
-/** I/O limits for a block device. */
-export interface DeviceLimits {
-  /** The device node, or a file on the device. */
-  readonly path: string;
-  readonly weight?: number;
-  /** Bytes per second. */
-  readonly readBytesMax?: number;
-  readonly writeBytesMax?: number;
-  readonly readsMax?: number;
-  readonly writesMax?: number;
-  /** Other units are throttled if this unit's I/O latency exceeds it. */
-  readonly latencyTargetMs?: number;
 }
 
 /** How a unit's processes are stopped (systemd.kill(5)). */
