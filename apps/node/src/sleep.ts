@@ -1,13 +1,6 @@
+import { setTimeout } from "node:timers/promises";
+
 /** Waits `ms` milliseconds or until `signal` aborts, whichever is first; never rejects. */
 export function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    if (signal.aborted) return resolve();
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener("abort", done);
-  });
+  return setTimeout(ms, undefined, { signal }).catch(() => {});
 }

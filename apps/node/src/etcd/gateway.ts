@@ -1,6 +1,7 @@
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
+import { messageOf } from "../errors.js";
 import {
   CLIENT_SRV_FLAGS,
   type ClientSrv,
@@ -115,7 +116,7 @@ export async function startGateway(
     server.listen(port, address);
     await once(server, "listening");
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new UsageError(`etcd gateway: cannot listen on ${host}:${port}: ${why}`);
   }
   const bound = server.address();

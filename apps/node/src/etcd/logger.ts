@@ -1,5 +1,6 @@
 import type { DestinationStream, Logger } from "pino";
 import { pino } from "pino";
+import { messageOf } from "../errors.js";
 import { isTrue, UsageError } from "./flags/spec.js";
 import type { Flags } from "./flags/specs.js";
 import { RotatedFile, type Rotation } from "./rotated-file.js";
@@ -111,7 +112,7 @@ function destination(
         : pino.destination({ dest, sync: true, append: true });
     return isConsole ? { write: (line) => void stream.write(consoleLine(line)) } : stream;
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new UsageError(`-log-outputs: cannot write to ${dest}: ${why}`, { cause: error });
   }
 }

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { MemberOptions } from "@flotilla/kv";
+import { messageOf } from "../errors.js";
 import { durationMs } from "./flags/duration.js";
 import { aboveZero, UsageError } from "./flags/spec.js";
 import type { Flags } from "./flags/specs.js";
@@ -45,7 +46,7 @@ function keyOf(file: string | undefined): Uint8Array | undefined {
   try {
     return readFileSync(file);
   } catch (error) {
-    throw new UsageError(`-auth-token: ${error instanceof Error ? error.message : String(error)}`);
+    throw new UsageError(`-auth-token: ${messageOf(error)}`);
   }
 }
 

@@ -1,6 +1,7 @@
 import { Buffer } from "node:buffer";
 import { closeSync, fstatSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { KvError } from "../api/errors.js";
+import { messageOf } from "../api/message-of.js";
 import type { AuditEntry, AuditFileOptions } from "./types.js";
 
 /**
@@ -22,7 +23,7 @@ export class AuditFile {
       this.#descriptor = openSync(options.file, "a", 0o600);
       this.#bytes = fstatSync(this.#descriptor).size;
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       throw new KvError("unavailable", `cannot write the audit log: ${why}`, { cause });
     }
   }

@@ -2,6 +2,7 @@ import { Buffer } from "node:buffer";
 import type { FileHandle } from "node:fs/promises";
 import { open } from "node:fs/promises";
 import { KvError } from "../api/errors.js";
+import { messageOf } from "../api/message-of.js";
 
 /** Size of each read. Pages are mostly read in sequence. */
 const BLOCK_BYTES = 262_144;
@@ -29,7 +30,7 @@ export class PageSource implements AsyncDisposable {
       const { size } = await file.stat();
       return new PageSource(path, file, size);
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       throw new KvError("unavailable", `cannot read ${path}: ${why}`, { cause: error });
     }
   }

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { mkdir, open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { KvError } from "../api/errors.js";
+import { messageOf } from "../api/message-of.js";
 import { renameSynced } from "../files/rename-synced.js";
 import { clusterIdOf, initialMemberId } from "../server/member-record.js";
 import type { MemberSettings } from "./options.js";
@@ -149,8 +150,4 @@ export async function saveIdentity(directory: string, identity: Identity): Promi
   } catch (error) {
     throw new KvError("unavailable", `cannot write ${file}: ${messageOf(error)}`, { cause: error });
   }
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -2,6 +2,7 @@ import { Buffer } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import type { TlsOptions } from "@flotilla/raft/node";
 import { KvError } from "../api/errors.js";
+import { messageOf } from "../api/message-of.js";
 import { CLUSTER_ID } from "../api/metadata.js";
 import type { StoreMemberInfo } from "../api/types.js";
 import {
@@ -48,7 +49,7 @@ export async function fetchRemoteMembers(
     }
     return { clusterId: BigInt(`0x${id}`), members: parseMembers(text) };
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
+    const why = messageOf(cause);
     throw new KvError("unavailable", `cannot fetch the member list from ${peerUrl}: ${why}`, {
       cause,
     });

@@ -1,5 +1,6 @@
 import { text } from "node:stream/consumers";
 import { KvError } from "../api/errors.js";
+import { messageOf } from "../api/message-of.js";
 import type { KeyValueClient } from "../client/connect.js";
 import { type ConnectionTls, TlsSource } from "../client/connection-tls.js";
 import {
@@ -60,7 +61,7 @@ async function memberMetrics(urls: readonly string[], tls: HttpTls): Promise<Pla
       const body = await text(answer);
       return { status: answer.statusCode ?? 502, headers: { "content-type": type }, body };
     } catch (error) {
-      reasons.push(`${url}: ${error instanceof Error ? error.message : String(error)}`);
+      reasons.push(`${url}: ${messageOf(error)}`);
     }
   }
   return {

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { RaftError } from "@flotilla/raft";
 import { KvError } from "../api/errors.js";
+import { messageOf } from "../api/message-of.js";
 import type { Author, Command, CommandResult, PlainCommand, ResponseHeader } from "../api/types.js";
 import { AuthGuard, type Caller } from "../auth/auth-guard.js";
 import { ANONYMOUS, TRUSTED } from "../auth/authorize.js";
@@ -259,7 +260,7 @@ export function toKvError(error: unknown): KvError {
   if (KvError.is(error)) return error;
   const cause = { cause: error };
   if (!RaftError.is(error)) {
-    const message = error instanceof Error ? error.message : String(error);
+    const message = messageOf(error);
     const cancelled = error instanceof Error && error.name === "AbortError";
     return new KvError(cancelled ? "cancelled" : "internal", message, cause);
   }

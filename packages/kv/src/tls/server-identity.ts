@@ -6,6 +6,7 @@ import {
   type TlsOptions,
 } from "node:tls";
 import { KvError } from "../api/errors.js";
+import { messageOf } from "../api/message-of.js";
 import { type AllowedNames, refusalOf } from "./allowed-names.js";
 import { selfSigned } from "./certificate.js";
 import { cipherList } from "./cipher-suites.js";
@@ -159,7 +160,7 @@ export function checkPem(options: SecureContextOptions, certFile: string | undef
   try {
     createSecureContext(options);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     const of = certFile === undefined ? "the CA file" : `${certFile} and its key`;
     throw new KvError("invalid-options", `cannot use ${of}: ${why}`, { cause: error });
   }
@@ -169,7 +170,7 @@ export function readPem(file: string): Buffer {
   try {
     return readFileSync(file);
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new KvError("invalid-options", `cannot read the TLS file ${file}: ${why}`, {
       cause: error,
     });

@@ -1,4 +1,5 @@
 import { readConfigText } from "../../config/config-text.js";
+import { messageOf } from "../../errors.js";
 import { checkFlag } from "../flags/parse.js";
 import { UsageError } from "../flags/spec.js";
 import { type Flags, setFlag, specOf } from "../flags/specs.js";
@@ -55,7 +56,7 @@ export async function readConfigFile(file: string): Promise<ConfigFile> {
     }
     return { flags, passedOver, repeated };
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = messageOf(error);
     throw new UsageError(`-config-file ${file}: ${why}`, { cause: error });
   }
 }

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "../../errors.js";
 import { BootstrapError } from "./errors.js";
 
 /** Maximum cluster size, so that a mistyped size fails instead of waiting forever. */
@@ -114,7 +115,7 @@ async function withRetry<T>(ask: () => Promise<T>, options: JoinOptions): Promis
       return await ask();
     } catch (error) {
       if (error instanceof BootstrapError || options.signal.aborted) throw error;
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       options.onWait?.(`the discovery service does not answer: ${why}`);
       await sleep(wait, undefined, { signal: options.signal });
     }

@@ -1,6 +1,7 @@
 import type { DescMessage, JsonObject, JsonValue } from "@bufbuild/protobuf";
 import { fromBinary, fromJson, toBinary, toJson } from "@bufbuild/protobuf";
 import { KvError } from "../../api/errors.js";
+import { messageOf } from "../../api/message-of.js";
 import { DEPTH_MAX } from "../../codec/reader.js";
 import { parseJson } from "./json-documents.js";
 import type { GatewayRoute } from "./routes.js";
@@ -12,7 +13,7 @@ export function encodeRequest({ method }: GatewayRoute, json: string): Uint8Arra
     checkEnums(method.input, request);
     return toBinary(method.input, fromJson(method.input, request, { ignoreUnknownFields: true }));
   } catch (error) {
-    throw malformedJson(error instanceof Error ? error.message : String(error));
+    throw malformedJson(messageOf(error));
   }
 }
 

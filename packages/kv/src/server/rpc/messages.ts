@@ -1,5 +1,6 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { messageOf } from "../../api/message-of.js";
 import type { ResponseHeader } from "../../api/types.js";
 import { malformed } from "../../codec/index.js";
 import type * as pb from "../../gen/etcdserverpb/rpc_pb.js";
@@ -12,7 +13,7 @@ export function readMessage<S extends DescMessage>(schema: S, bytes: Uint8Array)
   try {
     return fromBinary(schema, bytes);
   } catch (error) {
-    throw malformed(error instanceof Error ? error.message : String(error));
+    throw malformed(messageOf(error));
   }
 }
 
