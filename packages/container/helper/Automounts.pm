@@ -65,7 +65,7 @@ sub open_automount {
     die "$path is already an automount point\n"
       if !defined $left->{group} || (slurp("/proc/$left->{group}/cmdline") // '') =~ /^flotilla/;
     # Of a helper that was killed. Another file system may lie over it.
-    can_look($path) or die "$path: processes left by a killed helper are blocked on this mount point; kill them\n";
+    is_accessible($path) or die "$path: processes left by a killed helper are blocked on this mount point; kill them\n";
     $automount->{device} = $left->{device};
     call_for($automount, [CATATONIC, ''], [SETPIPEFD, pack 'l', fileno $kernel]) or die "$path: $!\n";
   } else {
@@ -76,7 +76,7 @@ sub open_automount {
     $automount->{device} = (lstat $path)[0];
   }
   nonblock($pipe);
-  add_watch(fileno $pipe, sub { read_wish($key) }, 0);
+  add_watch(fileno $pipe, sub { read_request($key) }, 0);
   return $automount;
 }
 
@@ -123,7 +123,7 @@ sub leave_guard {
 }
 
 # Whether nobody waits at a place whose helper is gone: who looks would wait with them.
-sub can_look {
+sub is_accessible {
   my ($path) = @_;
   my $pid = fork // return 0;
   if ($pid == 0) {
@@ -139,7 +139,7 @@ sub can_look {
   return 0;
 }
 
-sub read_wish {
+sub read_request {
   my ($key) = @_;
   my $automount = $automount{$key};
   my $got = sysread $automount->{pipe}, my $packet, PACKET_MAX;

@@ -69,7 +69,7 @@ sub become {
 
 # All of it with nothing to execute, by a process that has time for it: what it touches is there afterwards.
 # Signals stay blocked: it may have been taken already, and what is sent to it is for what it becomes.
-sub rehearse {
+sub warm_up {
   my (%given) = @_;
   eval { prepare({ %given, signals => POSIX::SigSet->new }, sub { die "nothing to execute\n" }) };
 }

@@ -96,7 +96,7 @@ use Watch;
 use parent 'Exporter';
 
 our @EXPORT = qw(
-  announce attach attached can_be_met congested converse daemon_pid end_conversation failed flush_out
+  announce attach attached is_reachable congested set_handlers daemon_pid stop_listening failed flush_out
   listen_in ok refuse_client send_frame waiting_writer
 );
 
@@ -115,7 +115,7 @@ my ($dispatch, $lost, $listener, $listening_in, $daemon);
 
 # dispatch: called with each message's fields. lost: called when the daemon has gone, with the
 # frames that it was not sent whole.
-sub converse {
+sub set_handlers {
   my (%given) = @_;
   ($dispatch, $lost) = @given{qw(dispatch lost)};
 }
@@ -138,7 +138,7 @@ my $socket_file;    # device and inode of the socket that this helper bound
 
 sub socket_file { return join ':', (lstat("$listening_in/" . SOCKET))[0, 1] }
 
-sub can_be_met { no warnings 'uninitialized'; return socket_file() eq $socket_file }
+sub is_reachable { no warnings 'uninitialized'; return socket_file() eq $socket_file }
 
 # Another daemon may connect here once this one has gone. Only the owner may: the mode says so.
 sub listen_in {
@@ -155,11 +155,11 @@ sub listen_in {
   $listening_in = $directory;
   $socket_file = socket_file();
   nonblock($listener);
-  add_watch(fileno($listener), \&meet, 0);
+  add_watch(fileno($listener), \&accept_daemon, 0);
   return 1;
 }
 
-sub meet {
+sub accept_daemon {
   accept(my $client, $listener) or return;
   # The end of the present daemon may be there to be read.
   read_commands() if attached();
@@ -174,7 +174,7 @@ sub refuse_client {
 }
 
 # No daemon is met any more.
-sub end_conversation {
+sub stop_listening {
   return unless $listener;
   remove_watch(fileno $listener);
   # If the directory was emptied meanwhile, the socket there belongs to another helper.

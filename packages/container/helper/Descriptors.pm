@@ -11,7 +11,7 @@ use Watch;
 use parent 'Exporter';
 
 our @EXPORT = qw(
-  close_descriptor close_loose hold_descriptors keep_descriptor kept_descriptors kept_handle mourn_hung_up
+  close_descriptor close_loose hold_descriptors keep_descriptor kept_descriptors kept_handle close_hung_up
 );
 
 use constant {
@@ -94,7 +94,7 @@ sub read_hang_ups {
 }
 
 # Those that no daemon was told of, or that one knew of and left.
-sub mourn_hung_up { close_descriptor($_) for grep { $descriptor{$_}{hung_up} } keys %descriptor }
+sub close_hung_up { close_descriptor($_) for grep { $descriptor{$_}{hung_up} } keys %descriptor }
 
 sub close_descriptor {
   my ($key) = @_;

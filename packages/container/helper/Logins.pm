@@ -36,7 +36,7 @@ sub note_login {
     my $name = $type == 7 ? $user : '';
     my $record = pack LAYOUT, $type, $$, $line, $short, $name, '', 0, 0, POSIX::getpgrp(), time, 0;
     write_now($short, sub { $record });
-    write_ever($record);
+    append_wtmp($record);
   }
 }
 
@@ -52,7 +52,7 @@ sub note_logout {
     my ($exited, $killed, $dumped) = (1, 2, 3);
     my @end = $signal ? ($status & 128 ? $dumped : $killed, $signal) : ($exited, $status >> 8);
     my $record = sub { pack LAYOUT, DEAD_PROCESS, $pid, $line, $short, '', '', @end, 0, $_[0], 0 };
-    write_ever($record->(time));
+    append_wtmp($record->(time));
     return $record->(0);
   });
 }
@@ -76,7 +76,7 @@ sub write_now {
   if (defined $new) { sysseek $file, $at, SEEK_SET; syswrite $file, $new }
 }
 
-sub write_ever {
+sub append_wtmp {
   my ($record) = @_;
   sysopen(my $file, EVER, O_WRONLY | O_APPEND) or return;
   syswrite $file, $record;

@@ -122,7 +122,7 @@ sub arrange {
     elsif ($kind eq 'temporary') { push @read_only, mount_tmpfs($path, $detail) }
     elsif ($kind eq 'processes') { mount_kernel('proc', $path, $detail) }
     elsif ($kind eq 'queues') { mount_kernel('mqueue', $path, '') }
-    elsif ($kind eq 'devices') { few_devices() }
+    elsif ($kind eq 'devices') { mount_private_devices() }
     elsif (-d $path) { push @read_only, mount_tmpfs($path, 'mode=000,nr_inodes=2,ro') }
     else { place(copy_of($null), $path) }
   }
@@ -233,7 +233,7 @@ sub mount_kernel {
     or die "$type on $path with $options: $!\n";
 }
 
-sub few_devices {
+sub mount_private_devices {
   my %kept = map { ($_ => copy_tree("/dev/$_")) }
     grep { -e "/dev/$_" } qw(null zero full random urandom tty pts shm mqueue hugepages);
   my %is_directory = map { ($_ => -d "/dev/$_") } keys %kept;

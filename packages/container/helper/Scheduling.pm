@@ -5,7 +5,7 @@ use warnings;
 use System;
 use parent 'Exporter';
 
-our @EXPORT = qw(hasten hurry schedule);
+our @EXPORT = qw(boost_killed set_realtime schedule);
 
 sub schedule {
   my ($fail, $spec) = @_;
@@ -52,7 +52,7 @@ sub mask_of {
 
 # Real-time round robin for this process, or not any more: it goes before all that share the processors.
 # What it forks does not inherit that. Where it is not allowed, nothing changes.
-sub hurry {
+sub set_realtime {
   my ($whether) = @_;
   my ($round_robin, $reset_on_fork) = (2, 0x40000000);
   my $priority = pack 'l', $whether ? 2 : 0;
@@ -60,7 +60,7 @@ sub hurry {
 }
 
 # Nearly the same for the threads of a process that has been sent SIGKILL: it needs a processor to end.
-sub hasten {
+sub boost_killed {
   my ($pid) = @_;
   opendir(my $threads, "/proc/$pid/task") or return;
   my $priority = pack 'l', 1;

@@ -14,10 +14,10 @@ use constant MESSAGE_MAX => 65536;   # what an empty pipe takes without anybody 
 my $spare;
 my $is_possible;
 
-# Forks one, unless there is one. In it $rehearse is called with its handles, and, when it is taken, $become with
+# Forks one, unless there is one. In it $warm_up is called with its handles, and, when it is taken, $become with
 # them and with what take_spare was given; that never returns.
 sub make_spare {
-  my ($stdin, $rehearse, $become) = @_;
+  my ($stdin, $warm_up, $become) = @_;
   # Asked here, of a number that no descriptor has: a child that finds out by itself may be taken before its end.
   $is_possible //= syscall($SYS->{close_range}, 0xffffffff, 0xffffffff, 0) == 0;
   return if $spare || !$is_possible;
@@ -30,7 +30,7 @@ sub make_spare {
     # It must not keep open what the helper closes: sockets, and the other ends of pipes.
     close_others($stdin, $stdout_child, $stderr_child, $report_child, $wait) or POSIX::_exit(1);
     my %handle = (stdin => $stdin, stdout => $stdout_child, stderr => $stderr_child, report => $report_child);
-    $rehearse->(\%handle);
+    $warm_up->(\%handle);
     my $message = '';
     # Not up to the pipe's end: other children may have that open for a while.
     until (length $message >= 4 && length $message >= 4 + unpack 'N', $message) {

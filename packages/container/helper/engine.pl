@@ -53,7 +53,7 @@ sub is_running { return defined $pidfd && !is_readable($pidfd, 0) }
 sub kill_process {
   return unless is_running();
   syscall PIDFD_SEND_SIGNAL, $pidfd, 9, 0, 0;
-  hasten($pid);
+  boost_killed($pid);
   1 until is_readable($pidfd, undef);
 }
 
@@ -98,7 +98,7 @@ sub guard {
     eval { call("POST $subject/kill") };
     exit 1;
   };
-  hurry(1);
+  set_realtime(1);
   1 until is_readable(fileno $proxy, undef);
   kill_process();
   exit 0;

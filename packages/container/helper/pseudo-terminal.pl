@@ -60,13 +60,13 @@ while ($is_open || $shown ne '') {
   if (vec $writable, fileno $master, 1) {
     my $keys = $typed;
     give($master, \$typed);
-    tell_withheld(substr $keys, 0, length($keys) - length $typed);
+    signal_withheld_keys(substr $keys, 0, length($keys) - length $typed);
   }
   last if vec($writable, fileno STDOUT, 1) && !give(\*STDOUT, \$shown);
 }
 
 # ^C and ^\ end such a process nevertheless, as other signals do: whoever runs it can see to that.
-sub tell_withheld {
+sub signal_withheld_keys {
   my ($keys) = @_;
   ioctl $master, TCGETS, my $modes = "\0" x 36 or return;
   my ($flags, @signal_keys) = (unpack 'L4 C C2', $modes)[3, 5, 6];

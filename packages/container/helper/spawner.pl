@@ -90,7 +90,7 @@ sub main {
     open_signalfd();
   };
   if (!$signals) { chomp(my $reason = $@); refuse($reason) }
-  converse(dispatch => \&dispatch, lost => \&daemon_lost);
+  set_handlers(dispatch => \&dispatch, lost => \&daemon_lost);
   $adopt_s = $option{'adopt-ms'} / 1000;
   if ($adopt_s > 0) {
     listen_in($option{socket}) or refuse("$option{socket}: $!");
@@ -102,7 +102,7 @@ sub main {
   add_watch(fileno($signals), sub { sysread $signals, my $ignored, 4096; reap() }, 0);
   send_frame('ready', VERSION, $$, OLDEST, FEATURES);
   turn() until $over;
-  end_conversation();
+  stop_listening();
   end_spare();
   stop_everything();
   exit 0;
@@ -118,12 +118,12 @@ sub refuse {
 sub turn {
   if ($wants_spare && is_idle()) {
     $wants_spare = 0;
-    make_spare($null, \&rehearse, \&become_from_message);
+    make_spare($null, \&warm_up, \&become_from_message);
   }
   flush_out() if wait_readable(!congested(), waiting_writer(), pause_length());
   end_leased();
   end_fenced();
-  look_at_lingering();
+  check_lingering();
   answer_late() if @late;
   answer_adopters() if @adopting;
   keep_only_survivors() if defined $orphaned_until && boot_seconds() >= $orphaned_until;
@@ -181,7 +181,7 @@ my %unanswered = (
   connected => sub { send_frame('ready', VERSION, $$, OLDEST, FEATURES) },
   credit    => \&add_credit,
   adopt     => sub { push @adopting, @_ },
-  hold      => \&hold_on,
+  hold      => \&extend_hold,
   note      => \&apply_note,
   'notify-credit' => \&add_notify_credit,
   quit      => sub { $quit = 1 },
@@ -290,7 +290,7 @@ sub remove_sandbox {
 sub lease_is_over { return defined $hold_until && boot_seconds() >= $hold_until }
 
 # This may be read long after it was said: behind many starts, or on a machine that has far too much to do.
-sub hold_on {
+sub extend_hold {
   my ($ms, $said_at) = @_;
   my $late = defined $said_at ? monotonic_seconds() - $said_at / 1000 : 0;
   $hold_until = boot_seconds() + $ms / 1000 - $late;
@@ -313,7 +313,7 @@ sub fenced_sandboxes { return grep { defined && $_->{occupied} } map { $sandbox{
 sub end_fenced { signal_all($_, 9) for grep { is_fenced_off($_->{id}) } fenced_sandboxes() }
 
 # After children were reaped and on a timer: which sandboxes have lost their last process?
-sub look_at_lingering {
+sub check_lingering {
   for my $box (values %restless) {
     # Seen again when it has lost its main process, is resumed or removed.
     if (!$box->{removing} && (!$box->{occupied} || $box->{parked} || %{ $box->{main} })) {
@@ -458,10 +458,10 @@ sub become_from_message {
   become($handles, $notify, [split /\n/, $join], specification(@settings));
 }
 
-sub rehearse {
+sub warm_up {
   my ($handles) = @_;
   my $spec = specification(path => '', arg => '', env => '');
-  Child::rehearse(
+  Child::warm_up(
     %$handles, spec => $spec, join => [], notify => '', oom_adjust => $oom_adjust,
   );
 }
@@ -626,7 +626,7 @@ sub daemon_lost {
   if ($quit || $adopt_s == 0) { $over = 1; return }
   my $now = boot_seconds();
   # What ends in time may run elsewhere in time, however busy this machine is.
-  hurry(1);
+  set_realtime(1);
   $orphaned_until //= defined $hold_until ? $hold_until : $now + $adopt_s;
   ($hold_until, @adopting, @late) = (undef);
   drop_connections();
@@ -672,19 +672,19 @@ sub keep_only_survivors {
       next;
     }
     remove_sandbox('-', $box);
-    hasten($_) for members($box);
+    boost_killed($_) for members($box);
   }
   close_all_listeners();
   end_automounts();
   close_descriptor($_->[0]) for grep { !survives($_->[1]) } kept_descriptors();
   apply_note($_, '') for grep { !survives(s/.* //sr) } map { $_->[0] } notes();
-  hurry(%fence ? 1 : 0);
+  set_realtime(%fence ? 1 : 0);
   $check_survivors_at = boot_seconds() + SURVIVORS_S;
 }
 
 # If the socket was deleted with the runtime's directory, no daemon can ever adopt the survivors.
 sub check_survivors {
-  $over = 1 unless can_be_met() && any_survivor_runs();
+  $over = 1 unless is_reachable() && any_survivor_runs();
   $check_survivors_at = boot_seconds() + SURVIVORS_S;
 }
 
@@ -702,7 +702,7 @@ sub drop_old_output {
 sub answer_adopters {
   return if $launching || grep { $_->{removing} } values %sandbox;
   ($orphaned_until, $check_survivors_at) = ();
-  hurry(0);
+  set_realtime(0);
   for my $box (values %sandbox) {
     send_frame('kept-sandbox', $box->{id});
     for my $process (@{ $box->{ended} }, grep { $_->{box} == $box } values %process) {
@@ -710,7 +710,7 @@ sub answer_adopters {
         $process->{report} ? 0 : 1, $process->{status} // '', @{ $process->{failure} // [] });
     }
   }
-  mourn_hung_up();
+  close_hung_up();
   send_frame('kept-descriptor', @$_) for kept_descriptors();
   send_frame('kept-note', @$_) for notes();
   ok($_) for splice @adopting;
@@ -737,7 +737,7 @@ sub resume_sandbox {
 
 # The daemon is gone. What it ran may be started elsewhere at once, so nothing may stay.
 sub stop_everything {
-  hurry(1);
+  set_realtime(1);
   my @boxes = grep { $_->{track} ne 'none' || %{ $_->{main} } } values %sandbox;
   if ($grace_ms > 0) {
     signal_all($_, 15) for @boxes;
@@ -752,7 +752,7 @@ sub stop_everything {
   for (1 .. 2000) {
     for my $box (@boxes) {
       signal_all($box, 9);
-      hasten($_) for members($box);
+      boost_killed($_) for members($box);
     }
     reap_quietly();
     last unless grep { !is_empty($_) } @boxes;

@@ -113,7 +113,7 @@ test("a watch that has had no events misses none when its proxy restarts", async
   await store.local.put("r", "before");
   const watch = client.watch("r")[Symbol.asyncIterator]();
   const next = watch.next();
-  // What a watch hears first is that it stands, and since when.
+  // A watch first reports its creation, with the revision.
   await expect.poll(() => caller.endpoints.all[0]?.answeredAt).toBeGreaterThan(0);
   await first.stop();
   await store.local.put("r", "between");

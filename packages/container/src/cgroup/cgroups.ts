@@ -132,7 +132,7 @@ export class Cgroups {
       limits.push(...writes.map((write) => ({ name, ...write })));
     }
     const track = join(this.#parent, path);
-    limits.push(...limits.flatMap((limit) => this.#passedOn(limit)));
+    limits.push(...limits.flatMap((limit) => this.#propagateProtection(limit)));
     if (spec.oomKillsAll && accounting === track) {
       const file = { directory: track, file: "memory.oom.group", content: "1", join: track };
       limits.push({ name: "oomKillsAll", ...file });
@@ -179,7 +179,7 @@ export class Cgroups {
    * Propagates memory protection to the runtime's cgroups, since it applies only up to that of the
    * ancestors. Slices keep their configured values.
    */
-  #passedOn(claim: LimitWrite): readonly LimitWrite[] {
+  #propagateProtection(claim: LimitWrite): readonly LimitWrite[] {
     if (!CLAIM_FILES.has(claim.file)) return [];
     const names = this.#relative.split("/");
     const root = (this.#parent ?? "").slice(0, -this.#relative.length);

@@ -372,7 +372,7 @@ export class Helper {
     this.#onReady?.(error);
     for (const waiting of this.#waiting.values()) waiting.reject(error);
     this.#waiting.clear();
-    for (const goOn of this.#held.splice(0)) goOn();
+    for (const resume of this.#held.splice(0)) resume();
     for (const sandbox of this.#sandboxes.values()) sandbox.lost();
     this.#sandboxes.clear();
     for (const process of this.#processes.values()) {

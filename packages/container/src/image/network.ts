@@ -8,7 +8,7 @@ const LOW_PORTS = { "net.ipv4.ip_unprivileged_port_start": "0" };
 /** As in Docker, `ping` works without CAP_NET_RAW. */
 const PING = { "net.ipv4.ping_group_range": "0 2147483647" };
 
-const isOfNetwork = ([name]: readonly [string, string]): boolean => name.startsWith("net.");
+const isNetworkSysctl = ([name]: readonly [string, string]): boolean => name.startsWith("net.");
 
 /**
  * Enters the container's prepared network namespace and sets its `net.*` parameters. The container
@@ -16,14 +16,14 @@ const isOfNetwork = ([name]: readonly [string, string]): boolean => name.startsW
  */
 export function joinSteps({ network, sysctls }: ContainerSpec): Step[] {
   if (typeof network !== "object") return [];
-  const settings = Object.entries({ ...LOW_PORTS, ...PING, ...sysctls }).filter(isOfNetwork);
+  const settings = Object.entries({ ...LOW_PORTS, ...PING, ...sysctls }).filter(isNetworkSysctl);
   return [["network", network.namespacePath], ...settings.map((pair) => ["sysctl", ...pair])];
 }
 
 /** Returns the kernel parameters that {@link joinSteps} leaves to the container runtime. */
 export function runtimeSysctls({ network, sysctls = {} }: ContainerSpec): Record<string, string> {
   if (network === "none") return { ...LOW_PORTS, ...sysctls };
-  return Object.fromEntries(Object.entries(sysctls).filter((pair) => !isOfNetwork(pair)));
+  return Object.fromEntries(Object.entries(sysctls).filter((pair) => !isNetworkSysctl(pair)));
 }
 
 /** The path of the container's prepared network namespace, or "" if it has none. */

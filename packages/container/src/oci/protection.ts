@@ -14,7 +14,7 @@ const USUAL_CAPABILITIES = ["CAP_AUDIT_WRITE", "CAP_KILL", "CAP_NET_BIND_SERVICE
 
 type OwnMount = MountRule & { readonly kind: "bind" | "temporary" };
 
-function isKernels(rule: MountRule): boolean {
+function isKernelPath(rule: MountRule): boolean {
   if (!("path" in rule)) return true;
   return KERNEL_PLACES.some((place) => `${rule.path}/`.startsWith(`${place}/`));
 }
@@ -29,7 +29,7 @@ export function outerProtection(protection: Protection = {}): Protection {
     namespaces: namespaces?.includes("network") ? ["network", "ipc"] : ["ipc"],
     ...(joined && { joined }),
     ...(keyring && { keyring }),
-    mounts: (protection.mounts ?? []).filter((rule) => !isKernels(rule)),
+    mounts: (protection.mounts ?? []).filter((rule) => !isKernelPath(rule)),
   };
 }
 
@@ -53,7 +53,7 @@ export function innerProtection({ protection = {}, elevated }: ProcessSpec): Inn
   const ambient = boundingSet({ capabilities: ambientCapabilities }, []);
   const usual = elevated ? ownCapabilities() : USUAL_CAPABILITIES;
   const bounding = boundingSet(protection, [...usual, ...ambient]);
-  const rules = mounts.filter(isKernels);
+  const rules = mounts.filter(isKernelPath);
   const pathsOf = (kind: MountRule["kind"]): readonly string[] =>
     rules.flatMap((rule) => (rule.kind === kind && "path" in rule ? rule.path : []));
   return {

@@ -119,7 +119,7 @@ export class AuditTrail {
     if (wanted === null) return true;
     return keys.some(({ key, rangeEnd }) => {
       const range = toRange(key, rangeEnd);
-      return wanted.some((one) => meet(one, range));
+      return wanted.some((one) => overlaps(one, range));
     });
   }
 }
@@ -137,7 +137,7 @@ function rangeOfPrefix(prefix: string): KeyRange {
   return toRange(key, prefixEnd(key));
 }
 
-function meet(one: KeyRange, other: KeyRange): boolean {
+function overlaps(one: KeyRange, other: KeyRange): boolean {
   const isBefore = (a: KeyRange, b: KeyRange): boolean => a.to !== null && a.to <= b.from;
   return !isBefore(one, other) && !isBefore(other, one);
 }

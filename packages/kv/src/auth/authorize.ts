@@ -89,7 +89,7 @@ export function checkRead(
   key: Bytes,
   rangeEnd: Bytes | undefined,
 ): void {
-  if (mayEverything(auth, author)) return;
+  if (hasFullAccess(auth, author)) return;
   if (!auth.permissionsOf(author.user).mayRead(key, rangeEnd)) {
     throw new KvError("permission-denied");
   }
@@ -101,14 +101,14 @@ export function checkWrite(
   key: Bytes,
   rangeEnd: Bytes | undefined,
 ): void {
-  if (mayEverything(auth, author)) return;
+  if (hasFullAccess(auth, author)) return;
   if (!auth.permissionsOf(author.user).mayWrite(key, rangeEnd)) {
     throw new KvError("permission-denied");
   }
 }
 
 /** Whether the author has full access. Throws if the author is missing, outdated or unknown. */
-function mayEverything(auth: AuthState, author: Author): boolean {
+function hasFullAccess(auth: AuthState, author: Author): boolean {
   if (!auth.enabled || author.trusted) return true;
   if (author.revision === 0) throw new KvError("user-empty");
   if (author.revision < auth.revision) throw new KvError("auth-old-revision");

@@ -1,4 +1,4 @@
-import type { Ahead } from "../store/turns.js";
+import type { Prefetch } from "../store/turns.js";
 import { ELEMENT_BYTES, PAGE_BYTES, PAGE_HEADER_BYTES } from "./format.js";
 
 /** Elements processed per layout step, which takes well under a millisecond. */
@@ -12,7 +12,7 @@ export interface SortedEntries {
   key(at: number): Uint8Array;
   value(at: number): Uint8Array;
   /** Returns a prefetch to await before reading entries [from, to), if they may be on disk. */
-  ahead?(from: number, to: number): Ahead | undefined;
+  ahead?(from: number, to: number): Prefetch | undefined;
 }
 
 /** One level of a bucket's B+tree: each page's first element and page ID. */

@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { SnapshotChunks } from "../store/snapshot/writer.js";
-import type { Ahead } from "../store/turns.js";
+import type { Prefetch } from "../store/turns.js";
 import type { BucketLayout, PageLevel, SortedEntries } from "./bucket-layout.js";
 import { layOutBucket, pagesFor } from "./bucket-layout.js";
 import {
@@ -99,7 +99,7 @@ function bucketElement({ name, root }: BucketLayout): Element {
   return { key: Buffer.from(name), value, mark: BUCKET_ELEMENT };
 }
 
-function* leafPages(level: PageLevel, entries: SortedEntries): Generator<Buffer | Ahead> {
+function* leafPages(level: PageLevel, entries: SortedEntries): Generator<Buffer | Prefetch> {
   let fetched = 0;
   for (const [id, from, to] of pagesOf(level)) {
     if (to > fetched) {
@@ -174,7 +174,7 @@ function elementsPage(id: number, kind: number, elements: readonly Element[]): B
   return page;
 }
 
-function* inChunks(pages: Iterable<Buffer | Ahead>): SnapshotChunks {
+function* inChunks(pages: Iterable<Buffer | Prefetch>): SnapshotChunks {
   let parts: Buffer[] = [];
   let bytes = 0;
   for (const page of pages) {

@@ -10,7 +10,7 @@ export function aborted(signal: AbortSignal | undefined, before?: KvError): Call
 }
 
 /** Disables Node's listener leak warning: any number of calls and watches may share a signal. */
-export function letManyListen(signal: AbortSignal): void {
+export function allowManyListeners(signal: AbortSignal): void {
   try {
     setMaxListeners(0, signal);
   } catch {
@@ -24,7 +24,7 @@ export async function unlessAborted<T>(
   signal: AbortSignal | undefined,
 ): Promise<T> {
   if (signal === undefined) return await shared;
-  letManyListen(signal);
+  allowManyListeners(signal);
   let abort = (): void => {};
   const aborting = new Promise<never>((_, reject) => {
     abort = () => reject(aborted(signal));
@@ -50,7 +50,7 @@ export async function untilAny<T>(
   const given = signals.filter((signal) => signal !== undefined);
   const end = (): void => ending.abort(given.find(({ aborted }) => aborted)?.reason);
   for (const signal of given) {
-    letManyListen(signal);
+    allowManyListeners(signal);
     if (signal.aborted) end();
     else signal.addEventListener("abort", end, { once: true });
   }

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { KvError } from "../api/errors.js";
 import { HAS_LEADER, TOKEN } from "../api/metadata.js";
 import { encode, writeRangeRequest } from "../codec/index.js";
-import { aborted, letManyListen, unlessAborted } from "./abort.js";
+import { aborted, allowManyListeners, unlessAborted } from "./abort.js";
 import { asCallFailure, type CallFailure } from "./call-failure.js";
 import { type ConnectionTls, TlsSource } from "./connection-tls.js";
 import type { Endpoint } from "./endpoints.js";
@@ -80,7 +80,7 @@ export class Caller {
     this.timeoutMs = timeoutMs;
     this.#requireLeader = requireLeader;
     // Every watch adds a listener.
-    letManyListen(this.#closing.signal);
+    allowManyListeners(this.#closing.signal);
   }
 
   /** Returns a caller that shares these connections and authenticates with `token`. */

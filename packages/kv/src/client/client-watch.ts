@@ -12,7 +12,7 @@ import {
   writeRangeRequest,
   writeWatchRequest,
 } from "../codec/index.js";
-import { letManyListen } from "./abort.js";
+import { allowManyListeners } from "./abort.js";
 import { asCallFailure, type CallFailure, grpcFailure } from "./call-failure.js";
 import type { Caller } from "./caller.js";
 import type { Endpoint } from "./endpoints.js";
@@ -78,7 +78,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     caller.closing.addEventListener("abort", this.#abort, { once: true });
     if (options.signal?.aborted === true || caller.closed) this.#finish(null);
     else {
-      if (options.signal !== undefined) letManyListen(options.signal);
+      if (options.signal !== undefined) allowManyListeners(options.signal);
       options.signal?.addEventListener("abort", this.#abort, { once: true });
       this.#connect();
     }

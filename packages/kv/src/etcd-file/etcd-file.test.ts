@@ -14,7 +14,7 @@ import { hashSteps } from "../store/hash.js";
 import { toKey } from "../store/key-range.js";
 import { Keyspace } from "../store/keyspace.js";
 import { LeaseTable } from "../store/lease-table.js";
-import { withoutAhead } from "../store/snapshot/writer.js";
+import { withoutPrefetch } from "../store/snapshot/writer.js";
 import { finish } from "../store/turns.js";
 import { readEtcdFile } from "./read-etcd-file.js";
 import { writeEtcdFile } from "./write-etcd-file.js";
@@ -58,7 +58,7 @@ async function save(keyspace: Keyspace, auth = new AuthState()): Promise<string>
     { id: 2n ** 63n + 1n, name: "a", peerUrls: ["http://h:1"], clientUrls: [], learner: false },
   ];
   const content = Buffer.concat([
-    ...withoutAhead(writeEtcdFile(keyspace, state, { members, version: "3.5.0" })),
+    ...withoutPrefetch(writeEtcdFile(keyspace, state, { members, version: "3.5.0" })),
   ]);
   const file = join(directory, "snapshot.db");
   await writeFile(file, Buffer.concat([content, createHash("sha256").update(content).digest()]));
@@ -134,7 +134,7 @@ describe("etcd's file", () => {
     const chunks: Uint8Array[] = [];
     let n = 0;
     const state = { ...moment, appliedIndex: 1, appliedTerm: 1 };
-    for (const chunk of withoutAhead(writeEtcdFile(keyspace, state, cluster))) {
+    for (const chunk of withoutPrefetch(writeEtcdFile(keyspace, state, cluster))) {
       chunks.push(chunk);
       for (const command of [
         put(`key ${n++ % 1700}`, "new"),
@@ -218,7 +218,7 @@ describe("etcd's file", () => {
     const moment = { revision: 51, compactRevision: 0, appliedIndex: 1, appliedTerm: 1 };
     const cluster = { members: [], version: "3.5.0" };
     const state = { ...moment, leases: new LeaseTable(), auth: [], alarms: [], limits: [] };
-    const content = Buffer.concat([...withoutAhead(writeEtcdFile(keyspace, state, cluster))]);
+    const content = Buffer.concat([...withoutPrefetch(writeEtcdFile(keyspace, state, cluster))]);
     const file = join(directory, "damaged.db");
     await writeFile(file, damage(content));
     await expect(load(file)).rejects.toThrow(place);

@@ -1,7 +1,7 @@
 import type { SortedEntries } from "../bbolt/bucket-layout.js";
 import { writePairFields } from "../codec/pair.js";
 import { encode } from "../codec/writer.js";
-import type { Ahead } from "../store/turns.js";
+import type { Prefetch } from "../store/turns.js";
 import type { Row, VersionTable } from "../store/versions/version-table.js";
 import { encodeRevision, REVISION_BYTES, TOMBSTONE_BYTES } from "./revision-key.js";
 
@@ -69,7 +69,7 @@ export class KeyEntries implements SortedEntries {
     return encode(writePairFields, stored);
   }
 
-  ahead(from: number, to: number): Ahead | undefined {
+  ahead(from: number, to: number): Prefetch | undefined {
     if (this.#table.disk.isEmpty) return undefined;
     const rows: Row[] = [];
     for (let at = from; at < Math.min(to, this.#rows); at++) rows.push(this.#row(at));

@@ -25,7 +25,7 @@ export class ExpiryHeap<Item extends HeapItem> {
 
   push(item: Item): void {
     this.#items.push(item);
-    this.#rise(item, this.#items.length - 1);
+    this.#siftUp(item, this.#items.length - 1);
   }
 
   remove(item: Item): void {
@@ -35,10 +35,10 @@ export class ExpiryHeap<Item extends HeapItem> {
     const last = this.#items.pop()!;
     if (last === item) return;
     this.#sink(last, place);
-    this.#rise(last, last.place);
+    this.#siftUp(last, last.place);
   }
 
-  #rise(item: Item, from: number): void {
+  #siftUp(item: Item, from: number): void {
     const items = this.#items;
     let at = from;
     while (at > 0) {

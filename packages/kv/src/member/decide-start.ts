@@ -19,7 +19,7 @@ import {
   saveIdentity,
 } from "./identity.js";
 import type { Start } from "./join.js";
-import { joinCluster, refuseForgotten } from "./join.js";
+import { joinCluster, refuseIfDataLost } from "./join.js";
 import { invalid, type MemberSettings } from "./options.js";
 
 /** Determines the member's identity from its directory or, at the first start, from the options. */
@@ -54,17 +54,17 @@ async function firstStart(
   const identity = newIdentity(settings);
   const members = firstMembers(settings);
   if (restore !== null) return await restored(settings, restore, { identity, members });
-  await refuseForgotten(identity, settings, tls);
+  await refuseIfDataLost(identity, settings, tls);
   return { identity, members, join: false };
 }
 
-type Beginning = Pick<Start, "identity" | "members">;
+type InitialState = Pick<Start, "identity" | "members">;
 
 /** Returns the identity and members of a directory created by `etcdctl snapshot restore`. */
 function restoredCluster(
   { name, token }: MemberSettings,
   { memberId, members }: RestoredCluster,
-): Beginning {
+): InitialState {
   const first = members.map(({ id, peerUrls }) =>
     firstMember(consensusId(id), { name: "", peerUrls, clientUrls: [] }),
   );
@@ -78,7 +78,7 @@ function restoredCluster(
 async function restored(
   settings: MemberSettings,
   restore: RestoreOptions,
-  { identity, members: given }: Beginning,
+  { identity, members: given }: InitialState,
 ): Promise<Start> {
   const directory = settings.storage === "memory" ? null : settings.storage.directory;
   const { name, advertisePeerUrls } = settings;

@@ -42,7 +42,7 @@ export async function forcedIdentity(
   }
   const { membership } = await inspectFolder(directory);
   const others = membership.members.filter(({ id }) => id !== known.memberId);
-  await refuseWhereServed(others, known.clusterId, settings);
+  await refuseIfQuorate(others, known.clusterId, settings);
   const clusterId = clusterIdOf([known.memberId, randomInt(2 ** 48 - 1)]);
   await saveIdentity(directory, { ...known, forcing: clusterId });
   return await force(directory, known, clusterId, settings);
@@ -66,7 +66,7 @@ async function force(
     settings.onForced?.({ done: true, clusterId, removed: removed.map(memberInfo), uncommitted });
     return identity;
   } catch (error) {
-    if (await isStillOf(directory, known.clusterId)) await saveIdentity(directory, known);
+    if (await hasClusterId(directory, known.clusterId)) await saveIdentity(directory, known);
     throw error;
   }
 }
@@ -74,7 +74,7 @@ async function force(
 /**
  * Whether the log still has the old cluster ID, meaning that the failed attempt changed nothing.
  */
-async function isStillOf(directory: string, clusterId: bigint): Promise<boolean> {
+async function hasClusterId(directory: string, clusterId: bigint): Promise<boolean> {
   try {
     return (await inspectFolder(directory)).clusterId === clusterText(clusterId);
   } catch {
@@ -83,7 +83,7 @@ async function isStillOf(directory: string, clusterId: bigint): Promise<boolean>
 }
 
 /** Throws if the cluster still has a quorum, because forcing would then cause a split brain. */
-async function refuseWhereServed(
+async function refuseIfQuorate(
   others: readonly Member[],
   clusterId: bigint,
   settings: MemberSettings,

@@ -73,7 +73,7 @@ export async function joinCluster(
  * votes and acknowledged entries, so committed data could be lost too. Unreachable members are
  * skipped, because the cluster may still be bootstrapping.
  */
-export async function refuseForgotten(
+export async function refuseIfDataLost(
   { memberId, clusterId }: Identity,
   settings: MemberSettings,
   tls: TlsOptions | null,

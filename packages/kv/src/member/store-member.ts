@@ -65,14 +65,14 @@ export class RunningMember implements StoreMember {
   readonly #parts: MemberParts;
   readonly #events = new EventEmitter();
   /** Whether this member was in the group at the last check. */
-  #belongs: boolean;
+  #isMember: boolean;
   #stopping: Promise<void> | null = null;
 
   constructor(parts: MemberParts) {
     const { backend, services, attributes, group } = parts;
     this.#parts = parts;
     // The log may already contain a removal that was never recorded in the identity.
-    this.#belongs = parts.membershipStatus.had(group.status().applied);
+    this.#isMember = parts.membershipStatus.had(group.status().applied);
     this.name = attributes.name;
     this.memberId = backend.memberId;
     this.clusterId = backend.clusterId;
@@ -207,9 +207,9 @@ export class RunningMember implements StoreMember {
     const { backend, group, membershipStatus } = this.#parts;
     const self = group.members().find(({ id }) => publicId(id) === this.memberId);
     backend.learner = self?.learner === true;
-    const wasRemoved = this.#belongs && self === undefined;
-    this.#belongs = self !== undefined;
-    if (this.#belongs) void membershipStatus.recordAdded(group.status().applied);
+    const wasRemoved = this.#isMember && self === undefined;
+    this.#isMember = self !== undefined;
+    if (this.#isMember) void membershipStatus.recordAdded(group.status().applied);
     if (wasRemoved) void this.#wasRemoved();
   }
 

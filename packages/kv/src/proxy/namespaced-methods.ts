@@ -29,7 +29,7 @@ import type { UnaryMethod } from "../server/rpc/rpc.js";
 import type { Upstream } from "./upstream.js";
 
 /** The codecs and key mapping of one method. */
-interface Way<Request, Response> {
+interface MethodMapping<Request, Response> {
   readonly read: (reader: Reader) => Request;
   readonly write: (writer: Writer, request: Request) => void;
   readonly inner: (request: Request) => Request;
@@ -40,15 +40,15 @@ interface Way<Request, Response> {
 
 /** Returns the methods that map keys to the namespace. They replace the pass-through ones. */
 export function namespacedMethods(upstream: Upstream, space: Namespace): readonly UnaryMethod[] {
-  const method = <Q, A>(name: string, way: Way<Q, A>): UnaryMethod => {
+  const method = <Q, A>(name: string, mapping: MethodMapping<Q, A>): UnaryMethod => {
     const path = `/etcdserverpb.KV/${name}`;
     return {
       kind: "unary",
       path,
       handle: async (bytes, call) => {
-        const request = encode(way.write, way.inner(way.read(new Reader(bytes))));
-        const answer = way.readAnswer(new Reader(await upstream.unary(path, request, call)));
-        return encode(way.writeAnswer, answer.header, way.outer(answer.result));
+        const request = encode(mapping.write, mapping.inner(mapping.read(new Reader(bytes))));
+        const answer = mapping.readAnswer(new Reader(await upstream.unary(path, request, call)));
+        return encode(mapping.writeAnswer, answer.header, mapping.outer(answer.result));
       },
     };
   };

@@ -24,7 +24,7 @@ export class Upstream {
 
   /** Forwards a unary call. It is aborted with the client's call, including at its deadline. */
   async unary(path: string, request: Uint8Array, call: RpcCall): Promise<Buffer> {
-    const metadata = carriedBy(call);
+    const metadata = forwardedMetadata(call);
     const { signal } = call;
     const bytes = bufferOf(request);
     if (WAITS.test(path)) {
@@ -39,7 +39,7 @@ export class Upstream {
   }
 
   async *receive(path: string, request: Uint8Array, call: RpcCall): AsyncGenerator<Buffer> {
-    const settings = { signal: call.signal, metadata: carriedBy(call) };
+    const settings = { signal: call.signal, metadata: forwardedMetadata(call) };
     try {
       yield* this.#channel().receive(path, bufferOf(request), settings);
     } catch (failure) {
@@ -49,7 +49,7 @@ export class Upstream {
 
   /** Relays a bidirectional stream, with backpressure in both directions. */
   relay(path: string, stream: RpcStream): RpcStreamHandler {
-    const relayed = this.#channel().bidi(path, carriedBy(stream));
+    const relayed = this.#channel().bidi(path, forwardedMetadata(stream));
     let isOver = false;
     relayed.on("data", (message: Buffer) => {
       if (!stream.write(message)) relayed.pause();
@@ -88,7 +88,7 @@ async function answered(answer: Promise<Buffer>): Promise<Buffer> {
   }
 }
 
-function carriedBy(call: Pick<RpcCall, "metadata">): Readonly<Record<string, string>> {
+function forwardedMetadata(call: Pick<RpcCall, "metadata">): Readonly<Record<string, string>> {
   const fields = CARRIED.flatMap((name) => {
     const value = call.metadata(name);
     return value === undefined ? [] : [[name, value] as const];

@@ -1,7 +1,7 @@
 import type { Compare } from "../api/types.js";
 import { untilAny } from "../client/abort.js";
 import type { BytesLike, KeyValue } from "../client/key-value.js";
-import { leave, type Place, standInLine, stands, untilFirst } from "./queue.js";
+import { entryExists, joinQueue, leave, type Place, untilFirst } from "./queue.js";
 import { openSession, type Session, type SessionOptions } from "./session.js";
 
 /**
@@ -32,7 +32,7 @@ export abstract class Holding {
 
   /** Returns a comparison that is true only while this is the holder. */
   guard(): Compare {
-    return stands(this.place);
+    return entryExists(this.place);
   }
 
   protected async giveUp(): Promise<void> {
@@ -62,7 +62,7 @@ export async function obtain(
   const session = await openSession(kv, options);
   return await untilAny([session.lost, options.signal], async (signal) => {
     try {
-      const place = await standInLine(kv, name, session.lease, value, { signal });
+      const place = await joinQueue(kv, name, session.lease, value, { signal });
       await untilFirst(kv, name, place, { signal });
       signal.throwIfAborted();
       return { kv, name, place, session };

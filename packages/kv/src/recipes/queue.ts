@@ -19,12 +19,12 @@ export interface Place {
 export const queueOf = (name: string): string => `${name}/`;
 
 /** Returns a comparison that is true while the entry exists, even if its value has changed. */
-export function stands({ key, revision }: Place): Compare {
+export function entryExists({ key, revision }: Place): Compare {
   return condition(key).createdAt(revision);
 }
 
 /** Joins the queue. If the lease already has an entry, returns that one and keeps its value. */
-export async function standInLine(
+export async function joinQueue(
   kv: KeyValue,
   name: string,
   lease: bigint,
@@ -122,5 +122,5 @@ export async function firstOf(
 /** Leaves the queue. */
 export async function leave(kv: KeyValue, place: Place): Promise<void> {
   const request = { key: toBytes(place.key) };
-  await kv.txn({ compare: [stands(place)], success: [{ type: "delete", request }] });
+  await kv.txn({ compare: [entryExists(place)], success: [{ type: "delete", request }] });
 }

@@ -36,7 +36,7 @@ export interface RestoreSnapshotOptions
 export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<void> {
   const { directory, logDirectory, from, skipHashCheck, bumpRevision, ...member } = options;
   const folders = logDirectory === undefined ? [directory] : [directory, logDirectory];
-  const wereThere = await Promise.all(folders.map(isThereEmpty));
+  const wereThere = await Promise.all(folders.map(existsEmpty));
   const restore = {
     from,
     ...(skipHashCheck === undefined ? {} : { skipHashCheck }),
@@ -52,7 +52,7 @@ export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<
 }
 
 /** Whether the directory exists. Throws KvError `invalid-options` if it is not empty. */
-async function isThereEmpty(folder: string): Promise<boolean> {
+async function existsEmpty(folder: string): Promise<boolean> {
   const names = await readdir(folder).catch((error: NodeJS.ErrnoException) => {
     if (error.code === "ENOENT") return null;
     throw invalid(`cannot restore in ${folder}: ${error.message}`);

@@ -2,7 +2,7 @@ import { saveAuth } from "../auth/auth-records.js";
 import type { PageSource } from "../bbolt/page-source.js";
 import type { EtcdState } from "../etcd-file/read-etcd-file.js";
 import { readEtcdFile } from "../etcd-file/read-etcd-file.js";
-import { withoutAhead, writeSnapshot } from "../store/snapshot/writer.js";
+import { withoutPrefetch, writeSnapshot } from "../store/snapshot/writer.js";
 
 /** Changes scrubbed per event loop turn. */
 const CHANGES_PER_TURN = 2000;
@@ -17,7 +17,7 @@ export async function* restoredState(
   const { revision, compactRevision } = keyspace;
   const moment = { revision, compactRevision, appliedIndex: 0, appliedTerm: 0 };
   const state = { ...moment, leases: keyspace.leases, auth: saveAuth(auth), alarms: [], limits };
-  for (const chunk of withoutAhead(writeSnapshot(keyspace, state))) {
+  for (const chunk of withoutPrefetch(writeSnapshot(keyspace, state))) {
     yield chunk;
     await new Promise(setImmediate);
   }

@@ -111,7 +111,7 @@ export class Keyspace {
 
   /** True while there are unreachable versions to free or sparse memory to compact. */
   get needsScrub(): boolean {
-    this.#aim();
+    this.#updateScrubFloor();
     return this.#hasGarbage || this.table.hasSparse;
   }
 
@@ -122,7 +122,7 @@ export class Keyspace {
 
   /** Does one scrubbing step: frees about `changes` changes, or moves up to half a MiB. */
   scrub(changes: number): void {
-    this.#aim();
+    this.#updateScrubFloor();
     if (!this.#hasGarbage) {
       this.table.evacuate();
       return;
@@ -205,7 +205,7 @@ export class Keyspace {
   }
 
   /** Sets the scrub floor to the compacted revision, or to an older one that is still pinned. */
-  #aim(): void {
+  #updateScrubFloor(): void {
     const floor = this.pins.floor(this.compactRevision);
     if (floor === this.#scrubFloor) return;
     this.#scrubFloor = floor;

@@ -17,18 +17,18 @@ export class RangeSet {
 
   /** Whether the union contains all of `range`. */
   covers(range: KeyRange): boolean {
-    const around = this.#around(range.from);
+    const around = this.#containing(range.from);
     if (around === undefined) return false;
     if (around.to === null) return true;
     return range.to !== null && range.to <= around.to;
   }
 
   has(key: Key): boolean {
-    return this.#around(key) !== undefined;
+    return this.#containing(key) !== undefined;
   }
 
   /** Returns the merged interval that contains a key. */
-  #around(key: Key): KeyRange | undefined {
+  #containing(key: Key): KeyRange | undefined {
     if (!this.#isMerged) this.#merge();
     const ranges = this.#ranges;
     let low = 0;
@@ -50,14 +50,14 @@ export class RangeSet {
     for (const range of this.#ranges) {
       const last = merged.at(-1);
       if (last === undefined || (last.to !== null && last.to < range.from)) merged.push(range);
-      else merged[merged.length - 1] = { from: last.from, to: further(last.to, range.to) };
+      else merged[merged.length - 1] = { from: last.from, to: laterEnd(last.to, range.to) };
     }
     this.#ranges = merged;
     this.#isMerged = true;
   }
 }
 
-function further(a: Key | null, b: Key | null): Key | null {
+function laterEnd(a: Key | null, b: Key | null): Key | null {
   if (a === null || b === null) return null;
   return a > b ? a : b;
 }

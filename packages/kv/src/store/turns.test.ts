@@ -3,7 +3,7 @@ import { bytes, DrivenStore, interval } from "../../test/store/driven-store.js";
 import { MvccStore } from "./mvcc-store.js";
 import { type Steps, Turns } from "./turns.js";
 
-/** Turns that are taken one by one, by a clock that stands still but for what `pass` adds. */
+/** Runs turns one at a time, with a clock that only `pass` advances. */
 function driven(turnMs: number) {
   const queue: (() => void)[] = [];
   let nowMs = 0;

@@ -2,13 +2,13 @@
  * Prefetches the data for the next step, such as disk reads. Returns null if it is already
  * available, and never rejects. If the caller does not wait, the step blocks the thread instead.
  */
-export type Ahead = () => Promise<void> | null;
+export type Prefetch = () => Promise<void> | null;
 
 /**
  * A long-running task, split into steps of about a millisecond at most. A step may yield a prefetch
  * to await before the next.
  */
-export type Steps<T> = Generator<Ahead | undefined, T, undefined>;
+export type Steps<T> = Generator<Prefetch | undefined, T, undefined>;
 
 /** Scheduling options of {@link Turns}. The defaults use the process's event loop and clock. */
 export interface TurnsOptions {
@@ -99,9 +99,9 @@ export class Turns {
       const work = this.#works.shift();
       // A task started by a step may have scheduled this turn and already finished.
       if (work === undefined) return;
-      const goesOn = work.step();
-      if (goesOn === true) this.#works.push(work);
-      else if (goesOn !== false) goesOn.then(() => this.#add(work));
+      const hasMore = work.step();
+      if (hasMore === true) this.#works.push(work);
+      else if (hasMore !== false) hasMore.then(() => this.#add(work));
     } while (this.#now() < until);
     if (this.#works.length > 0) this.#requestTurn();
   }

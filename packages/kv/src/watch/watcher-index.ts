@@ -66,7 +66,7 @@ export class WatcherIndex {
 
   add(watcher: ActiveWatcher): void {
     const { range } = watcher;
-    const [map, name] = this.#home(range);
+    const [map, name] = this.#locate(range);
     let group = map.get(name);
     if (group === undefined) {
       group = new WatcherGroup(range);
@@ -79,7 +79,7 @@ export class WatcherIndex {
 
   remove(watcher: ActiveWatcher): void {
     const { range } = watcher;
-    const [map, name] = this.#home(range);
+    const [map, name] = this.#locate(range);
     const group = map.get(name);
     if (group === undefined || !group.members.delete(watcher)) return;
     this.#size--;
@@ -95,7 +95,7 @@ export class WatcherIndex {
     if (this.#intervals.size > 0) this.#tree.at(key, visit);
   }
 
-  #home(range: KeyRange): [Map<string, WatcherGroup>, string] {
+  #locate(range: KeyRange): [Map<string, WatcherGroup>, string] {
     const { from, to } = range;
     if (to === `${from}\0`) return [this.#single, from];
     return [this.#intervals, `${from.length} ${from}${to ?? ""}`];

@@ -49,7 +49,7 @@ test("a watch resumes at a proxy that reports an older revision of the same stor
   await using kv = new KeyValueClient(caller);
   const iterator = kv.watch("a")[Symbol.asyncIterator]();
   const first = iterator.next();
-  // What a watch hears first is that it stands.
+  // A watch first reports its creation.
   await expect.poll(() => caller.endpoints.all[0]?.answeredAt).toBeGreaterThan(0);
   await kv.put("a", "1");
   expect((await first).value?.events).toHaveLength(1);

@@ -29,7 +29,7 @@ export function explainUnit(unit: UnitNode, scheduling: Scheduling): MachineVerd
     ]),
   );
   const able = machines.filter((machine) => refusals.get(machine)!.length === 0);
-  const choices = unit.global ? [] : inOrderOfChoice(unit, able, scheduling);
+  const choices = unit.global ? [] : inPreferenceOrder(unit, able, scheduling);
   return machines.map((machine) => {
     const choice = choices.indexOf(machine) + 1;
     return {
@@ -68,7 +68,7 @@ function affinityOf({ affinity }: UnitNode, { machine: { metadata } }: MachineNo
   return fulfilled.reduce((sum, { weight }) => sum + weight, 0);
 }
 
-function inOrderOfChoice(
+function inPreferenceOrder(
   unit: UnitNode,
   able: readonly MachineNode[],
   { cluster, preference }: Scheduling,

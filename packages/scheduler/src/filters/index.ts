@@ -66,7 +66,7 @@ export function allRefusals(
 }
 
 /** Checks the static constraints, which cannot change during planning. */
-export function fitsAtAll(unit: UnitNode, machine: MachineNode, cluster: Cluster): boolean {
+export function fitsStatically(unit: UnitNode, machine: MachineNode, cluster: Cluster): boolean {
   return (
     availability.passes(unit, machine, cluster) &&
     machineId.passes(unit, machine, cluster) &&
@@ -78,7 +78,7 @@ export function fitsAtAll(unit: UnitNode, machine: MachineNode, cluster: Cluster
 /** Checks every constraint except resources. */
 export function passesRules(unit: UnitNode, machine: MachineNode, cluster: Cluster): boolean {
   return (
-    fitsAtAll(unit, machine, cluster) &&
+    fitsStatically(unit, machine, cluster) &&
     cluster.hasPeers(unit, machine) &&
     !cluster.hasConflict(unit, machine) &&
     replaces.passes(unit, machine, cluster) &&

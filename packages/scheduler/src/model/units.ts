@@ -90,7 +90,7 @@ export class Units {
   remove(unit: UnitNode): void {
     this.byName.delete(unit);
     if (this.#wantedGlobals.delete(unit)) this.#globals = undefined;
-    if (unit.followers !== undefined) meet(this.#peers.get(unit.name)!, undefined);
+    if (unit.followers !== undefined) linkPeer(this.#peers.get(unit.name)!, undefined);
     for (const peer of unit.peers) {
       peer.followers.delete(unit);
       if (peer.followers.size > 0) continue;
@@ -203,13 +203,13 @@ export class Units {
   #findPeers(added: readonly UnitNode[]): void {
     for (const unit of added) for (const peer of unit.peers) peer.followers.add(unit);
     if (this.#peers.size < added.length) {
-      for (const peer of this.#peers.values()) meet(peer, this.byName.get(peer.name));
+      for (const peer of this.#peers.values()) linkPeer(peer, this.byName.get(peer.name));
       return;
     }
     for (const unit of added) {
-      for (const peer of unit.peers) meet(peer, this.byName.get(peer.name));
+      for (const peer of unit.peers) linkPeer(peer, this.byName.get(peer.name));
       const peer = this.#peers.get(unit.name);
-      if (peer !== undefined) meet(peer, unit);
+      if (peer !== undefined) linkPeer(peer, unit);
     }
   }
 
@@ -311,7 +311,7 @@ function entry<K, V>(map: Map<K, V>, key: K, make: () => V): V {
 }
 
 /** Links a MachineOf= target to the unit of that name, or to undefined if it was removed. */
-function meet(peer: Peer, unit: UnitNode | undefined): void {
+function linkPeer(peer: Peer, unit: UnitNode | undefined): void {
   peer.unit = unit;
   if (unit !== undefined) unit.followers = peer.followers;
 }

@@ -89,7 +89,7 @@ class Round {
     let narrowed = unit.kind !== undefined;
     const found = preference.using((set) => {
       candidates.of(unit, set);
-      this.#besidePeer(unit, set);
+      this.#restrictToPeer(unit, set);
       return preference.first(unit, set, (rank) => {
         if (tryPlace(unit, cluster.machines.at(rank), this.#scheduling)) return true;
         if (!narrowed) candidates.narrow(unit, set);
@@ -102,7 +102,7 @@ class Round {
   }
 
   /** Restricts `set` to the machine of the unit's first MachineOf= target. */
-  #besidePeer(unit: UnitNode, set: MachineSet): void {
+  #restrictToPeer(unit: UnitNode, set: MachineSet): void {
     const peer = unit.peers[0]?.unit;
     if (peer === undefined || peer.global) return;
     const only = peer.machine;

@@ -25,7 +25,7 @@ export class Candidates {
 
   /** Fills `set` with the unit's candidate machines. */
   of(unit: UnitNode, set: MachineSet): void {
-    this.#able(unit, set);
+    this.#restrictToEligible(unit, set);
     if (unit.replaces !== undefined) return;
     const { machines } = this.#cluster;
     if (!unit.requests.none) unit.requests.refusals.exclude(set, machines);
@@ -41,7 +41,7 @@ export class Candidates {
 
   /** Fills `set` with the machines to try preemption on. The Kind is that of the whole group. */
   ofPushing(group: readonly UnitNode[], { preemptionRefusals }: Kind, set: MachineSet): void {
-    this.#able(group[0]!, set);
+    this.#restrictToEligible(group[0]!, set);
     preemptionRefusals.exclude(set, this.#cluster.machines);
   }
 
@@ -73,7 +73,7 @@ export class Candidates {
     else units.kindOf(unit).refusals.add(machine, machines);
   }
 
-  #able(unit: UnitNode, set: MachineSet): void {
+  #restrictToEligible(unit: UnitNode, set: MachineSet): void {
     const { fit, byId } = this.#cluster.machines;
     const eligible = fit.eligible(unit.shape);
     if (unit.machineId === undefined) set.copyFrom(eligible);

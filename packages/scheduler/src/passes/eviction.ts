@@ -1,5 +1,5 @@
 import type { Cluster } from "../cluster/cluster.js";
-import { firstRefusal, fitsAtAll, passesAll } from "../filters/index.js";
+import { firstRefusal, fitsStatically, passesAll } from "../filters/index.js";
 import type { MachineNode } from "../model/machine-node.js";
 import { byName, type UnitNode } from "../model/unit-node.js";
 import { sortedByName } from "./groups.js";
@@ -8,7 +8,7 @@ import { sortedByName } from "./groups.js";
 export function validAssignedMachine(unit: UnitNode, cluster: Cluster): MachineNode | undefined {
   if (unit.assigned === undefined || !unit.placeable) return undefined;
   const machine = cluster.machines.byId.get(unit.assigned);
-  return machine !== undefined && fitsAtAll(unit, machine, cluster) ? machine : undefined;
+  return machine !== undefined && fitsStatically(unit, machine, cluster) ? machine : undefined;
 }
 
 /** Explains why `validAssignedMachine` returned undefined for an assigned unit. */
@@ -17,11 +17,11 @@ export function misplacedReason(unit: UnitNode, cluster: Cluster): string {
   if (unit.global) return "unit is global now";
   const machine = cluster.machines.byId.get(unit.assigned!);
   if (machine === undefined) return `target Machine(${unit.assigned!}) went away`;
-  return unableReason(unit, machine, cluster);
+  return evictionReason(unit, machine, cluster);
 }
 
 /** Returns the reason, in fleet's wording, why a unit must leave its machine. */
-export function unableReason(unit: UnitNode, machine: MachineNode, cluster: Cluster): string {
+export function evictionReason(unit: UnitNode, machine: MachineNode, cluster: Cluster): string {
   const why = firstRefusal(unit, machine, cluster)?.reason ?? "preempted by another unit";
   return `target Machine(${machine.id}) unable to run unit: ${why}`;
 }
@@ -49,7 +49,7 @@ export function evict(machine: MachineNode, cluster: Cluster): Map<UnitNode, str
   whileFound(() => lowestOverCapacity(machine), leave);
   evictWithoutPeers(machine, cluster, leave);
   restoreCompatible(machine, cluster, leaving);
-  return new Map([...leaving].map((unit) => [unit, unableReason(unit, machine, cluster)]));
+  return new Map([...leaving].map((unit) => [unit, evictionReason(unit, machine, cluster)]));
 }
 
 function whileFound(find: () => UnitNode | undefined, each: (unit: UnitNode) => void): void {

@@ -1,5 +1,5 @@
 import type { Cluster } from "../cluster/cluster.js";
-import { fitsAtAll } from "../filters/index.js";
+import { fitsStatically } from "../filters/index.js";
 import type { MachineNode } from "../model/machine-node.js";
 import { byName, conflict, type Kind, type UnitNode } from "../model/unit-node.js";
 import type { Resources } from "../types.js";
@@ -104,7 +104,7 @@ function allowedTogether(
     const isBeside = (test: (other: UnitNode) => boolean): boolean =>
       group.some((other, i) => i < place && test(other));
     return (
-      fitsAtAll(unit, machine, cluster) &&
+      fitsStatically(unit, machine, cluster) &&
       unit.peers.every(
         (peer) => cluster.isOn(peer, machine) || isBeside((other) => other === peer.unit),
       ) &&

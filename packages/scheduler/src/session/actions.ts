@@ -1,5 +1,5 @@
 import type { UnitNode } from "../model/unit-node.js";
-import { misplacedReason, unableReason } from "../passes/eviction.js";
+import { evictionReason, misplacedReason } from "../passes/eviction.js";
 import { leadersFirst, sortedByName } from "../passes/groups.js";
 import type { Action } from "../types.js";
 import type { Base } from "./base.js";
@@ -35,7 +35,7 @@ function unschedules(
     if (misplaced.has(unit)) return misplacedReason(unit, cluster);
     // Units displaced by Replaces= have no recorded reason.
     return (
-      reasons.get(unit) ?? unableReason(unit, cluster.machines.byId.get(unit.assigned!)!, cluster)
+      reasons.get(unit) ?? evictionReason(unit, cluster.machines.byId.get(unit.assigned!)!, cluster)
     );
   };
   return [

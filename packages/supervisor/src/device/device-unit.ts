@@ -11,7 +11,7 @@ export class DeviceUnit implements ManagedUnit {
   readonly name: string;
   readonly #context: UnitContext;
   readonly #path: string;
-  readonly #leaveTable: () => void;
+  readonly #unwatchTable: () => void;
   #isPresent: boolean;
   #stateChangedAt = 0;
 
@@ -21,7 +21,7 @@ export class DeviceUnit implements ManagedUnit {
     this.#path = pathOf(model.name.prefix);
     const { devices } = context.tables;
     this.#isPresent = devices.has(this.#path);
-    this.#leaveTable = devices.add((has) => this.#setPresent(has(this.#path)));
+    this.#unwatchTable = devices.add((has) => this.#setPresent(has(this.#path)));
   }
 
   get active(): ActiveState {
@@ -55,11 +55,11 @@ export class DeviceUnit implements ManagedUnit {
   async usage(): Promise<undefined> {}
 
   async dispose(): Promise<void> {
-    this.#leaveTable();
+    this.#unwatchTable();
   }
 
   async abandon(): Promise<void> {
-    this.#leaveTable();
+    this.#unwatchTable();
   }
 
   #setPresent(isPresent: boolean): void {

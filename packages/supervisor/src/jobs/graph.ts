@@ -1,6 +1,6 @@
 import type { MountSection, UnitModel } from "@flotilla/units";
 import type { BackingDevice } from "../device/device-of.js";
-import { isOfNetwork, mayFail } from "../mount/mount-options.js";
+import { isNetworkMount, mayFail } from "../mount/mount-options.js";
 import { neededPaths, prefixesOf } from "../mount/needed-paths.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import { inverseOf, type Relation } from "./relations.js";
@@ -154,10 +154,10 @@ export class DependencyGraph {
 
   /** "Default Dependencies" of systemd.mount(5). */
   #addMountDefaults(name: string, mount: MountSection): void {
-    const target = isOfNetwork(mount) ? "remote-fs" : "local-fs";
+    const target = isNetworkMount(mount) ? "remote-fs" : "local-fs";
     this.add(name, "after", `${target}-pre.target`);
     if (!mayFail(mount)) this.add(name, "before", `${target}.target`);
-    if (isOfNetwork(mount)) {
+    if (isNetworkMount(mount)) {
       this.add(name, "after", "network.target");
       this.add(name, "after", "network-online.target");
       this.add(name, "wants", "network-online.target");

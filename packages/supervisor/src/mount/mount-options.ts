@@ -23,13 +23,13 @@ export function isBind(mount: MountSection): boolean {
   return hasOption(mount, "bind", "rbind") || /^r?bind$/.test(mount.type ?? "");
 }
 
-export function isOfNetwork(mount: MountSection): boolean {
+export function isNetworkMount(mount: MountSection): boolean {
   return hasOption(mount, "_netdev") || OF_NETWORK.has((mount.type ?? "").replace(/^fuse\./, ""));
 }
 
 /** Returns the local path that the mount's source needs, or undefined for a remote or named one. */
 export function sourcePath(mount: MountSection): string | undefined {
-  const isLocal = isBind(mount) || hasOption(mount, "loop") || !isOfNetwork(mount);
+  const isLocal = isBind(mount) || hasOption(mount, "loop") || !isNetworkMount(mount);
   return isLocal && mount.what.startsWith("/") ? mount.what : undefined;
 }
 

@@ -41,7 +41,7 @@ export interface SavedService {
   readonly container?: ImageSettings;
 }
 
-interface Mail {
+interface QueuedEvent {
   readonly event: ServiceEvent | PreparationEvent;
   /** Returns false once the activation or preparation that sent the event has ended. */
   readonly isCurrent: (() => boolean) | undefined;
@@ -65,7 +65,7 @@ export class ServiceUnit implements ManagedUnit {
   /** The invocation of the latest OOM kill. */
   #oomRun: string | undefined;
   readonly #store: DescriptorStore;
-  readonly #mail: Mail[] = [];
+  readonly #inbox: QueuedEvent[] = [];
   /** A start or stop is being handled, but is not yet visible in the snapshot. */
   #isStarting = false;
   #isStopping = false;
@@ -158,7 +158,7 @@ export class ServiceUnit implements ManagedUnit {
    */
   get active(): ActiveState {
     const { active } = this.#snapshot;
-    const isQueued = (type: string) => this.#mail.some(({ event }) => event.type === type);
+    const isQueued = (type: string) => this.#inbox.some(({ event }) => event.type === type);
     if (isDown(active) && !this.#isStarting && !isQueued("start")) return active;
     if (this.#isStopping || isQueued("stop")) return "deactivating";
     return isDown(active) ? "activating" : active;
@@ -253,8 +253,8 @@ export class ServiceUnit implements ManagedUnit {
     );
   }
 
-  /** Converts mail to an event, applying the settings that come from a container's image. */
-  #toEvent(event: Mail["event"]): ServiceEvent {
+  /** Converts a queued event for the state machine, applying the settings that come from a container's image. */
+  #toEvent(event: QueuedEvent["event"]): ServiceEvent {
     if (event.type === "executed" && event.address && this.#container) {
       this.#container = { ...this.#container, address: event.address };
     }
@@ -314,7 +314,7 @@ export class ServiceUnit implements ManagedUnit {
     this.#disposed = true;
     this.#preparation.interrupt();
     this.#forgetBusName();
-    this.#mail.length = 0;
+    this.#inbox.length = 0;
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
   }
@@ -324,8 +324,8 @@ export class ServiceUnit implements ManagedUnit {
     this.#enqueue({ event, isCurrent, accepted });
   }
 
-  #enqueue(mail: Mail): void {
-    const { event } = mail;
+  #enqueue(queued: QueuedEvent): void {
+    const { event } = queued;
     if (this.#disposed) return;
     // The report that comes with each exit may repeat an old kill.
     if (event.type === "oom-killed" && (event.isNew || this.#oomRun !== this.#invocationId)) {
@@ -339,31 +339,31 @@ export class ServiceUnit implements ManagedUnit {
       }
       this.#notifyWaiting += 1;
     }
-    this.#mail.push(mail);
+    this.#inbox.push(queued);
     if (!this.#working) this.#idle = this.#work();
   }
 
   async #work(): Promise<void> {
     this.#working = true;
-    for (let mail = this.#mail.shift(); mail; mail = this.#mail.shift()) {
-      if (mail.event.type === "notify") this.#notifyWaiting -= 1;
+    for (let queued = this.#inbox.shift(); queued; queued = this.#inbox.shift()) {
+      if (queued.event.type === "notify") this.#notifyWaiting -= 1;
       // Drop events from an earlier activation.
-      if (mail.isCurrent?.() === false) {
-        closeSent(mail.event);
+      if (queued.isCurrent?.() === false) {
+        closeSent(queued.event);
         continue;
       }
-      this.#isStarting = mail.event.type === "start";
-      this.#isStopping = mail.event.type === "stop";
-      mail.accepted?.();
+      this.#isStarting = queued.event.type === "start";
+      this.#isStopping = queued.event.type === "stop";
+      queued.accepted?.();
       try {
-        await this.#handle(this.#toEvent(mail.event));
+        await this.#handle(this.#toEvent(queued.event));
       } catch (error) {
         // A bug in this package must not crash the process or stop the unit's event loop.
         this.#log(`Internal error: ${error instanceof Error ? error.stack : String(error)}`);
       }
       this.#isStarting = false;
       this.#isStopping = false;
-      closeSent(mail.event);
+      closeSent(queued.event);
     }
     this.#working = false;
   }
@@ -557,7 +557,7 @@ export class ServiceUnit implements ManagedUnit {
 }
 
 /** Closes a notification's descriptors that were not stored. This also answers BARRIER=1. */
-function closeSent(event: Mail["event"]): void {
+function closeSent(event: QueuedEvent["event"]): void {
   if (event.type === "notify") for (const one of event.descriptors ?? []) one.close();
 }
 

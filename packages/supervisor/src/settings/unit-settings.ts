@@ -63,7 +63,7 @@ export class UnitSettings {
     let found: SettingValue[] = [];
     for (const { key, value } of this.#in(section)) {
       if (!keys.includes(key)) continue;
-      if (value === "") found = found.filter((one) => !isOneList(section, one.key, key));
+      if (value === "") found = found.filter((one) => !sharesList(section, one.key, key));
       else if (this.#read(section, key, value) !== undefined)
         found.push({ key, value: this.expand(value) });
     }
@@ -76,7 +76,7 @@ export class UnitSettings {
     for (const { key, value } of this.#in(section)) {
       if (!keys.includes(key)) continue;
       const read = value === "" ? undefined : this.#read(section, key, value);
-      if (value === "") found = found.filter((one) => !isOneList(section, one.key, key));
+      if (value === "") found = found.filter((one) => !sharesList(section, one.key, key));
       else if (read !== undefined) found.push({ key, value: read as T });
     }
     return found.map(({ value }) => value);
@@ -141,7 +141,7 @@ function withPresentName(given: Given): Given {
 }
 
 /** Whether the values of two keys pile up in one list, such as those of OnCalendar= and OnBootSec=. */
-function isOneList(section: string, one: string, other: string): boolean {
+function sharesList(section: string, one: string, other: string): boolean {
   return listOf(section, one) === listOf(section, other);
 }
 

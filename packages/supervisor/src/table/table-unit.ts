@@ -85,7 +85,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   /** Serializes the operations on processes. */
   #work: Promise<void> = Promise.resolve();
   #cancelTimer: (() => void) | undefined;
-  #leaveTable: (() => void) | undefined;
+  #unwatchTable: (() => void) | undefined;
   #isOver = false;
 
   constructor(definition: UnitDefinition, context: UnitContext, states: TableStates<Sub>) {
@@ -214,18 +214,18 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
   #retire(): void {
     this.#isOver = true;
     this.#cancelTimer?.();
-    this.#leaveTable?.();
+    this.#unwatchTable?.();
   }
 
   // ── the kernel's table ────────────────────────────────────────────────────────────────────────
 
   protected follow(): void {
-    this.#leaveTable ??= this.table.add((has) => this.refresh(has(this.place)));
+    this.#unwatchTable ??= this.table.add((has) => this.refresh(has(this.place)));
   }
 
   protected unfollow(): void {
-    this.#leaveTable?.();
-    this.#leaveTable = undefined;
+    this.#unwatchTable?.();
+    this.#unwatchTable = undefined;
   }
 
   protected refresh(isThere: boolean): void {

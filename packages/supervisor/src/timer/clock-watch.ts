@@ -56,7 +56,7 @@ export class ClockWatch {
   /** Adds a listener and returns a function that removes it. */
   add(listener: (change: ClockChange) => void): () => void {
     if (this.#listeners.size === 0) {
-      this.#wallOffset = this.#readAhead();
+      this.#wallOffset = this.#readWallOffset();
       this.#checkZone();
       this.#arm();
     }
@@ -80,13 +80,13 @@ export class ClockWatch {
 
   #checkClock(): boolean {
     const before = this.#wallOffset;
-    this.#wallOffset = this.#readAhead() ?? before;
+    this.#wallOffset = this.#readWallOffset() ?? before;
     if (before === undefined || this.#wallOffset === undefined) return false;
     return Math.abs(this.#wallOffset - before) >= STEP_MS_MIN;
   }
 
   /** Returns undefined if the process was delayed between the two reads; the next poll retries. */
-  #readAhead(): number | undefined {
+  #readWallOffset(): number | undefined {
     const before = this.#clock.steady();
     const ahead = this.#clock.now() - before;
     return this.#clock.steady() - before < STEP_MS_MIN / 2 ? ahead : undefined;

@@ -36,7 +36,7 @@ export function nextDate(
   const from = after.getTime() * 1000;
   const found = search(spec, from, zones, "as-systemd");
   const next = found === "endless" ? search(spec, from, zones, "corrected") : found;
-  if (next === "endless") throw endless(spec, zones);
+  if (next === "endless") throw endlessSearchError(spec, zones);
   return next === undefined ? undefined : new Date(Math.ceil(next / 1000));
 }
 
@@ -60,7 +60,7 @@ export function nextElapse(
   zones: TimeZones = defaultTimeZones(),
 ): number | undefined {
   const found = search(spec, after, zones, "as-systemd");
-  if (found === "endless") throw endless(spec, zones);
+  if (found === "endless") throw endlessSearchError(spec, zones);
   return found;
 }
 
@@ -79,7 +79,7 @@ function search(
   return new Search(spec, zoneOf(spec, zones), after + 1, dstMode).next();
 }
 
-function endless(spec: CalendarSpec, zones: TimeZones): UnitsError {
+function endlessSearchError(spec: CalendarSpec, zones: TimeZones): UnitsError {
   const message = `Cannot compute the next elapse of ${formatCalendar(spec, zones)}: iteration limit reached.`;
   return new UnitsError("endless", message);
 }

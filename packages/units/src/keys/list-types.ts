@@ -387,12 +387,12 @@ export const pidFile: ValueType<string> = {
     const file = context.expand(value);
     if (file === undefined) return undefined;
     const path = absolute(file.startsWith("/") ? file : `/run/${file}`, context, "error");
-    return path === undefined ? undefined : belowRun(path, context);
+    return path === undefined ? undefined : rewriteVarRun(path, context);
   },
 };
 
 /** Rewrites the legacy /var/run to /run, as systemd does. */
-export function belowRun(path: string, context: ValueContext): string {
+export function rewriteVarRun(path: string, context: ValueContext): string {
   if (!path.startsWith(OLD_RUN)) return path;
   const now = `/run/${path.slice(OLD_RUN.length)}`;
   const message = `/var/run is a legacy directory: this path is treated as ${now}.`;

@@ -1,10 +1,10 @@
-import { areOf } from "../syntax/character-classes.js";
+import { allInClass } from "../syntax/character-classes.js";
 import { beginsWith } from "../syntax/character-codes.js";
 import { ARGUMENT, AT, PERCENT, SPACE } from "../syntax/characters.js";
 import type { Listener } from "../types.js";
 import { parseInteger } from "../values/scalars.js";
 import { isIpv4, isIpv6 } from "./address-types.js";
-import { absolute, belowRun, mountedPath } from "./list-types.js";
+import { absolute, mountedPath, rewriteVarRun } from "./list-types.js";
 import { type IsPlain, isPlainNumber, isPlainPath, isPlainWord } from "./plain.js";
 import type { ValueContext, ValueType } from "./value-type.js";
 
@@ -40,7 +40,7 @@ export const listen: ValueType<readonly Listener[]> = {
     const address = ON_PATHS.has(kind)
       ? absolute(text, context)
       : socketAddress(text, kind, context);
-    return address === undefined ? undefined : [{ kind, address: belowRun(address, context) }];
+    return address === undefined ? undefined : [{ kind, address: rewriteVarRun(address, context) }];
   },
 };
 
@@ -60,7 +60,7 @@ const isAbstract: IsPlain = (codes, from, to) =>
   codes[from] === AT &&
   to - from > 1 &&
   to - from < LENGTH_MAX &&
-  areOf(codes, from + 1, to, ARGUMENT);
+  allInClass(codes, from + 1, to, ARGUMENT);
 
 /** The most common hosts: the wildcard and loopback addresses. */
 const HOSTS = ["0.0.0.0:", "127.0.0.1:", "[::]:", "[::1]:"];

@@ -1,4 +1,4 @@
-import { areOf, endOf, isOf } from "../syntax/character-classes.js";
+import { allInClass, endOf, isOf } from "../syntax/character-classes.js";
 import { beginsWith, type CharacterCodes } from "../syntax/character-codes.js";
 import {
   APOSTROPHE,
@@ -213,9 +213,9 @@ const PREFIXES = ["man:", "https://", "http://", "file:/", "info:"];
 
 /** Documentation URLs, each with an optional `#` fragment. */
 export const isPlainLinks: IsPlain = everyWord((codes, from, to) => {
-  if (!areOf(codes, from, to, WORD)) {
+  if (!allInClass(codes, from, to, WORD)) {
     const at = endOf(codes, from, to, WORD);
-    if (codes[at] !== HASH || !areOf(codes, at + 1, to, WORD)) return false;
+    if (codes[at] !== HASH || !allInClass(codes, at + 1, to, WORD)) return false;
   }
   for (const prefix of PREFIXES) {
     if (beginsWith(prefix, codes, from, to - 1)) return true;

@@ -1,4 +1,4 @@
-import { areOf, endOf, isOf } from "../syntax/character-classes.js";
+import { allInClass, endOf, isOf } from "../syntax/character-classes.js";
 import { BEYOND, beginsWith, type CharacterCodes } from "../syntax/character-codes.js";
 import {
   APOSTROPHE,
@@ -135,7 +135,7 @@ function isVariable(codes: CharacterCodes, from: number, to: number): boolean {
 
 /** Free text. A `;` directly after a word does not look like a comment. */
 export const isPlainText: IsPlain = (codes, from, to, known) => {
-  if (areOf(codes, from, to, TEXT)) return true;
+  if (allInClass(codes, from, to, TEXT)) return true;
   for (let at = from; at < to; at++) {
     if (isOf(codes[at]!, TEXT) || (codes[at] === SEMICOLON && codes[at - 1]! > SPACE)) continue;
     if (codes[at] !== PERCENT || skipPlain(codes, at, to, known) === -1) return false;
@@ -169,7 +169,7 @@ export const isPlainCommand: IsPlain = (codes, from, to, known) => {
   if (codes[at - 1] === SLASH || (at < to && codes[at] !== SPACE)) return false;
   if (hasName && (at >= to || !isOf(codes[at + 1]!, LETTER))) return false;
   if (!isWhole && isBuiltin(codes, start, at)) return false;
-  if (areOf(codes, at, to, ARGUMENT)) return true;
+  if (allInClass(codes, at, to, ARGUMENT)) return true;
   while (at < to) {
     // A glob in a path needs the full check, since its author may expect a shell to expand it.
     if (isOf(codes[at]!, ARGUMENT) || (codes[at] === STAR && codes[at - 1] === SPACE)) at++;

@@ -57,7 +57,7 @@ function checkCommands(type: ServiceType, settings: Settings): boolean {
   } else if (type !== "oneshot") {
     const message = `The service has no ExecStart=, which only Type=oneshot allows.`;
     refuse(settings, "missing-exec-start", at, message, hint);
-  } else if (!remains(settings) && success === "none") {
+  } else if (!remainsAfterExit(settings) && success === "none") {
     const message = "The service has no ExecStart= and would exit immediately.";
     refuse(settings, "missing-exec-start", at, message, "Add ExecStart= or RemainAfterExit=yes.");
   } else {
@@ -66,7 +66,7 @@ function checkCommands(type: ServiceType, settings: Settings): boolean {
   return false;
 }
 
-function remains(settings: Settings): boolean {
+function remainsAfterExit(settings: Settings): boolean {
   return settings.last(boolean, "Service", "RemainAfterExit") ?? false;
 }
 

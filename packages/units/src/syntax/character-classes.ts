@@ -26,7 +26,7 @@ export function isOf(code: number, of: number): boolean {
  * True if all characters share a class in `of`. Most text does, so this is the hot path: the loop
  * is unrolled four times and keeps the table in a local variable.
  */
-export function areOf(codes: CharacterCodes, from: number, to: number, of: number): boolean {
+export function allInClass(codes: CharacterCodes, from: number, to: number, of: number): boolean {
   const classes = CLASSES;
   let common = of;
   let at = from;

@@ -1,6 +1,6 @@
 import { KvError } from "../../api/errors.js";
 import type { WatchEvent } from "../../api/types.js";
-import { letManyListen } from "../../client/abort.js";
+import { allowManyListeners } from "../../client/abort.js";
 import type { BytesLike, WatchBatch, WatchOptions } from "../../client/key-value.js";
 import { toInterval } from "../../client/keys.js";
 import { WatchQueue } from "../../client/watch-queue.js";
@@ -34,7 +34,7 @@ export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
     );
     if (options.signal?.aborted === true) this.#finish(null);
     else if (options.signal !== undefined) {
-      letManyListen(options.signal);
+      allowManyListeners(options.signal);
       options.signal.addEventListener("abort", this.#abort, { once: true });
     }
   }

@@ -70,22 +70,22 @@ export class BidiCall extends GrpcCall implements RpcStream {
     if (!this.#isFull) return;
     this.#isFull = false;
     this.#handler?.drained();
-    this.#goOn();
+    this.#resume();
   }
 
   override closed(): void {
     super.closed();
-    this.#letGo();
+    this.#releaseMethod();
   }
 
   override finish(): void {
     super.finish();
-    this.#letGo();
+    this.#releaseMethod();
   }
 
   override fail(error: unknown): void {
     super.fail(error);
-    this.#letGo();
+    this.#releaseMethod();
   }
 
   write(message: Uint8Array): boolean {
@@ -114,7 +114,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
 
   resume(): void {
     this.#isPaused = false;
-    this.#goOn();
+    this.#resume();
   }
 
   /** True while reading is paused. Responses would pile up for a client that does not read. */
@@ -122,7 +122,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
     return this.#isPaused || this.#isFull || this.#isYielding;
   }
 
-  #goOn(): void {
+  #resume(): void {
     if (this.#isHeld) return;
     this.stream.consumed(this.#unread);
     this.#unread = 0;
@@ -131,7 +131,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
   }
 
   /** Releases the method's resources now, without waiting for the client to finish reading. */
-  #letGo(): void {
+  #releaseMethod(): void {
     const handler = this.#handler;
     this.#handler = null;
     handler?.closed();
@@ -172,7 +172,7 @@ export class BidiCall extends GrpcCall implements RpcStream {
     this.#isYielding = true;
     setImmediate(() => {
       this.#isYielding = false;
-      this.#goOn();
+      this.#resume();
     });
   }
 

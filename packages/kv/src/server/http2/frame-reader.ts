@@ -45,7 +45,7 @@ export class FrameReader {
 
   /**
    * Passes complete frames to the sink for about a millisecond, so that other connections are not
-   * starved. Returns true if more may remain for {@link goOn}.
+   * starved. Returns true if more may remain for {@link resume}.
    *
    * @throws ConnectionError, or any error of the sink
    */
@@ -54,7 +54,7 @@ export class FrameReader {
   }
 
   /** Like `push`, but continues with the buffered input. */
-  goOn(): boolean {
+  resume(): boolean {
     return this.#rest !== null && this.#read(this.#rest);
   }
 

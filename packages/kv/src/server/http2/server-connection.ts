@@ -131,7 +131,7 @@ export class ServerConnection {
     if (this.#isOver) return;
     let isLate: boolean;
     try {
-      isLate = chunk === null ? this.#reader.goOn() : this.#reader.push(chunk);
+      isLate = chunk === null ? this.#reader.resume() : this.#reader.push(chunk);
     } catch (error) {
       const isKnown = error instanceof ConnectionError;
       this.#goAway(isKnown ? error.code : ErrorCode.InternalError, isKnown ? error.message : "");

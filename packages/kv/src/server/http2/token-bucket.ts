@@ -1,20 +1,20 @@
-/** A token bucket with capacity `most`, refilled at `perSecond`. */
+/** A token bucket with capacity `capacity`, refilled at `perSecond`. */
 export class TokenBucket {
-  readonly #most: number;
+  readonly #capacity: number;
   readonly #perSecond: number;
   #left: number;
   #at = 0;
 
-  constructor(most: number, perSecond: number) {
-    this.#most = most;
+  constructor(capacity: number, perSecond: number) {
+    this.#capacity = capacity;
     this.#perSecond = perSecond;
-    this.#left = most;
+    this.#left = capacity;
   }
 
   /** Takes a token, or returns false if there is none. `now` is in milliseconds. */
   take(now: number): boolean {
     const gained = ((now - this.#at) / 1000) * this.#perSecond;
-    this.#left = Math.min(this.#most, this.#left + gained);
+    this.#left = Math.min(this.#capacity, this.#left + gained);
     this.#at = now;
     if (this.#left < 1) return false;
     this.#left--;

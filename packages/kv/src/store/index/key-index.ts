@@ -361,7 +361,7 @@ export class KeyIndex {
   #shrinkInner(node: InnerNode): void {
     const { parent } = node;
     if (parent === null) {
-      if (node.children.length === 1) this.#rise(node);
+      if (node.children.length === 1) this.#collapseRoot(node);
       return;
     }
     const at = parent.children.indexOf(node);
@@ -381,10 +381,11 @@ export class KeyIndex {
   }
 
   /** Replaces a root that has one child with that child. */
-  #rise(node: InnerNode): void {
+  #collapseRoot(node: InnerNode): void {
     this.#root = node.children[0]!;
     this.#root.parent = null;
-    if (this.#root instanceof InnerNode && this.#root.children.length === 1) this.#rise(this.#root);
+    if (this.#root instanceof InnerNode && this.#root.children.length === 1)
+      this.#collapseRoot(this.#root);
   }
 }
 

@@ -3,7 +3,7 @@ import { rowOf } from "../index/key-index-node.js";
 import type { Key } from "../key-range.js";
 import type { Keyspace } from "../keyspace.js";
 import type { LeaseTtl } from "../lease-table.js";
-import type { Ahead } from "../turns.js";
+import type { Prefetch } from "../turns.js";
 import type { VersionPlaces } from "../versions/version-places.js";
 import { NO_ROW, type Row } from "../versions/version-table.js";
 import {
@@ -44,10 +44,10 @@ export interface SnapshotState {
  * A snapshot's bytes, in chunks. Writes may continue between chunks. An empty chunk marks a step
  * without output.
  */
-export type SnapshotChunks = Generator<Uint8Array | Ahead, void, undefined>;
+export type SnapshotChunks = Generator<Uint8Array | Prefetch, void, undefined>;
 
 /** Drops the prefetch steps. Disk reads then block instead. */
-export function* withoutAhead(chunks: SnapshotChunks): Generator<Uint8Array, void, undefined> {
+export function* withoutPrefetch(chunks: SnapshotChunks): Generator<Uint8Array, void, undefined> {
   for (const chunk of chunks) if (typeof chunk !== "function") yield chunk;
 }
 
@@ -94,7 +94,7 @@ export interface VersionFrame {
 export function* versionFrames(
   keyspace: Keyspace,
   state: Pick<SnapshotState, "revision" | "compactRevision">,
-): Generator<VersionFrame | Ahead, void, undefined> {
+): Generator<VersionFrame | Prefetch, void, undefined> {
   let from: string | undefined = "";
   while (from !== undefined) {
     const chunk = collectChunk(keyspace, state, from);

@@ -1,6 +1,6 @@
 import type { Bytes, KeyValuePair, LeaseId } from "../../api/types.js";
 import { type Key, keyBytes } from "../key-range.js";
-import type { Ahead } from "../turns.js";
+import type { Prefetch } from "../turns.js";
 import { ByteArena, type Location } from "./byte-arena.js";
 import { DiskVersions } from "./disk-versions.js";
 
@@ -310,7 +310,7 @@ export class VersionTable {
   }
 
   /** Returns a prefetch for those rows that are on disk. With `keysOnly`, it covers only keys. */
-  ahead(rows: readonly Row[], keysOnly = false): Ahead | undefined {
+  ahead(rows: readonly Row[], keysOnly = false): Prefetch | undefined {
     if (this.disk.isEmpty) return undefined;
     const onDisk = rows.filter((row) => this.isOnDisk(row));
     if (onDisk.length === 0) return undefined;

@@ -32,7 +32,7 @@ export function releasePendingReads(raft: Raft): void {
 
 function confirm(raft: Raft, request: Message): void {
   const unconfirmed = raft.config.readOnly === "lease-based" || raft.holdsLease;
-  if (unconfirmed || decidesAlone(raft)) {
+  if (unconfirmed || isSoleVoter(raft)) {
     respond(raft, request, raft.log.committed);
     return;
   }
@@ -54,7 +54,7 @@ function queue(raft: Raft, request: Message | null): void {
  * True if this member is the only voter. The ID check matters because a removed leader may still
  * lead while one other voter remains.
  */
-function decidesAlone(raft: Raft): boolean {
+function isSoleVoter(raft: Raft): boolean {
   return raft.tracker.singleton && raft.tracker.membership.incoming[0] === raft.id;
 }
 

@@ -28,7 +28,7 @@ export function checkMessage(m: Message, self: number): void {
     refuse(m, `has log term ${m.logTerm}, commit ${m.commit}, hint ${m.rejectHint}`);
   }
   if (m.term === 0 && !mayLackTerm(m)) refuse(m, "has no term");
-  if (m.from === self && !maySendItself(m)) refuse(m, "claims to come from this member");
+  if (m.from === self && !maySendToSelf(m)) refuse(m, "claims to come from this member");
   switch (type) {
     case MessageType.App:
       checkEntries(m);
@@ -45,7 +45,7 @@ export function checkMessage(m: Message, self: number): void {
 }
 
 /** True if a member may send this to itself, as it does with its own vote and append responses. */
-function maySendItself({ type, reject }: Message): boolean {
+function maySendToSelf({ type, reject }: Message): boolean {
   switch (type) {
     case MessageType.App:
     case MessageType.Heartbeat:

@@ -39,7 +39,7 @@ export class IncomingSnapshot {
   /** Returns the number of verified bytes stored for `at`, or 0 while a transfer is running. */
   async length(at: SnapshotPoint): Promise<number> {
     if (this.#busy || !this.#has(at)) return 0;
-    return await this.#alone(async () => (await this.#inspect(at)).length);
+    return await this.#exclusively(async () => (await this.#inspect(at)).length);
   }
 
   /**
@@ -54,7 +54,7 @@ export class IncomingSnapshot {
     bytes: AsyncIterable<Uint8Array>,
     from: number,
   ): Promise<string> {
-    return await this.#alone(async () => {
+    return await this.#exclusively(async () => {
       const parser = from === 0 ? await this.#begin(at) : await this.#resume(at, from);
       const transfer: Transfer = { bytes, broken: null };
       try {
@@ -66,7 +66,7 @@ export class IncomingSnapshot {
         }
       } catch (error) {
         // Discard the file even if the disk is only full: the log needs the space more.
-        await this.#removeBut(null).catch(() => {});
+        await this.#removeAllExcept(null).catch(() => {});
         throw error;
       }
       if (transfer.broken) throw transfer.broken.error;
@@ -88,10 +88,10 @@ export class IncomingSnapshot {
   /** Discards the partial file if a complete snapshot at `index` makes it obsolete. */
   async supersede(index: number): Promise<void> {
     if (this.#busy || !this.#places.some((at) => at.index <= index)) return;
-    await this.#alone(async () => await this.#removeBut(null));
+    await this.#exclusively(async () => await this.#removeAllExcept(null));
   }
 
-  async #alone<T>(work: () => Promise<T>): Promise<T> {
+  async #exclusively<T>(work: () => Promise<T>): Promise<T> {
     this.#stop.signal.throwIfAborted();
     if (this.#busy) {
       const message = "another snapshot is being received";
@@ -106,7 +106,7 @@ export class IncomingSnapshot {
   }
 
   async #begin(at: SnapshotPoint): Promise<PieceParser> {
-    await this.#removeBut(null);
+    await this.#removeAllExcept(null);
     const file = await this.#disk.open(this.#path(at), "create");
     await file.close();
     this.#places = [at];
@@ -122,7 +122,7 @@ export class IncomingSnapshot {
       const message = `cannot resume at offset ${from}: ${parser?.length ?? 0} bytes of the snapshot at index ${at.index} have been received`;
       throw new RaftError("snapshot-temporarily-unavailable", message);
     }
-    await this.#removeBut(at);
+    await this.#removeAllExcept(at);
     return parser;
   }
 
@@ -146,7 +146,7 @@ export class IncomingSnapshot {
     return parser;
   }
 
-  async #removeBut(kept: SnapshotPoint | null): Promise<void> {
+  async #removeAllExcept(kept: SnapshotPoint | null): Promise<void> {
     const gone = this.#places.filter((at) => !kept || !samePoint(at, kept));
     if (gone.length === 0) return;
     if (!kept) this.#known = null;

@@ -74,12 +74,12 @@ export class StoredStateFile implements StoredState {
       else missing.push(this.#fetch(place));
       at = place.position + place.length;
     }
-    this.#readOn(position, at);
+    this.#readAhead(position, at);
     return missing.length === 0 ? null : Promise.all(missing).then(() => {});
   }
 
   /** Detects sequential reads and fetches the following pieces concurrently. */
-  #readOn(from: number, to: number): void {
+  #readAhead(from: number, to: number): void {
     const { places } = this.#options;
     const first = places.find(from);
     if (!first) return;

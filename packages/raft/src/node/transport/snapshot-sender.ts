@@ -36,7 +36,7 @@ export async function sendSnapshot(sending: SnapshotSending): Promise<void> {
   const cancel = (): void => call.cancel();
   signal.addEventListener("abort", cancel, { once: true });
   try {
-    const answers = new Answers(call);
+    const answers = new Responses(call);
     call.write(encodeHello(helloOf(clusterId, from, to)));
     const envelope = { clusterId, group, from, to, messages: [message] };
     call.write(encodeEnvelope(envelope, agreement.version));
@@ -53,7 +53,7 @@ export async function sendSnapshot(sending: SnapshotSending): Promise<void> {
 /** Sends chunks one at a time, starting at the offset that the receiver requests. */
 async function sendWanted(
   call: ClientDuplexStream<Buffer, Buffer>,
-  answers: Answers,
+  answers: Responses,
   { open, onSent }: SnapshotSending,
 ): Promise<void> {
   decodeHello(await answers.next());
@@ -78,7 +78,7 @@ async function sendWanted(
 /** Streams the whole file from the start, limited only by backpressure. */
 async function sendAll(
   call: ClientDuplexStream<Buffer, Buffer>,
-  answers: Answers,
+  answers: Responses,
   { open, onSent }: SnapshotSending,
 ): Promise<void> {
   let offset = 0;
@@ -112,7 +112,7 @@ async function* chunksOf(file: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8A
 }
 
 /** Buffers the peer's responses and the call's final status. */
-class Answers {
+class Responses {
   readonly #unread: Buffer[] = [];
   #end: { readonly error: Error | null } | null = null;
   #wake: () => void = () => {};

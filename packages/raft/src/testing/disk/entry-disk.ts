@@ -10,23 +10,23 @@ const RESERVE_BATCHES = 5;
  */
 export class EntryDisk implements LogDisk {
   readonly mayRefuse = false;
-  #underWay = 0;
+  #inProgress = 0;
   #survived = 0;
   #reserve = RESERVE_BATCHES;
 
   begin(batch: readonly DiskWork[]): void {
-    this.#underWay = batch.length;
+    this.#inProgress = batch.length;
   }
 
   sync(): void {
-    this.#underWay = 0;
+    this.#inProgress = 0;
   }
 
   keepSnapshot(): void {}
 
   crash(random: Random): void {
-    this.#survived = random.int(this.#underWay + 1);
-    this.#underWay = 0;
+    this.#survived = random.int(this.#inProgress + 1);
+    this.#inProgress = 0;
   }
 
   recover(): Recovered {

@@ -28,7 +28,7 @@ export class WriteQueue {
   readonly #disk: LogDisk;
   readonly #host: WriteQueueHost;
   #waiting: QueuedWork[] = [];
-  #underWay: QueuedWork[] = [];
+  #inProgress: QueuedWork[] = [];
   /** Writes that needed no sync. They are reported as done, and persisted with the next batch. */
   #carried: QueuedWork[] = [];
   #failNext = false;
@@ -40,7 +40,7 @@ export class WriteQueue {
   }
 
   push(work: QueuedWork): void {
-    if (!work.sync && this.#waiting.length === 0 && this.#underWay.length === 0) {
+    if (!work.sync && this.#waiting.length === 0 && this.#inProgress.length === 0) {
       this.#carried.push(work);
       work.done();
       return;
@@ -62,9 +62,9 @@ export class WriteQueue {
 
   /** Clears the queue. Returns the batch in progress, any part of which may be durable. */
   crash(): readonly DiskWork[] {
-    const batch = this.#underWay;
+    const batch = this.#inProgress;
     this.#waiting = [];
-    this.#underWay = [];
+    this.#inProgress = [];
     this.#carried = [];
     this.#failNext = false;
     this.#full = false;
@@ -72,13 +72,13 @@ export class WriteQueue {
   }
 
   #next(): void {
-    if (this.#underWay.length > 0 || this.#waiting.length === 0) return;
+    if (this.#inProgress.length > 0 || this.#waiting.length === 0) return;
     const batch = this.#carried.length === 0 ? this.#waiting : [...this.#carried, ...this.#waiting];
     if (this.#full && !this.#disk.hasRoom(batch)) return;
     const carried = this.#carried.length;
     this.#carried = [];
     this.#waiting = [];
-    this.#underWay = batch;
+    this.#inProgress = batch;
     this.#disk.begin(batch);
     this.#host.afterWrite(() => this.#finish(carried));
   }
@@ -89,8 +89,8 @@ export class WriteQueue {
       return;
     }
     this.#disk.sync();
-    const batch = this.#underWay;
-    this.#underWay = [];
+    const batch = this.#inProgress;
+    this.#inProgress = [];
     for (const [at, work] of batch.entries()) {
       this.#host.persisted(work);
       if (at >= carried) work.done();

@@ -1,5 +1,5 @@
 import type { Fault } from "./fault.js";
-import { startAgain } from "./process-faults.js";
+import { scheduleRestart } from "./process-faults.js";
 
 /** Fails a member's next fsync. The member is restarted later if it has stopped by then. */
 export const syncError: Fault = {
@@ -7,7 +7,7 @@ export const syncError: Fault = {
   inject(context) {
     const member = context.random.pick(context.group.present);
     member.failNextSync();
-    context.later(2_000, () => startAgain(context, member.id));
+    context.later(2_000, () => scheduleRestart(context, member.id));
   },
 };
 
@@ -31,7 +31,7 @@ export const rot: Fault = {
     if (!group.canLose(member.id)) return;
     group.stop(member);
     member.rot();
-    startAgain(context, member.id);
+    scheduleRestart(context, member.id);
   },
 };
 

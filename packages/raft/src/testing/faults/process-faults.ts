@@ -7,7 +7,7 @@ export const crash: Fault = {
     const { group, random } = context;
     const member = random.pick(group.present);
     group.stop(member);
-    startAgain(context, member.id);
+    scheduleRestart(context, member.id);
   },
 };
 
@@ -27,12 +27,12 @@ export const upgrade: Fault = {
     const member = random.pick(group.present);
     group.stop(member);
     group.upgrade(member);
-    startAgain(context, member.id);
+    scheduleRestart(context, member.id);
   },
 };
 
 /** Schedules a restart of this member instance, but not of a later one that reuses its ID. */
-export function startAgain({ group, random, later }: FaultContext, id: number): void {
+export function scheduleRestart({ group, random, later }: FaultContext, id: number): void {
   const member = group.members.get(id)!;
   later(random.chance(0.5) ? 0 : random.between(100, 10_000), () => group.start(member));
 }

@@ -98,7 +98,7 @@ export class SimulatedMember implements Watched {
       newStorage: () => new MemberStorage(() => this.#maybeSnapshot(1)),
       restored: (snapshot) => this.#restored(snapshot),
       afterWrite: (run) => this.#after(minWrite, maxWrite, run),
-      written: () => this.#goOn(),
+      written: () => this.#processReady(),
       syncFailed: () => context.syncFailed(this),
     });
   }
@@ -246,7 +246,7 @@ export class SimulatedMember implements Watched {
       if (!RaftError.is(error)) throw error;
       taken = false;
     }
-    this.#goOn();
+    this.#processReady();
     return taken;
   }
 
@@ -256,7 +256,7 @@ export class SimulatedMember implements Watched {
   }
 
   /** Processes Ready output until there is none, or a write is pending. */
-  #goOn(): void {
+  #processReady(): void {
     const { node } = this;
     if (node === null) return;
     this.#check(node);
@@ -326,7 +326,7 @@ export class SimulatedMember implements Watched {
       if (this.#applies.length > 0) this.#scheduleApply();
       this.#apply(this.node!, message.entries);
       this.#respond(message.responses);
-      this.#goOn();
+      this.#processReady();
     });
   }
 

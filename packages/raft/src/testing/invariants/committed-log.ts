@@ -78,11 +78,11 @@ export class CommittedLog {
   replacing(member: Watched, entries: readonly Entry[]): void {
     const first = entries[0]!;
     if (first.index > this.#last || first.index > member.storage.lastIndex()) return;
-    this.#mustStay(member, first.index, first.term);
-    this.#mustStay(member, first.index + entries.length, -1);
+    this.#checkRetained(member, first.index, first.term);
+    this.#checkRetained(member, first.index + entries.length, -1);
   }
 
-  #mustStay(member: Watched, index: number, term: number): void {
+  #checkRetained(member: Watched, index: number, term: number): void {
     const committed = this.#log[index];
     if (committed === undefined || term === committed.term) return;
     if (durableTerm(member, index) !== committed.term) return;

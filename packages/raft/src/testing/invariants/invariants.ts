@@ -84,7 +84,7 @@ export class Invariants {
   stepped(status: BasicStatus, member: Watched, members: ReadonlyMap<NodeId, Watched>): void {
     const before = this.#statuses.get(status.id)!;
     this.#statuses.set(status.id, status);
-    this.#neverBack(before, status);
+    this.#checkMonotonic(before, status);
     this.#ordered(status, member);
     this.#lease(status);
     const { term, commit, role } = status;
@@ -99,7 +99,7 @@ export class Invariants {
     }
   }
 
-  #neverBack(before: BasicStatus, now: BasicStatus): void {
+  #checkMonotonic(before: BasicStatus, now: BasicStatus): void {
     const { id, term, vote, commit, applied } = now;
     if (term < before.term) violated("term never goes back", `${id}: ${before.term} to ${term}`);
     if (term === before.term && before.vote !== 0 && vote !== before.vote) {
