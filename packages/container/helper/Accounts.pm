@@ -1,6 +1,5 @@
-# Users that there are for as long as a sandbox (systemd.exec(5), "DynamicUser="), and what users leave in memory
-# ("RemoveIPC="). Numbers and locks are
-# systemd's, so that it and any number of helpers share the range without a collision.
+# Dynamic users, which exist as long as their sandbox (systemd.exec(5), "DynamicUser="), and the removal of users' IPC
+# objects ("RemoveIPC="). The UID range and locks are systemd's, so it and any number of helpers never collide.
 package Accounts;
 use strict;
 use warnings;
@@ -14,12 +13,12 @@ use constant {
   FIRST     => 61184,
   LAST      => 65519,
   LOCKS     => '/run/systemd/dynamic-uid',
-  FILES_MAX => 100_000,    # looked at in a directory for memory and below it
+  FILES_MAX => 100_000,    # entries examined per shared memory directory, recursively
   DEPTH_MAX => 32,
 };
 
-# The sandbox's user: the same as long as it lives. One of the preferred numbers, then one that follows
-# from the name, so that a service mostly gets what it had. Nothing when all are taken.
+# Returns the sandbox's UID, allocating it on first use. Tries the preferred UIDs, then one derived from the name, so
+# that a service usually gets its previous UID. Returns nothing if all are taken.
 sub lend_account {
   my ($box, $name, @preferred) = @_;
   return $box->{account}{uid} if $box->{account};
@@ -41,36 +40,36 @@ sub take_lock {
   my $path = LOCKS . "/$uid";
   sysopen(my $lock, $path, O_RDWR | O_CREAT, 0600) or return;
   flock $lock, LOCK_EX | LOCK_NB or return;
-  # Its last owner may have removed it in between: then the lock is on nothing.
+  # Its last owner may have unlinked the file meanwhile, which makes the lock meaningless.
   my ($held, $named) = map { (stat $_)[1] } $lock, $path;
   return defined $named && $held == $named ? $lock : undef;
 }
 
-# A process of the sandbox has this user and group, by name or number; either may be undefined. Whether RemoveIPC= is
-# set for it.
+# Records the user and group of a sandbox's process, by name or number, and whether RemoveIPC= is set. Either may be
+# undefined.
 sub note_owner {
   my ($box, $user, $group, $removes_ipc) = @_;
   $box->{owners}{ join ':', $user // '', $group // '' } ||= $removes_ipc if defined $user || defined $group;
 }
 
-# The sandbox is over; others are those that stay.
+# Releases the accounts of a removed sandbox. @others are the remaining sandboxes.
 sub return_account {
   my ($box, @others) = @_;
   leave_owners($box, @others);
   my $account = delete $box->{account} or return;
-  # It would belong to the number's next owner.
+  # These objects would otherwise belong to the UID's next owner.
   clear_memory($_, $account->{uid}) for qw(uid gid);
   unlink LOCKS . "/$account->{uid}";
   close $account->{lock};
 }
 
-# Users and groups whose memory is to be cleared once no sandbox has them any more: "uid 1000".
+# Users and groups, such as "uid 1000", whose IPC objects are removed once no sandbox uses them.
 my %to_clear;
 
 sub leave_owners {
   my ($box, @others) = @_;
   my $owners = delete $box->{owners} or return;
-  # Looked up only where it matters: there may be many, in a directory far away.
+  # Look names up only if needed: there may be many, in a remote directory service.
   $to_clear{$_} = 1 for map { numbers_of($_) } grep { $owners->{$_} } keys %$owners;
   return unless %to_clear;
   my %is_used = map { $_ => 1 } map { numbers_of($_) } map { keys %{ $_->{owners} // {} } } @others;
@@ -80,7 +79,7 @@ sub leave_owners {
   }
 }
 
-# Root's memory stays, and nobody has run as a user who is not known.
+# Resolves "user:group" to IDs. Skips root, whose objects are kept, and unknown users, who never ran.
 sub numbers_of {
   my ($user, $group) = split /:/, $_[0], 2;
   my @entry = $user =~ /^\d+$/ ? getpwuid $user : $user ne '' ? getpwnam $user : ();
@@ -93,7 +92,7 @@ sub numbers_of {
 # KIND: uid or gid.
 sub clear_memory {
   my ($kind, $id) = @_;
-  # With the dot, for on some machines they are links themselves.
+  # The dot is needed because on some machines these are symlinks.
   for my $directory ('/dev/shm/.', '/dev/mqueue/.') {
     remove_files($kind eq 'uid' ? 4 : 5, $id, $directory, \(my $left = FILES_MAX), DEPTH_MAX);
   }
@@ -102,9 +101,9 @@ sub clear_memory {
   remove_ipc($kind, $id, 'msg', sub { msgctl $_[0], 0, 0 });
 }
 
-# COLUMN: where lstat has the owner. Files may be in directories of other users, who can put a link in the place of
-# anything there meanwhile. So each directory is opened without following one, and what is in it is named by way of
-# the descriptor. LEFT and DEPTH bound how long anybody can keep this process at it.
+# COLUMN is the owner's index in lstat's result. Other users may replace any entry with a symlink meanwhile, so each
+# directory is opened with O_NOFOLLOW and its entries are accessed through the descriptor. LEFT and DEPTH bound the
+# work that a user can cause.
 sub remove_files {
   my ($column, $id, $directory, $left, $depth) = @_;
   sysopen(my $opened, $directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW) or return;
@@ -122,7 +121,7 @@ sub remove_files {
   }
 }
 
-# The tables of /proc name their columns; the second is the ID. Memory that a process has attached stays.
+# The tables in /proc have a header row, and the ID in the second column. Attached shared memory is kept.
 sub remove_ipc {
   my ($kind, $id, $table, $remove) = @_;
   my ($head, @rows) = map { [split] } split /\n/, slurp("/proc/sysvipc/$table") // return;

@@ -1,6 +1,6 @@
-# File systems that are mounted when somebody looks for them (systemd.automount(5)). The kernel's autofs tells who does
-# by a pipe, and has them wait until it is answered. Held here, over any number of daemons. What is called here
-# is in the kernel's documentation of autofs and of its device; the numbers are those of linux/auto_dev-ioctl.h.
+# File systems that are mounted on first access (systemd.automount(5)). The kernel's autofs reports an access through
+# a pipe and blocks the process until it is answered. The helper holds automounts across daemon restarts. The calls
+# are in the kernel's documentation of autofs and its control device; the numbers are from linux/auto_dev-ioctl.h.
 package Automounts;
 use strict;
 use warnings;
@@ -15,13 +15,13 @@ our @EXPORT = qw(close_automount end_automounts expire_automount free_daemon mak
 
 use constant {
   DEVICE     => '/dev/autofs',
-  SOURCE     => 'flotilla',    # what is mounted, in the kernel's table
+  SOURCE     => 'flotilla',    # the source in the kernel's mount table
   HEAD       => 24,            # bytes of a call's parameters without a path
   PACKET_MAX => 4096,
-  MOUNTS_MAX => 32,            # one over the other at a place
+  MOUNTS_MAX => 32,            # mounts stacked on one mount point
   LOOK_S     => 0.2,
-  GUARD_S    => 5,             # how long that of a helper that was killed may take
-  TOKENS     => 100_000,       # older ones belong to nobody who still waits
+  GUARD_S    => 5,             # time allowed for the guard of a killed helper
+  TOKENS     => 100_000,       # no process still waits for an older token
   OPENMOUNT  => 0x74,
   READY      => 0x76,
   FAIL       => 0x77,
@@ -31,13 +31,13 @@ use constant {
   EXPIRE     => 0x7c,
 };
 
-my %wish = (5 => 'mount', 6 => 'unmount');    # autofs_ptype_missing_direct, autofs_ptype_expire_direct
+my %request_kind = (5 => 'mount', 6 => 'unmount');    # autofs_ptype_missing_direct, autofs_ptype_expire_direct
 
-# By key: path, device (its number), pipe, wishes (by token: kind and pid), expiring (a process).
+# By key: path, device (its number), pipe, requests (by token: kind and pid), expiring (a process).
 my %automount;
 my ($control, $guard);
 
-# One that is there already (of an earlier daemon) is used as it is, and tells again what is wanted.
+# Reuses an automount of an earlier daemon, and repeats its pending requests.
 sub make_automount {
   my ($request, $key, $path, $options, $idle_s) = @_;
   my $made = eval {
@@ -51,8 +51,8 @@ sub make_automount {
     return;
   }
   ok($request);
-  my $wishes = $automount{$key}{wishes};
-  send_frame('wanted', $key, $_, @{ $wishes->{$_} }) for keys %$wishes;
+  my $requests = $automount{$key}{requests};
+  send_frame('wanted', $key, $_, @{ $requests->{$_} }) for keys %$requests;
 }
 
 sub open_automount {
@@ -60,11 +60,11 @@ sub open_automount {
   if (!$control) { open($control, '<', DEVICE) or die DEVICE . ": $!\n" }
   $guard //= leave_guard();
   pipe(my $pipe, my $kernel) or die "pipe: $!\n";
-  my $automount = { path => $path, pipe => $pipe, wishes => {} };
+  my $automount = { path => $path, pipe => $pipe, requests => {} };
   if (my $left = automount_at($path)) {
     die "$path is already an automount point\n"
       if !defined $left->{group} || (slurp("/proc/$left->{group}/cmdline") // '') =~ /^flotilla/;
-    # Of a helper that was killed. Another file system may lie over it.
+    # Left by a killed helper. Another file system may be mounted over it.
     is_accessible($path) or die "$path: processes left by a killed helper are blocked on this mount point; kill them\n";
     $automount->{device} = $left->{device};
     call_for($automount, [CATATONIC, ''], [SETPIPEFD, pack 'l', fileno $kernel]) or die "$path: $!\n";
@@ -80,8 +80,8 @@ sub open_automount {
   return $automount;
 }
 
-# What the kernel's table has of automounts: path, device (its number) and, of those of a helper, group: the
-# processes that never wait there.
+# Returns the automounts in the kernel's mount table: path, device number and, for a helper's, the process group that
+# never blocks on it.
 sub automounts {
   return map {
     my ($major, $minor, $place, $source, $group) =
@@ -99,21 +99,21 @@ sub automount_at {
   return (grep { $_->{path} eq $path } automounts())[-1];
 }
 
-# A process that lets everybody go should this one be killed: nobody else could. Whoever is not of this group has to
-# wait, too, whatever it wants there, even to unmount it. (CATATONIC does not wake them.)
+# Forks a guard that releases all blocked processes if this helper is killed. No other process could: outside this
+# process group every access blocks, even an unmount. (CATATONIC does not wake them.)
 sub leave_guard {
   pipe(my $end, my $life) or die "pipe: $!\n";
   my $pid = fork // die "fork: $!\n";
   if ($pid) { nonblock($life); return $life }
-  # On its own, too, for kernels that cannot do the rest: its end tells.
+  # Closed explicitly for kernels without close_range, because end of file signals the helper's exit.
   close $life;
   close_others($end, $control);
   my $newest = 0;
   while (sysread $end, my $tokens, 4096) { $newest = unpack 'L', substr $tokens, -4 }
   for my $left (grep { ($_->{group} // 0) == getpgrp } automounts()) {
     my $opened = open_root($left) // next;
-    # The kernel counts them for all automounts, and refuses those that it does not know. This process may not have
-    # been told of the last ones.
+    # Tokens are numbered across all automounts, and the kernel rejects unknown ones. The guard may have missed the
+    # latest.
     for (my $token = $newest + 100; $token > 0 && $token > $newest - TOKENS; $token--) {
       call(FAIL, $opened, pack('L l', $token, -ENODEV), '');
     }
@@ -122,7 +122,7 @@ sub leave_guard {
   POSIX::_exit(0);
 }
 
-# Whether nobody waits at a place whose helper is gone: who looks would wait with them.
+# Whether a mount point whose helper is gone can be accessed. If processes are blocked on it, any access blocks too.
 sub is_accessible {
   my ($path) = @_;
   my $pid = fork // return 0;
@@ -146,25 +146,25 @@ sub read_request {
   return unless defined $got;
   if (!$got) {
     remove_watch(fileno $automount->{pipe});
-    $automount->{wishes} = {};
+    $automount->{requests} = {};
     send_frame('unmounted', $key);
     return;
   }
   my ($type, $token, $pid) = (unpack 'l2 L2 Q L5', $packet)[1, 2, 8];
-  my $kind = $wish{$type} or return;
-  # As with systemd, what the daemon looks for is not there until somebody else does: it would wait for itself.
+  my $kind = $request_kind{$type} or return;
+  # As in systemd, the daemon's own access triggers no mount, because it would wait for itself.
   if ($kind eq 'mount' && $pid == daemon_pid()) { answer($automount, $token, ENOENT); return }
-  $automount->{wishes}{$token} = [$kind, $pid];
+  $automount->{requests}{$token} = [$kind, $pid];
   syswrite $guard, pack 'L', $token;
   send_frame('wanted', $key, $token, $kind, $pid);
 }
 
-# Where others look already, the daemon may come to wait with them all the same. While it does, it can answer nobody.
-# Gives when to look again, or undef while nobody waits.
+# If a request is already pending, the daemon can still block on the mount point, and then cannot answer. Returns the
+# delay until the next check, or undef if no request is pending.
 sub free_daemon {
-  my @waiting = grep { %{ $_->{wishes} } } values %automount or return undef;
+  my @waiting = grep { %{ $_->{requests} } } values %automount or return undef;
   if (attached() && (slurp('/proc/' . daemon_pid() . '/wchan') // '') =~ /^autofs/) {
-    for my $automount (@waiting) { answer($automount, $_, ENODEV) for keys %{ $automount->{wishes} } }
+    for my $automount (@waiting) { answer($automount, $_, ENODEV) for keys %{ $automount->{requests} } }
   }
   return LOOK_S;
 }
@@ -172,18 +172,18 @@ sub free_daemon {
 sub settle_automount {
   my ($request, $key, $token, $is_true) = @_;
   my $automount = $automount{$key};
-  answer($automount, $token, $is_true ? 0 : ENODEV) if $automount && $automount->{wishes}{$token};
+  answer($automount, $token, $is_true ? 0 : ENODEV) if $automount && $automount->{requests}{$token};
   ok($request);
 }
 
 # A positive error would hang the kernel.
 sub answer {
   my ($automount, $token, $error) = @_;
-  delete $automount->{wishes}{$token};
+  delete $automount->{requests}{$token};
   return call_for($automount, $error ? [FAIL, pack 'L l', $token, -$error] : [READY, pack 'L', $token]);
 }
 
-# The kernel answers once the file system is gone, which needs this process.
+# The call returns only once the file system is unmounted, which needs the helper, so a child makes it.
 sub expire_automount {
   my ($request, $key) = @_;
   ok($request);
@@ -191,7 +191,7 @@ sub expire_automount {
   return if $automount->{expiring} && kill 0, $automount->{expiring};
   my $pid = fork // return;
   if ($pid == 0) {
-    # PR_SET_PDEATHSIG: it ends with the helper.
+    # PR_SET_PDEATHSIG: exit with the helper.
     syscall $SYS->{prctl}, 1, 9, 0, 0, 0;
     close_others($control);
     1 while call_for($automount, [EXPIRE, '']);
@@ -211,19 +211,19 @@ sub end_automounts { end_automount(delete $automount{$_}) for keys %automount }
 sub end_automount {
   my ($automount) = @_;
   return unless $automount;
-  my ($path, $pipe, $wishes) = @$automount{qw(path pipe wishes)};
-  answer($automount, $_, EHOSTDOWN) for keys %$wishes;
+  my ($path, $pipe, $requests) = @$automount{qw(path pipe requests)};
+  answer($automount, $_, EHOSTDOWN) for keys %$requests;
   remove_watch(fileno $pipe);
   close $pipe;
-  # MNT_DETACH, UMOUNT_NOFOLLOW. What lies over it goes first.
+  # MNT_DETACH, UMOUNT_NOFOLLOW. File systems mounted over it are unmounted first.
   for (1 .. MOUNTS_MAX) {
     my $there = automount_at($path);
     last if !$there || $there->{device} != $automount->{device} || syscall($SYS->{umount2}, $path, 2 | 8) != 0;
   }
 }
 
-# Makes calls, NUMBER and ARGUMENT each, for an automount, whatever lies over it. False where one is refused. It is
-# open no longer than that: meanwhile the kernel tells of nobody.
+# Makes ioctl calls, each a NUMBER and an ARGUMENT, on an automount, even a covered one. False if one fails. The mount
+# is open only for the calls, because the kernel reports no accesses while it is open.
 sub call_for {
   my ($automount, @calls) = @_;
   my $opened = open_root($automount) // return 0;
@@ -238,7 +238,7 @@ sub open_root {
   return call(OPENMOUNT, -1, pack('L', $automount->{device}), "$automount->{path}\0");
 }
 
-# Gives the descriptor that the kernel has put into the parameters.
+# Returns the descriptor that the kernel has put into the parameters.
 sub call {
   my ($number, $opened, $argument, $path) = @_;
   my $parameters = pack('L3 l a8', 1, 0, HEAD + length $path, $opened, $argument) . $path;

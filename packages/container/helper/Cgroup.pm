@@ -1,5 +1,5 @@
-# The cgroups of a sandbox: made here, in one go with what the sandbox runs first, for every exchange
-# with the daemon costs two switches of process.
+# The cgroups of a sandbox. The helper creates them together with the sandbox's first process, because each round trip
+# to the daemon costs two context switches.
 package Cgroup;
 use strict;
 use warnings;
@@ -11,10 +11,9 @@ use parent 'Exporter';
 
 our @EXPORT = qw(give_cgroup join_cgroup make_cgroups remove_cgroups);
 
-# Makes the cgroup that tracks, that which counts what is used (or ''), and the limits: five values each,
-# NAME, DIRECTORY, FILE, CONTENT, and the cgroup that the sandbox joins for the limit to hold. Gives
-# the cgroup.procs files to join and the names of the limits that cannot be enforced; dies without a cgroup that
-# tracks.
+# Creates the tracking cgroup, the accounting cgroup (or '') and the limits. Each limit has five values: NAME,
+# DIRECTORY, FILE, CONTENT, and the cgroup that the sandbox must join for it to apply. Returns the cgroup.procs files
+# to join and the names of the limits that cannot be enforced. Dies if there is no tracking cgroup.
 sub make_cgroups {
   my ($track, $accounting, @limits) = @_;
   make_path($track) or die "$track: $!\n";
@@ -28,7 +27,7 @@ sub make_cgroups {
       $holds{$name} = 1;
       push @joined, $join;
     } elsif ($file eq 'program') {
-      # Of a filter each part is needed: for what comes in and what goes out, for each family of addresses.
+      # A filter needs all its parts: ingress and egress, for each address family.
       $leaks{$name} = 1;
     }
   }
@@ -36,7 +35,7 @@ sub make_cgroups {
   return ([map { "$_/cgroup.procs" } grep { !$seen{$_}++ } @joined], [grep { !$holds{$_} || $leaks{$_} } @names]);
 }
 
-# Files of the runtime's own cgroups that have the sum of what those right below have.
+# Files of the runtime's own cgroups whose value is the sum of their children's.
 my %summed;
 
 sub set_limit {
@@ -63,16 +62,16 @@ sub sum_up {
 
 sub above { return $_[0] =~ s{/[^/]*$}{}r }
 
-# Has the cgroups right below a directory have a controller of v2, which is on only where all above pass it on. It
-# is done here, where slices come and go, each time anew. What is above a delegated subtree may refuse, for there
-# it is on. False also for v1.
+# Enables a v2 controller for a directory's children, and so in all its ancestors. This is repeated each time, because
+# slices are created and removed. The ancestors of a delegated subtree may refuse, since it is enabled there already.
+# Returns false for v1.
 sub offer {
   my ($controller, $directory) = @_;
   my $control = "$directory/cgroup.subtree_control";
   my $offered = slurp($control) // return 0;
   return 1 if $offered =~ /\b$controller\b/;
-  # Some may be passed on beside processes, but then nothing below can have any. Only the machine's root, which has
-  # no type, is free of that.
+  # Some controllers can be enabled in a cgroup with processes, but then its children can have none. Only the root
+  # cgroup, which has no type, is exempt.
   return 0 if -e "$directory/cgroup.type" && slurp("$directory/cgroup.procs");
   offer($controller, above($directory));
   return spew($control, "+$controller");
@@ -85,8 +84,8 @@ sub make_path {
   return make_path($1) && (mkdir($path) || $! == EEXIST);
 }
 
-# Has the kernel ask a program of eBPF, in hexadecimal digits, about what processes of the cgroup and of those below
-# do. It takes the place of one that is there, as on a slice. See bpf(2); the numbers are those of linux/bpf.h.
+# Attaches an eBPF program, given in hexadecimal, to a cgroup and its descendants. Replaces an existing one, as on a
+# slice. See bpf(2); the numbers are from linux/bpf.h.
 sub attach_program {
   my ($directory, $type, $place, $digits) = @_;
   my ($load, $attach, $by_id, $query) = (5, 8, 13, 16);
@@ -109,8 +108,8 @@ sub bpf {
   return syscall $SYS->{bpf}, $command, $attributes, length $attributes;
 }
 
-# Puts this process into the cgroup of a cgroup.procs file. One whose service passes controllers on to cgroups of its
-# own takes no more processes: those that come later are in one beside these.
+# Moves this process into the cgroup of a cgroup.procs file. If the service has enabled controllers for its own child
+# cgroups, the cgroup accepts no more processes, so later ones join a sibling of those children.
 sub join_cgroup {
   my ($procs) = @_;
   return 1 if spew($procs, '0');
@@ -119,15 +118,15 @@ sub join_cgroup {
   return make_path($beside) && spew("$beside/cgroup.procs", '0');
 }
 
-# As systemd does with Delegate=: a user who has these can make cgroups below, and not change the limits here.
+# As systemd does for Delegate=: the owner of these files can create child cgroups, but not change these limits.
 sub give_cgroup {
   my ($directory, $uid, $gid) = @_;
   my @files = qw(cgroup.procs cgroup.subtree_control cgroup.threads memory.oom.group memory.reclaim);
   return chown $uid, $gid // -1, $directory, grep { -e } map { "$directory/$_" } @files;
 }
 
-# Removes the cgroups and, where they were the last in them, the slices above. False while the kernel
-# is not done with their processes.
+# Removes the cgroups and any parent slices that become empty. False while the kernel is still releasing their
+# processes.
 sub remove_cgroups {
   my (@directories) = @_;
   for my $directory (@directories) {

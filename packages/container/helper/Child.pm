@@ -1,5 +1,5 @@
-# What a child does between fork and execve: systemd's steps, in systemd's order, ending with its
-# exit codes (systemd.exec(5), "Process Exit Codes").
+# The steps of a child between fork and execve. They follow systemd's order, and fail with its exit codes
+# (systemd.exec(5), "Process Exit Codes").
 package Child;
 use strict;
 use warnings;
@@ -24,8 +24,8 @@ use constant {
 my $can_clone = 1;
 my $takes_terminal = qr/^(?:wait|force|fail) /;
 
-# Node raises its own number of files (RLIMIT_NOFILE) as far as it may, and so did who started it, perhaps.
-# As in systemd, who wants more than select(2) can take has to ask for it.
+# Node raises its RLIMIT_NOFILE to the maximum, and its parent may have too. As in systemd, a service must ask for
+# more descriptors than select(2) supports.
 my $files = pack 'Q2', 0, 0;
 if ($SYS && syscall($SYS->{prlimit64}, 0, 7, 0, $files) == 0) {
   my ($soft, $hard) = unpack 'Q2', $files;
@@ -42,7 +42,7 @@ sub fork_into {
       fileno $box->{cgroup};
     my $pid = syscall $SYS->{clone3}, $arguments, length $arguments;
     return ($pid, 1) if $pid >= 0;
-    # An old kernel, a seccomp filter: not tried again. A full cgroup is told by fork's join.
+    # An old kernel or a seccomp filter: do not try again. A full cgroup is reported by the join after fork.
     $can_clone = 0 if $!{ENOSYS} || $!{EINVAL} || $!{EPERM};
   }
   return (fork, 0);
@@ -54,8 +54,8 @@ sub give_up {
   POSIX::_exit($code);
 }
 
-# Here every page that is written to is copied first, which can take as long as all system calls together:
-# what a process does not need is not called.
+# After a fork each written page is copied first, which can take as long as all system calls together,
+# so steps that a process does not need are skipped.
 #
 # Never returns. Takes spec (the settings of `exec`), join (cgroup.procs files), notify (the notify
 # socket's path), oom_adjust (to give back what the helper took), signals (to unblock), and
@@ -67,8 +67,8 @@ sub become {
   $fail->('EXEC', 203, "$@");
 }
 
-# All of it with nothing to execute, by a process that has time for it: what it touches is there afterwards.
-# Signals stay blocked: it may have been taken already, and what is sent to it is for what it becomes.
+# Runs all steps without executing anything, so that an idle spare child has copied the pages that it will need.
+# Signals stay blocked: the spare may have been taken already, and its signals are meant for the new program.
 sub warm_up {
   my (%given) = @_;
   eval { prepare({ %given, signals => POSIX::SigSet->new }, sub { die "nothing to execute\n" }) };
@@ -78,7 +78,7 @@ sub prepare {
   my ($given, $fail) = @_;
   my ($spec, $stdin, $stdout, $stderr, $report) = @$given{qw(spec stdin stdout stderr report)};
   $SIG{PIPE} = 'IGNORE' if ($spec->{sigpipe} // '') eq 'ignore';
-  # Perl ignores it for itself, and what is ignored outlives execve.
+  # Perl ignores SIGFPE, and an ignored signal stays ignored after execve.
   $SIG{FPE} = 'DEFAULT';
   $spec->{'same-group'} or getpgrp == $$ or POSIX::setsid() or $fail->('SETSID', 220, "setsid: $!");
   for my $procs (@{ $given->{join} }) {
@@ -87,7 +87,7 @@ sub prepare {
   adjust_oom_score($spec->{oom}, $given->{oom_adjust}, $report, $fail);
   my $waits = $spec->{wait};
   clean_terminal($spec->{terminal}) if defined $spec->{terminal};
-  # Before it is unblocked, which waiting for a terminal does, too: it may have come already.
+  # Set before signals are unblocked, as they also are to wait for a terminal, because it may be pending already.
   $SIG{CONT} = sub { $waits = 0 } if $waits;
   $stdin = open_input($spec->{stdin}, $given->{signals}) // $fail->('STDIN', 208, "standard input: $!")
     if defined $spec->{stdin};
@@ -117,7 +117,7 @@ sub prepare {
       or $fail->('PERSONALITY', 230, "personality: $!");
   }
   join_keyring($fail, $spec->{keyring}) if defined $spec->{keyring};
-  # While all files are still to be seen and to be written.
+  # Do this while all files are still visible and writable.
   my $account = find_account($given->{notify}, $spec, $fail);
   my $owner = $spec->{owner} // $account->{uid};
   give_terminal($stdin, $owner) if defined $owner && ($spec->{stdin} // '') =~ $takes_terminal;
@@ -135,7 +135,7 @@ sub prepare {
   if (defined $spec->{cwd}) {
     chdir $spec->{cwd} or $fail->('CHDIR', 200, "$spec->{cwd}: $!");
   } else { chdir '/' }
-  # PR_SET_PDEATHSIG: should this helper be killed, its children go with it.
+  # PR_SET_PDEATHSIG: the children exit if this helper is killed.
   syscall($SYS->{prctl}, 1, 9, 0, 0, 0) unless $spec->{'pid-file'};
   refuse_new_privileges($fail) if $spec->{'no-new-privileges'};
   POSIX::sigprocmask(POSIX::SIG_UNBLOCK(), $given->{signals});
@@ -143,7 +143,7 @@ sub prepare {
   execute($spec, $fail);
 }
 
-# A file, or what a setting holds: that lies in memory, with no name.
+# Opens standard input: a file, a held descriptor, or a setting's data in an anonymous memory file.
 sub open_input {
   my ($kind, $value) = split / /, $_[0], 2;
   return held_handle($value) if $kind eq 'fd';
@@ -159,7 +159,7 @@ sub open_input {
   return $file;
 }
 
-# What the helper holds. Nobody expects of standard input and output that they do not block.
+# Returns a descriptor that the helper holds, in blocking mode, as programs expect of standard streams.
 sub held_handle {
   my $handle = listener_handle($_[0]) // kept_handle($_[0]) // do { $! = ENOENT; return undef };
   fcntl $handle, F_SETFL, fcntl($handle, F_GETFL, 0) & ~O_NONBLOCK;
@@ -178,7 +178,7 @@ sub open_output {
   return $file;
 }
 
-# What is asked for, or what this process had before the helper spared itself.
+# Sets the requested OOM score, or restores the one from before the helper lowered its own.
 sub adjust_oom_score {
   my ($wanted, $inherited, $report, $fail) = @_;
   if (defined $wanted) {
@@ -190,15 +190,15 @@ sub adjust_oom_score {
   spew('/proc/self/oom_score_adj', $inherited) if defined $inherited;
 }
 
-# The sockets of systemd.socket(5), and what earlier processes left, as descriptors 3 and up, with the
-# variables that tell of them. Out of their way first: each of them, and the report, may be one of those
-# numbers. Gives the report.
+# Passes sockets (systemd.socket(5)) and stored descriptors as descriptors 3 and up, with their environment variables.
+# Any of them, or the report pipe, may have one of those numbers, so all are moved away first. Returns the report
+# pipe.
 sub hand_over {
   my ($spec, $report) = @_;
   my @handles;
   for my $key (@{ $spec->{fd} }) {
     my $socket = listener_handle($key);
-    # Whether a socket blocks belongs to the socket: what the last service had does not count.
+    # Blocking mode belongs to the socket, so reset whatever the previous service set.
     fcntl $socket, F_SETFL, $spec->{'non-blocking'} ? O_NONBLOCK : 0 if $socket;
     push @handles, $socket // kept_handle($key) // die "no descriptor $key\n";
   }
@@ -223,7 +223,7 @@ sub execute {
   my $arguments = pack 'p*', @{ $spec->{arg} }, undef;
   my $environment = pack 'p*', @{ $spec->{env} }, undef;
   if (@{ $spec->{seccomp} }) {
-    # Looked for beforehand: under a filter it may not be possible to tell that there is none.
+    # Check first, because a seccomp filter may prevent reporting that the program is missing.
     my @runnable = grep { -f && -x } @candidates;
     $! = (grep { -e } @candidates) ? EACCES : ENOENT;
     $fail->('EXEC', 203, "$path: $!") unless @runnable;
@@ -263,7 +263,7 @@ sub detach_mounts {
   my ($spec, $fail) = @_;
   my @mounts = @{ $spec->{'detach-mount'} } or return;
   syscall($SYS->{unshare}, 0x20000) == 0 or $fail->('NAMESPACE', 226, "unshare: $!");
-  # MS_REC | MS_SLAVE: what is done here stays here.
+  # MS_REC | MS_SLAVE: changes do not propagate to the host.
   my ($none, $root) = ('none', '/');
   syscall($SYS->{mount}, $none, $root, 0, 0x4000 | 0x80000, 0) == 0
     or $fail->('NAMESPACE', 226, "mount: $!");
@@ -272,7 +272,7 @@ sub detach_mounts {
   }
 }
 
-# Who the process is to be, and gives that user the directory of the notify socket.
+# Resolves the process's user and groups, and gives that user the directory of the notify socket.
 sub find_account {
   my ($notify, $spec, $fail) = @_;
   my ($uid, $gid, @groups, $name);
@@ -311,9 +311,9 @@ sub change_user {
     syscall($SYS->{setgroups}, scalar @all, $list) == 0 or $fail->('GROUP', 216, "setgroups: $!");
   }
   enter_own_users($fail, $uid // 0, $gid // 0, $spec->{capabilities}) if $spec->{'own-users'};
-  # Not before: who enters a user namespace loses both.
+  # Not earlier, because entering a user namespace resets both.
   set_secure_bits($fail, $spec->{'secure-bits'}) if defined $spec->{'secure-bits'};
-  # PR_SET_KEEPCAPS: the change of user is not to take away what is to be ambient.
+  # PR_SET_KEEPCAPS: keep the future ambient capabilities across the change of user.
   syscall($SYS->{prctl}, 8, 1, 0, 0, 0) if $spec->{ambient};
   if (defined $gid && ($gid != POSIX::getgid() || $gid != POSIX::getegid())) {
     POSIX::setgid($gid) or $fail->('GROUP', 216, "setgid $gid: $!");

@@ -1,7 +1,7 @@
-# The conversation with the daemon: frames in and out, over the pipes that this process was started
-# with, and later, where it may outlive its daemon, over a socket with whichever daemon comes next.
+# The protocol between the helper and the daemon. Frames use the pipes that this process was started with,
+# and, if the helper may outlive its daemon, a socket to which the next daemon connects.
 #
-# Both ways: frames of a big-endian u32 length, then that many bytes:
+# In both directions a frame is a big-endian u32 length, then that many bytes:
 # a list of strings, each a big-endian u32 length and its bytes. The first string names the message.
 #
 #   to the helper                                answered by
@@ -9,31 +9,31 @@
 #                                                reply (ok [NAME]… of limits that cannot be enforced);
 #                                                TRACK: cgroup to make, "tree" or "none";
 #                                                CLONE: 1 if clone3 may put children there;
-#                                                LEASED: 1 if it ends when the moment of hold is there;
-#                                                GROUP: sandboxes of one share their network and IPC; or "";
-#                                                COUNT: cgroup that counts what is used, or "";
+#                                                LEASED: 1 if it is killed at the deadline set by hold;
+#                                                GROUP: sandboxes of a group share network and IPC; or "";
+#                                                COUNT: the accounting cgroup, or "";
 #                                                limits: what to write, and the cgroup to join for it;
-#                                                FILE program: its type, its place and a program of eBPF;
-#                                                FILE controller: CONTENT is one that is to be there;
-#                                                CONTENT sum: of the values right below, whenever they change
+#                                                FILE program: an eBPF program's type, attach point and code;
+#                                                FILE controller: CONTENT is a controller to enable;
+#                                                CONTENT sum: the sum of the children's values, kept current
 #   exec    REQ ID [KEY VALUE]…                  reply (ok PID; with the key late: once it has executed,
 #                                                or in 0.1 s), then executed, exited
 #   signal  REQ ID PID NUMBER                    reply
 #   signal-all REQ ID NUMBER                     reply
 #   pids    REQ ID                               reply (ok PID…)
 #   watch   REQ ID PID                           reply (ok PID), then exited; PID lost its parent
-#   account REQ ID NAME [UID]…                   reply (ok UID); a user for the sandbox, of those if free
+#   account REQ ID NAME [UID]…                   reply (ok UID); allocates a user, preferring the given UIDs
 #   keep    REQ ID KEY NAME POLL                 reply (ok 1, or 0 where the same descriptor is kept already);
-#                                                POLL: 1 if it goes when its other end does
+#                                                POLL: 1 to drop it when its other end hangs up
 #   remove  REQ ID                               reply, when its processes and cgroups are gone
-#   listen  REQ KEY [SETTING VALUE]…             reply (ok PORT [REFUSED]…: options that it has not got, and why)
-#   arm     REQ KEY FLUSH                        reply, then incoming once something waits; FLUSH: 1 if what waits
-#                                                already is dropped
-#   accept  REQ KEY AS                           reply (ok FAMILY PEER… OWN…); the connection is AS from now
-#                                                on; ok alone where there is none any more
+#   listen  REQ KEY [SETTING VALUE]…             reply (ok PORT [REFUSED]…: rejected options, with reasons)
+#   arm     REQ KEY FLUSH                        reply, then incoming once it is readable; FLUSH: 1 to drop
+#                                                pending input first
+#   accept  REQ KEY AS                           reply (ok FAMILY PEER… OWN…); AS is the connection's new key;
+#                                                ok alone if no connection is pending any more
 #   unlisten REQ KEY                             reply
-#   automount REQ KEY PATH OPTIONS SECONDS       reply, then wanted for what is; SECONDS until it is idle, or 0
-#   settle  REQ KEY TOKEN TRUE                   reply; TRUE: 1 if it is as it was wanted
+#   automount REQ KEY PATH OPTIONS SECONDS       reply, then wanted for pending requests; SECONDS: idle time, or 0
+#   settle  REQ KEY TOKEN TRUE                   reply; TRUE: 1 if the request succeeded
 #   expire  REQ KEY                              reply, then wanted if it is idle
 #   unautomount REQ KEY                          reply
 #   close   KEY                                  nothing: a descriptor that was sent is not needed
@@ -44,12 +44,12 @@
 #                                                stay when no daemon comes in time
 #                                                A note "fence ID" is a time (ms of CLOCK_MONOTONIC) from which
 #                                                sandbox ID is killed and starts nothing.
-#   hold    MS SAID                              nothing: if the daemon goes, wait only until then; what
-#                                                is leased ends then in any case; SAID: when the MS began, by
-#                                                the monotonic clock, milliseconds
+#   hold    MS SAID                              nothing: sets a deadline, at which leased sandboxes are killed
+#                                                and the wait for a new daemon ends; SAID: the start of the MS,
+#                                                in ms of CLOCK_MONOTONIC
 #   quit                                         nothing: stop everything when the daemon goes
 #   adopt   REQ                                  kept-… messages, then reply
-#   resume  REQ ID CREDIT                        reply (as to sandbox), then what was held of it
+#   resume  REQ ID CREDIT                        reply (as to sandbox), then its buffered messages
 #
 #   from the helper
 #   ready   VERSION PID OLDEST FEATURE…          once, at start; it serves daemons of protocol OLDEST or newer
@@ -62,9 +62,9 @@
 #   hung-up KEY                                  the other end of one that is kept with POLL has gone
 #   exited  PID STATUS                           the raw wait status
 #   empty   ID                                   the sandbox's last process is gone
-#   incoming KEY                                 a listener that was armed has something
+#   incoming KEY                                 an armed listener is readable
 #   wanted  KEY TOKEN KIND PID                   PID waits at an automount; KIND: mount or unmount
-#   unmounted KEY                                an automount has gone, by somebody else's doing
+#   unmounted KEY                                another process has unmounted an automount
 #   kept-sandbox ID                              what an earlier daemon left, on adopt
 #   kept-process ID PID TAG EXECUTED STATUS [STEP CODE MESSAGE]
 #                                                EXECUTED 0 or 1; STATUS "" while it lives
@@ -76,8 +76,9 @@
 # writable (1, of a special file) queue (MESSAGES BYTES) namespace (path of the network) option (NAME LEVEL NUMBER VALUE).
 # Keys of exec: path arg env cwd user group supplementary umask oom coredump (hexadecimal) personality
 # remove-ipc (1, with the user's last sandbox) rlimit (NUMBER:SOFT:HARD) sigpipe (ignore) pid-variable (the name of
-# one) same-group (1: this process's, which no automount has wait) owner (uid that may use the notify socket) detach-mount (umounted in a private mount namespace first) fd (KEY
-# of a listener or descriptor to hand over) tag (told again on adopt) pid-file (the program starts another and leaves
+# one) same-group (1: stay in the helper's process group, which never blocks on automounts) owner (uid that may use
+# the notify socket) detach-mount (unmounted in a private mount namespace first) fd (KEY
+# of a listener or descriptor to hand over) tag (reported on adopt) pid-file (the program starts another and leaves
 # its pid there; that one counts) stdin (path, data or fd, a space, a path, hexadecimal digits or KEY) stdout and
 # stderr (stdin, or append, truncate or overwrite, a space, a path) terminal (see Terminal.pm) login (see Logins.pm);
 # for Scheduling.pm: nice policy (NUMBER:PRIORITY) processors (numbers) memory-policy (its number, then
@@ -104,17 +105,17 @@ use constant {
   FRAME_MAX => 8 << 20,     # argv and environment have 2 MiB at most (ARG_MAX)
   OUT_HIGH  => 1 << 20,     # above this, pipes and notify sockets are not read
   READ_SIZE => 65536,
-  KEPT_NOTIFY => 256,       # messages of a sandbox that are held while no daemon listens to it
+  KEPT_NOTIFY => 256,       # notifications buffered per sandbox while no daemon listens to it
   SOCKET    => 'helper',    # its name in the runtime's directory
 };
 
 my ($input, $output, $in) = (undef, undef, '');
-my (@queued, @sending);             # whole frames: not begun, and those that $sending is made of
+my (@queued, @sending);             # whole frames: those not yet started, and those in $sending
 my ($queued_bytes, $sending, $sent) = (0, '', 0);
 my ($dispatch, $lost, $listener, $listening_in, $daemon);
 
-# dispatch: called with each message's fields. lost: called when the daemon has gone, with the
-# frames that it was not sent whole.
+# dispatch is called with each message's fields. lost is called when the daemon has gone, with the frames that were
+# not sent completely.
 sub set_handlers {
   my (%given) = @_;
   ($dispatch, $lost) = @given{qw(dispatch lost)};
@@ -122,7 +123,7 @@ sub set_handlers {
 
 sub attach {
   ($input, $output, $in) = (@_, '');
-  # The one that started this process has pipes to it.
+  # The daemon that started this process is connected by pipes, and is its parent.
   $daemon = unpack 'l', getsockopt($input, SOL_SOCKET, SO_PEERCRED) // pack 'l', getppid;
   nonblock($input);
   nonblock($output);
@@ -131,7 +132,7 @@ sub attach {
 
 sub attached { return defined $input }
 
-# The newest one there was.
+# Returns the pid of the most recent daemon.
 sub daemon_pid { return $daemon }
 
 my $socket_file;    # device and inode of the socket that this helper bound
@@ -140,10 +141,10 @@ sub socket_file { return join ':', (lstat("$listening_in/" . SOCKET))[0, 1] }
 
 sub is_reachable { no warnings 'uninitialized'; return socket_file() eq $socket_file }
 
-# Another daemon may connect here once this one has gone. Only the owner may: the mode says so.
+# Listens for the next daemon. The socket's mode admits only the owner.
 sub listen_in {
   my ($directory) = @_;
-  # By a relative name, for a socket's path has 107 bytes at most.
+  # Bind by a relative name, because a socket's path is limited to 107 bytes.
   chdir $directory or return 0;
   unlink SOCKET;
   socket($listener, AF_UNIX, SOCK_STREAM, 0) or return 0;
@@ -161,7 +162,7 @@ sub listen_in {
 
 sub accept_daemon {
   accept(my $client, $listener) or return;
-  # The end of the present daemon may be there to be read.
+  # The current daemon may have disconnected without the helper having read that yet.
   read_commands() if attached();
   if (attached()) { refuse_client($client, 'in use: another daemon is connected to this helper'); return }
   attach($client, $client);
@@ -173,7 +174,7 @@ sub refuse_client {
   syswrite $client, frame('refused', @reason);
 }
 
-# No daemon is met any more.
+# Stops accepting daemons.
 sub stop_listening {
   return unless $listener;
   remove_watch(fileno $listener);
@@ -198,8 +199,8 @@ sub ok { my ($request, @values) = @_; send_frame('reply', $request, 'ok', @value
 
 sub failed { my ($request, @reason) = @_; send_frame('reply', $request, 'error', @reason) }
 
-# Sends what a sandbox has to say, or keeps it while nobody listens to the sandbox. Gives the message that
-# had to make room.
+# Sends a sandbox's message, or buffers it while no daemon listens to the sandbox. Returns the message that was
+# dropped to make room, if any.
 sub announce {
   my ($box, @frame) = @_;
   if (!$box->{parked}) { send_frame(@frame); return undef }
@@ -212,7 +213,7 @@ sub announce {
 
 sub congested { return $queued_bytes + length($sending) - $sent >= OUT_HIGH }
 
-# The descriptor to wait for, while something waits to be sent.
+# Returns the descriptor to wait for if output is pending.
 sub waiting_writer { return attached() && (@queued || $sending ne '') ? fileno $output : undef }
 
 sub flush_out {

@@ -1,6 +1,6 @@
-# Descriptors that processes send with their notifications (sd_notify(3), "FDSTORE=1"). Each has a key. It is
-# loose until the daemon keeps it, for whatever runs later in a sandbox of that name, or closes it: BARRIER=1
-# waits for the latter. What is kept outlives sandboxes and daemons.
+# Descriptors that processes send with their notifications (sd_notify(3), "FDSTORE=1"). Each has a key. It is "loose"
+# until the daemon either keeps it for later processes of the sandbox or closes it, which BARRIER=1 waits for. Kept
+# descriptors outlive sandboxes and daemons.
 package Descriptors;
 use strict;
 use warnings;
@@ -15,21 +15,21 @@ our @EXPORT = qw(
 );
 
 use constant {
-  LOOSE_MAX      => 768,                        # of a sandbox, as many as systemd takes with a message
+  LOOSE_MAX      => 768,                        # per sandbox; systemd's limit for one message
   CLOSE_ON_EXEC  => 02000000,
   EPOLL_CTL_ADD  => 1,
   EPOLL_CTL_DEL  => 2,
-  EPOLL_ONE_SHOT => 1 << 30,                    # errors and hang-ups are told without being asked for
+  EPOLL_ONE_SHOT => 1 << 30,                    # errors and hang-ups are always reported
   # The structure is packed on x86-64 alone.
   EPOLL_EVENT    => (POSIX::uname())[4] eq 'x86_64' ? 'L Q' : 'L x4 Q',
   EVENT_BYTES    => (POSIX::uname())[4] eq 'x86_64' ? 12 : 16,
 };
 
-my %descriptor;    # by key: handle, owner (the sandbox's name), and where it is kept name, order, polled, hung_up
+my %descriptor;    # by key: handle, owner (the sandbox's name) and, if kept, name, order, polled, hung_up
 my $serial = 0;
 my $epoll;
 
-# Takes the numbers of open descriptors; gives their keys. Those beyond the bound are closed.
+# Takes open descriptors by number and returns their keys. Those beyond the limit are closed.
 sub hold_descriptors {
   my ($owner, @numbers) = @_;
   return unless @numbers;
@@ -45,8 +45,8 @@ sub hold_descriptors {
   return @keys;
 }
 
-# Keeps it under a name. Answers 1, or 0 where the same one is kept already, and closes it then. With POLL it
-# is given up when its other end goes.
+# Keeps a descriptor under a name and replies 1. A duplicate is closed, with the reply 0. With POLL, it is dropped
+# when its other end hangs up.
 sub keep_descriptor {
   my ($request, $box, $key, $name, $poll) = @_;
   my $new = $descriptor{$key};
@@ -68,8 +68,8 @@ sub is_same {
   return syscall($SYS->{kcmp}, $$, $$, $file, $one, $other) == 0;
 }
 
-# One descriptor of epoll(7) for all, for select(2) cannot tell a hang-up from data. What cannot be polled,
-# such as a file, is never hung up.
+# Uses one epoll(7) descriptor for all, because select(2) cannot distinguish a hang-up from data. A descriptor that
+# cannot be polled, such as a file, never hangs up.
 sub watch_hang_up {
   my ($handle, $key) = @_;
   if (!defined $epoll) {
@@ -81,7 +81,7 @@ sub watch_hang_up {
   return syscall($SYS->{epoll_ctl}, $epoll, EPOLL_CTL_ADD, fileno $handle, $event) == 0;
 }
 
-# The daemon closes it: a process that is to get it may be on its way here.
+# Only reports hang-ups. The daemon closes the descriptor, because a start request that uses it may be in flight.
 sub read_hang_ups {
   my ($most, $events) = (64, "\0" x (64 * EVENT_BYTES));
   my $count = syscall $SYS->{epoll_pwait}, $epoll, $events, $most, 0, 0, 8;
@@ -93,18 +93,18 @@ sub read_hang_ups {
   }
 }
 
-# Those that no daemon was told of, or that one knew of and left.
+# Closes the hung-up descriptors that no daemon has closed.
 sub close_hung_up { close_descriptor($_) for grep { $descriptor{$_}{hung_up} } keys %descriptor }
 
 sub close_descriptor {
   my ($key) = @_;
   my $gone = delete $descriptor{$key} or return;
-  # Services may have it open still, and then epoll would go on with it.
+  # Services may still have it open, and then epoll would keep reporting it.
   syscall $SYS->{epoll_ctl}, $epoll, EPOLL_CTL_DEL, fileno $gone->{handle}, 0 if $gone->{polled};
   close $gone->{handle};
 }
 
-# Closes what nobody will ask for any more, but for those of the keys given.
+# Closes a sandbox's loose descriptors, except those with the given keys.
 sub close_loose {
   my ($owner, @keys) = @_;
   my %spared = map { $_ => 1 } @keys;
@@ -116,7 +116,7 @@ sub close_loose {
 
 sub kept_handle { my $one = $descriptor{ $_[0] }; return $one && $one->{handle} }
 
-# KEY OWNER NAME of each, oldest first.
+# Returns KEY OWNER NAME of each, oldest first.
 sub kept_descriptors {
   my @kept = grep { defined $descriptor{$_}{name} } keys %descriptor;
   return map { [$_, @{ $descriptor{$_} }{qw(owner name)}] }

@@ -1,4 +1,4 @@
-# Opens what units are activated by (systemd.socket(5)): sockets, FIFOs, special files and message queues.
+# Opens the endpoints of socket units (systemd.socket(5)): sockets, FIFOs, special files and message queues.
 package Endpoints;
 use strict;
 use warnings;
@@ -19,7 +19,7 @@ use constant {
   CLOSE_ON_EXEC => 02000000,
   CLONE_NEWNET  => 0x40000000,
   FLUSHES_MAX   => 1024,
-  # Without these a socket is open to more than is meant. They are for binding alone.
+  # Without these options a socket would be more exposed than intended. They apply only to binding.
   NEEDED        => qr/^(?:SO_BINDTODEVICE|IPV6_V6ONLY) /,
 };
 
@@ -27,15 +27,15 @@ my %domain = (unix => AF_UNIX, inet => AF_INET, inet6 => AF_INET6, vsock => AF_V
 my %type = (stream => SOCK_STREAM, datagram => SOCK_DGRAM, seqpacket => SOCK_SEQPACKET);
 my %open = (fifo => \&open_fifo, special => \&open_special, queue => \&open_queue);
 
-# Takes the settings of `listen` (Conversation.pm). Gives the handle, then the options that the kernel refuses, with
-# its reasons; dies where there can be none.
+# Takes the settings of `listen` (Conversation.pm). Returns the handle, then the options that the kernel rejected,
+# with reasons. Dies if the endpoint cannot be opened.
 sub open_endpoint {
   my ($spec) = @_;
   my $open = $open{ $spec->{type} } // \&open_socket;
   return defined $spec->{namespace} ? in_network($spec->{namespace}, $open, $spec) : $open->($spec);
 }
 
-# A socket stays in the network that it was made in.
+# Opens an endpoint in a network namespace. A socket stays in the namespace in which it was created.
 sub in_network {
   my ($path, $open, $spec) = @_;
   open(my $own, '<', '/proc/self/ns/net') or die "/proc/self/ns/net: $!\n";
@@ -43,7 +43,7 @@ sub in_network {
   syscall($SYS->{setns}, fileno $other, CLONE_NEWNET) == 0 or die "$path: $!\n";
   my @opened = eval { $open->($spec) };
   my $error = $@;
-  # All that is opened later would be in that network, too.
+  # Exit on failure, because everything opened later would be in that namespace too.
   syscall($SYS->{setns}, fileno $own, CLONE_NEWNET) == 0 or POSIX::_exit(1);
   die $error if $error;
   return @opened;
@@ -59,7 +59,7 @@ sub open_fifo {
   return ($handle, set_options($handle, @{ $spec->{option} // [] }));
 }
 
-# One that is there: a character device, or a file of /proc or /sys.
+# Opens an existing character device, or a file in /proc or /sys.
 sub open_special {
   my ($spec) = @_;
   my $path = $spec->{host};
@@ -90,12 +90,12 @@ sub open_socket {
   socket(my $handle, $domain{$family}, $type, $spec->{protocol} // 0) or die "socket: $!\n";
   setsockopt $handle, SOL_SOCKET, SO_REUSEADDR, 1;
   my @refused = set_options($handle, @{ $spec->{option} // [] });
-  # An old socket of this name has no listener, or is not ours to judge: systemd unlinks it, too.
+  # Like systemd, unlink an old socket of this name without checking for a listener.
   my $is_file = $family eq 'unix' && $host =~ m{^/};
   unlink $host if $is_file;
   with_mode($spec->{mode}, sub { bind $handle, $address }) or die "bind: $!\n";
   $type == SOCK_STREAM || $type == SOCK_SEQPACKET and (listen $handle, $spec->{backlog} or die "listen: $!\n");
-  # Whoever watches the file hears that somebody listens now.
+  # Notifies watchers of the file that the socket is now listening.
   utime undef, undef, $host if $is_file;
   return ($handle, @refused);
 }
@@ -117,7 +117,7 @@ sub interface_index {
   return (slurp("/sys/class/net/$name/ifindex") // die "network interface $name not found\n") + 0;
 }
 
-# What is made has this mode and no other. A number: what comes as text is complemented letter by letter.
+# Creates a file with exactly this mode. int() is needed because Perl complements a string character by character.
 sub with_mode {
   my ($mode, $make) = @_;
   my $umask = umask(~int($mode) & 0777);
@@ -128,7 +128,7 @@ sub with_mode {
   return $made;
 }
 
-# NAME LEVEL NUMBER VALUE of each, LEVEL fcntl for a FIFO's. Gives those that the kernel refuses, with its reasons.
+# Each option is NAME LEVEL NUMBER VALUE, with LEVEL fcntl for a FIFO. Returns the rejected ones, with reasons.
 sub set_options {
   my ($handle, @options) = @_;
   my @refused;
@@ -142,13 +142,13 @@ sub set_options {
   return @refused;
 }
 
-# Most of them it has from its listener; what the kernel refuses here it has refused there.
+# A connection inherits most options. Errors are ignored, because they were reported for the listener.
 sub set_connection_options {
   my ($connection, @options) = @_;
   set_options($connection, grep { $_ !~ NEEDED } @options);
 }
 
-# Drops what waits: connections, or data.
+# Drops pending connections or data.
 sub flush_endpoint {
   my ($handle) = @_;
   nonblock($handle);

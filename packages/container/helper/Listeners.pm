@@ -1,6 +1,6 @@
-# What units are activated by: sockets and FIFOs (systemd.socket(5)), and changes of files (systemd.path(5)).
-# Held here, over any number of daemons and of the processes that they are handed to. Nothing is read or
-# accepted here, and services expect that both wait (systemd.exec(5), NonBlocking=): so they do.
+# Activation sources: sockets and FIFOs (systemd.socket(5)), and file changes (systemd.path(5)). The helper holds them
+# across restarts of the daemon and of the services. They stay in blocking mode, as services expect (systemd.exec(5),
+# NonBlocking=), since the helper does not consume their input.
 package Listeners;
 use strict;
 use warnings;
@@ -19,12 +19,11 @@ our @EXPORT = qw(
 );
 
 my %listener;
-my %options;                        # what connections to it have as well
-my %watched;                        # those of paths, in the keeping of Changes.pm
+my %options;                        # options to apply to each listener's connections
+my %watched;                        # path watches; see Changes.pm
 my %is_connection;
 
-# One that is there already (of an earlier daemon) is used as it is. Answers with its port, and the options that it
-# has not got.
+# Reuses a listener of an earlier daemon. Replies with its port and the rejected options.
 sub make_listener {
   my ($request, $key, @settings) = @_;
   my $spec = settings_of(@settings);
@@ -63,7 +62,7 @@ sub bound_port {
   return ($family eq 'inet' ? unpack_sockaddr_in($name) : unpack_sockaddr_in6($name))[0];
 }
 
-# Tells once when something waits; with FLUSH what does already is dropped.
+# Reports once when the listener is readable. FLUSH drops pending input first.
 sub arm_listener {
   my ($request, $key, $flush) = @_;
   my $handle = $listener{$key};
@@ -77,8 +76,8 @@ sub arm_listener {
   else { add_watch($fd, $path ? sub { $tell->() if has_changed($path) } : $tell, 0) }
 }
 
-# Keeps the connection that waits under a key of its own. Tells who has come: the peer's and the own
-# address, or (unix) the peer's pid and uid. Nothing where it has gone again.
+# Accepts a pending connection under a new key. Replies with the peer's and the local address, or for a unix socket
+# the peer's pid and uid. Replies with no values if the connection is gone.
 sub accept_connection {
   my ($request, $key, $as) = @_;
   my $handle = $listener{$key};
@@ -86,7 +85,7 @@ sub accept_connection {
   nonblock($handle);
   my @ends;
   if (accept my $connection, $handle) {
-    # One that was reset while it waited has no peer any more, and dies of that.
+    # This dies for a connection that was reset while pending, since it has no peer.
     if (@ends = eval { ends_of($connection) }) {
       set_connection_options($connection, @{ $options{$key} });
       $listener{$as} = $connection;
@@ -96,7 +95,7 @@ sub accept_connection {
   ok($request, @ends);
 }
 
-# Those that no process has yet: without their daemon nobody will answer.
+# Closes connections not yet passed to a process. Without their daemon, they would never be served.
 sub drop_connections {
   delete @listener{ keys %is_connection };
   %is_connection = ();

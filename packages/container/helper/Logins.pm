@@ -1,4 +1,4 @@
-# Who is logged in (utmp(5)): what a service with UtmpIdentifier= is noted as, and its end.
+# Writes the login and logout records (utmp(5)) of services with UtmpIdentifier=.
 package Logins;
 use strict;
 use warnings;
@@ -11,8 +11,8 @@ our @EXPORT = qw(note_login note_logout);
 use constant {
   INIT_PROCESS => 5,
   DEAD_PROCESS => 8,
-  NOW          => '/run/utmp',
-  EVER         => '/var/log/wtmp',
+  UTMP         => '/run/utmp',
+  WTMP         => '/var/log/wtmp',
   TRIES        => 50,
 };
 
@@ -22,30 +22,30 @@ use constant LAYOUT => (POSIX::uname())[4] eq 'aarch64'
   ? 's x2 l a32 a4 a32 a256 s2 q q q x40' : 's x2 l a32 a4 a32 a256 s2 l l l x36';
 use constant SIZE => length pack LAYOUT, (0) x 11;
 
-# What it becomes, one after the other, by UtmpMode=.
+# The record types to write, in order, for each UtmpMode=.
 my %becomes = (init => [5], login => [5, 6], user => [5, 6, 7]);
 
-# By the process itself. LOGIN: the mode, the identifier and the terminal's path, with blanks between.
+# Called in the child. LOGIN is the mode, the identifier and the terminal's path, separated by spaces.
 sub note_login {
   my ($login, $user) = @_;
   my ($mode, $id, $path) = split / /, $login, 3;
   my $line = $path =~ s{^/dev/}{}r;
-  # Of a long one the end counts.
+  # A long identifier is truncated to its last four characters.
   my $short = length $id > 4 ? substr $id, -4 : $id;
   for my $type (@{ $becomes{$mode} }) {
     my $name = $type == 7 ? $user : '';
     my $record = pack LAYOUT, $type, $$, $line, $short, $name, '', 0, 0, POSIX::getpgrp(), time, 0;
-    write_now($short, sub { $record });
+    update_utmp($short, sub { $record });
     append_wtmp($record);
   }
 }
 
-# STATUS: as wait(2) gives it.
+# STATUS is a wait(2) status.
 sub note_logout {
   my ($login, $pid, $status) = @_;
   my (undef, $id) = split / /, $login, 3;
   my $short = length $id > 4 ? substr $id, -4 : $id;
-  write_now($short, sub {
+  update_utmp($short, sub {
     my ($type, $owner, $line) = unpack LAYOUT, $_[0] // return undef;
     return undef if $owner != $pid;
     my $signal = $status & 127;
@@ -57,11 +57,11 @@ sub note_logout {
   });
 }
 
-# CHANGE gets the record of that identifier, undefined where there is none, and gives the one to write in its place.
-# Machines without the file keep no such records.
-sub write_now {
+# Updates utmp. CHANGE gets the identifier's record, or undef, and returns the replacement. Does nothing if the file
+# is missing.
+sub update_utmp {
   my ($id, $change) = @_;
-  sysopen(my $file, NOW, O_RDWR) or return;
+  sysopen(my $file, UTMP, O_RDWR) or return;
   lock_file($file) or return;
   my ($at, $record) = (0);
   while ((sysread($file, $record, SIZE) // 0) == SIZE) {
@@ -78,11 +78,11 @@ sub write_now {
 
 sub append_wtmp {
   my ($record) = @_;
-  sysopen(my $file, EVER, O_WRONLY | O_APPEND) or return;
+  sysopen(my $file, WTMP, O_WRONLY | O_APPEND) or return;
   syswrite $file, $record;
 }
 
-# As glibc locks it. Others hold it for a moment; nobody waits for ever.
+# Locks the file as glibc does. Others hold the lock only briefly, and the wait is bounded.
 sub lock_file {
   my ($file) = @_;
   my $whole = pack 's s x4 q q l x4', F_WRLCK, SEEK_SET, 0, 0, 0;

@@ -1,4 +1,4 @@
-# Which processes belong to a sandbox, and signals to all of them.
+# Lists and signals the processes of a sandbox.
 package Members;
 use strict;
 use warnings;
@@ -62,7 +62,7 @@ sub signal_all {
     return;
   }
   my %seen;
-  # Again, for those born while the list was read; bounded, for a fork bomb outruns any list.
+  # Repeat for processes forked while the list was read. This is bounded, because a fork bomb outruns any list.
   for (1 .. 16) {
     my @new = grep { !$seen{$_}++ } members($box);
     last unless @new;
@@ -70,10 +70,9 @@ sub signal_all {
   }
 }
 
-# Sends a signal. The kernel keeps from the first process of a container every signal that it does
-# not handle, even those that would end any other process (pid_namespaces(7)): such a one is sent
-# SIGKILL in its place, and end_of tells of it as what was meant. A service that takes SIGTERM's
-# default for granted thus stops in a container as it does outside.
+# Sends a signal. The kernel discards any signal that a container's first process does not handle, even a fatal one
+# (pid_namespaces(7)). Such a process gets SIGKILL instead, and end_of reports the intended signal. A service that
+# relies on SIGTERM's default action thus stops in a container as it does outside.
 sub deliver {
   my ($box, $number, $pid) = @_;
   my $before = $box->{main}{$pid} && unhandled($pid, $number);
@@ -90,7 +89,7 @@ sub unhandled {
   return undef if $harmless{$number};
   my $status = slurp("/proc/$pid/status") // return undef;
   return undef unless $status =~ /^NSpid:(?:\s+\d+)+\s+1$/m;
-  # Caught, ignored, blocked (a signalfd) or pending: it is the process's own business.
+  # The process deals with a signal that is caught, ignored, blocked (a signalfd) or pending.
   for my $mask ($status =~ /^(?:SigBlk|SigIgn|SigCgt|ShdPnd):\s+([0-9a-f]+)$/mg) {
     my $digit = substr $mask, -1 - int(($number - 1) / 4), 1;
     return undef if hex($digit) >> ($number - 1) % 4 & 1;
@@ -113,7 +112,7 @@ sub was_dropped {
   return 1;
 }
 
-# The wait status to tell of a process of the sandbox that ended with this one.
+# Returns the wait status to report, with the intended signal in place of a substituted SIGKILL.
 sub end_of {
   my ($box, $pid, $status) = @_;
   my $meant = delete $box->{stands_for}{$pid};

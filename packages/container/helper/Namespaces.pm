@@ -1,6 +1,5 @@
-# The network and the IPC that a sandbox has for itself (systemd.exec(5), "PrivateNetwork=" and "PrivateIPC="):
-# made when the first process that wants them starts, and kept here for all that come after it. Sandboxes of one
-# group have them in common.
+# A sandbox's private network and IPC namespaces (systemd.exec(5), "PrivateNetwork=" and "PrivateIPC="). They are
+# created for the first process that needs them and kept for later ones. Sandboxes of one group share them.
 package Namespaces;
 use strict;
 use warnings;
@@ -17,7 +16,7 @@ our %NAMESPACE = (network => 0x40000000, ipc => 0x08000000, uts => 0x04000000, m
 
 my %file = (network => 'net', ipc => 'ipc');
 
-my %group;    # what its sandboxes have in common: it goes with the last of them
+my %group;    # each group's shared namespaces, freed with its last sandbox
 
 sub share_namespaces {
   my ($box, $name) = @_;
@@ -26,13 +25,13 @@ sub share_namespaces {
   weaken($group{$name} = $box->{namespaces}) if $name ne '';
 }
 
-# KIND PATH of each, for a child to join. Dies where there can be none.
+# Returns "KIND PATH" of each namespace, for a child to join. Dies if one cannot be created.
 sub own_namespaces {
   my ($box, @kinds) = @_;
   return map { "$_ /proc/$$/fd/" . fileno($box->{namespaces}{$_} //= make_namespace($_)) } @kinds;
 }
 
-# This process goes there for a moment, which is a matter of half a millisecond; a child would cost more.
+# The helper itself enters the new namespace briefly. That takes half a millisecond, less than a fork.
 sub make_namespace {
   my ($kind) = @_;
   my $path = "/proc/self/ns/$file{$kind}";
@@ -41,12 +40,12 @@ sub make_namespace {
   raise_loopback() if $kind eq 'network';
   my $is_open = open(my $made, '<', $path);
   my $reason = "$path: $!\n";
-  # Nothing that is started from a strange network would be what it seems.
+  # Exit on failure, because later processes would start in the wrong namespace.
   syscall($SYS->{setns}, fileno $home, $NAMESPACE{$kind}) == 0 or POSIX::_exit(1);
   return $is_open ? $made : die $reason;
 }
 
-# A network of its own has nothing but a loopback device, which is down.
+# A new network namespace has only a loopback device, which is down.
 sub raise_loopback {
   socket(my $socket, AF_INET, SOCK_DGRAM, 0) or return;
   my ($set_flags, $up) = (0x8914, 0x41);

@@ -1,5 +1,5 @@
-# What a daemon wants its successor to find: values by key, in memory, gone with this process, as
-# are the processes that they tell of.
+# Handover state that a daemon stores for its successor, by key. It is kept in memory, so it ends with the helper, as
+# do the processes that it describes.
 package Notes;
 use strict;
 use warnings;
@@ -7,7 +7,7 @@ use parent 'Exporter';
 
 our @EXPORT = qw(has_note notes take_note);
 
-use constant BYTES_MAX => 64 << 20;    # of all values; what is beyond is not kept
+use constant BYTES_MAX => 64 << 20;    # total size of the values; further ones are not stored
 
 my (%note, $bytes);
 

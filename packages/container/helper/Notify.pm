@@ -9,7 +9,7 @@ use parent 'Exporter';
 our @EXPORT = qw(open_notify receive_notify);
 
 use constant {
-  DATAGRAM_MAX    => 4096,    # as systemd's; what is longer is cut
+  DATAGRAM_MAX    => 4096,    # as in systemd; longer messages are truncated
   SO_PASSCRED     => 16,
   SCM_RIGHTS      => 1,
   SCM_CREDENTIALS => 2,
@@ -17,7 +17,7 @@ use constant {
   CONTROL_MAX     => 32 + 16 + 4 * 254,    # credentials, and as many descriptors as the kernel takes
 };
 
-# The socket, bound, in a directory of its own; nothing and $! if it cannot be.
+# Returns a socket bound in its own directory. On failure, returns nothing and sets $!.
 sub open_notify {
   my ($path) = @_;
   my ($directory) = $path =~ m{^(.*)/};
@@ -26,14 +26,14 @@ sub open_notify {
   mkdir $directory, 0700 or return;
   socket(my $socket, AF_UNIX, SOCK_DGRAM, 0) or return;
   bind($socket, pack_sockaddr_un($path)) or return;
-  # Who may enter its directory may send; the directory is the guard.
+  # The directory's permissions control who may send.
   chmod 0666, $path or return;
   setsockopt($socket, SOL_SOCKET, SO_PASSCRED, 1);
   return $socket;
 }
 
-# recvmsg(2) by hand, for the sender's pid (SCM_CREDENTIALS) and for descriptors (SCM_RIGHTS).
-# Gives pid (0 if not told), data and the numbers of descriptors, or nothing when no message waits.
+# Calls recvmsg(2) directly, to get the sender's pid (SCM_CREDENTIALS) and descriptors (SCM_RIGHTS). Returns the pid
+# (0 if unknown), the data and the descriptor numbers, or nothing if no message is pending.
 sub receive_notify {
   my ($socket) = @_;
   my ($data, $control) = ('', '');

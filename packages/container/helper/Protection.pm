@@ -1,5 +1,5 @@
-# What a child is kept from (systemd.exec(5), "Sandboxing" and "Capabilities"): namespaces, its own view
-# of the file system, capabilities. Each part is given $fail, which reports and ends the child.
+# Restricts a child (systemd.exec(5), "Sandboxing" and "Capabilities"): namespaces, its view of the file system, and
+# capabilities. Each step gets $fail, which reports an error and exits the child.
 package Protection;
 use strict;
 use warnings;
@@ -28,12 +28,11 @@ use constant {
 # The kernel takes these as bits, everything else as text.
 my %mount_flag = (ro => 1, nosuid => 2, nodev => 4, noexec => 8, noatime => 0x400);
 my %propagation = (shared => 0x100000, slave => 0x80000, private => 0x40000);
-# What becomes of all mounts from a path on: attributes that they get, and that they lose.
+# The attributes that each kind of rule sets and clears on all mounts at and below its path.
 my %change = ('read-only' => [READ_ONLY, 0], 'not-executable' => [NO_EXEC, 0], executable => [0, NO_EXEC]);
 
-# namespaces: their names; mounts: four values a rule, KIND PATH DETAIL OPTIONAL, in the order in which
-# they are applied. Where there are any, or a propagation is asked for, the mount namespace is made, too. root: the
-# directory that the rules are for, of a container.
+# namespaces: their names. mounts: four values per rule, KIND PATH DETAIL OPTIONAL, in order of application. Mounts or
+# a propagation imply a mount namespace. root: the container directory to which the rules apply.
 sub enter_namespaces {
   my ($fail, $namespaces, $mounts, $propagation, $root) = @_;
   my $flags = 0;
@@ -46,13 +45,13 @@ sub enter_namespaces {
     syscall($SYS->{mount}, $none, $root, 0, MS_REC | $propagation{ $_[0] }, 0) == 0
       or $fail->('NAMESPACE', 226, "mount: $!");
   };
-  # Nothing of what follows is to reach the machine.
+  # The following mounts must not propagate to the host.
   $propagate->('slave');
   eval { arrange($root // '', @$mounts); 1 } or $fail->('NAMESPACE', 226, $@ =~ s/\n\z//r);
   $propagate->($propagation // 'shared');
 }
 
-# KIND PATH each: namespaces that others have made.
+# Joins existing namespaces, each given as "KIND PATH".
 sub join_namespaces {
   my ($fail, @joined) = @_;
   for (@joined) {
@@ -62,8 +61,8 @@ sub join_namespaces {
   }
 }
 
-# A user namespace with root and the process's own user, as themselves; all others are nobody. Its map is
-# written from outside, by a child that waits for the namespace.
+# Enters a user namespace that maps root and the process's user to themselves, and all others to nobody. A child that
+# waits for the namespace writes the map from outside.
 sub enter_own_users {
   my ($fail, $uid, $gid, $capabilities) = @_;
   my $give_up = sub { $fail->('USER', 217, "user namespace: $_[0]") };
@@ -82,11 +81,11 @@ sub enter_own_users {
   POSIX::close(fileno $tell);
   waitpid $writer, 0;
   if (my $status = $? >> 8) { $! = $status; $give_up->("map: $!") }
-  # Who enters has all capabilities inside.
+  # Entering the namespace granted all capabilities in it.
   give_up_capabilities($fail, $capabilities) if defined $capabilities;
 }
 
-# The rules are for what is below a root, or ('') for the machine's own. What is bound comes from the machine.
+# Applies mount rules below a root, or to the host's root for ''. Bind sources always come from the host.
 sub arrange {
   my ($root, @given) = @_;
   my @rules;
@@ -100,7 +99,7 @@ sub arrange {
   }
   my $null = copy_tree('/dev/null');
   my $machine = $root eq '' ? undef : enter_root($root);
-  # What a mount around it brings is not there yet, and counts in place of what is.
+  # Paths below another rule's mount are prepared later, because that mount will replace their content.
   my @brought = map { $_->{path} } grep { $_->{tree} || $_->{kind} eq 'temporary' } @rules;
   prepare($_) for grep { !is_below($_->{path}, @brought) } @rules;
   my @read_only;
@@ -112,7 +111,7 @@ sub arrange {
       make_target($path, $rule->{directory} // 1);
     }
     if (my $change = $change{$kind}) { change($path, AND_BELOW, @$change) }
-    # Not what is mounted below: that may be read-only on the machine, too.
+    # Not recursive, because mounts below may be read-only on the host too.
     elsif ($kind eq 'keep' && !$tree) { change($path, 0, 0, READ_ONLY) }
     elsif ($kind eq 'keep' || $kind eq 'bind') { place($tree, $path) }
     elsif ($kind eq 'bind-read-only') {
@@ -126,13 +125,13 @@ sub arrange {
     elsif (-d $path) { push @read_only, mount_tmpfs($path, 'mode=000,nr_inodes=2,ro') }
     else { place(copy_of($null), $path) }
   }
-  # Only now: others were mounted in them.
+  # Done last, because other mounts were created inside these.
   set_attributes(AT_FDCWD, $_, 0, READ_ONLY, 0) or die "$_: $!\n" for @read_only;
   leave_root($machine) if $machine;
 }
 
-# The kernel follows links as they are meant there: none leads out, whoever may change them meanwhile. Made a
-# mount first, for what is said of `/` reaches no further.
+# Changes the root, so that the kernel resolves symlinks inside it and none escapes, even if changed concurrently. The
+# root is made a mount first, so that rules for `/` apply only to it.
 sub enter_root {
   my ($root) = @_;
   place(copy_tree($root), $root);
@@ -145,8 +144,8 @@ sub leave_root {
   chdir($machine) && chroot('.') or die "chroot: $!\n";
 }
 
-# Before anything changes: what is kept is to show what was there, and what is mounted upon is made where it is
-# missing, as in systemd, while that can be written to.
+# Runs before any mount changes, so that kept paths show their original content. As in systemd, missing mount points
+# are created while their parent is still writable.
 sub prepare {
   my ($rule) = @_;
   my ($kind, $path) = @$rule{qw(kind path)};
@@ -166,14 +165,14 @@ sub make_target {
   $is_directory ? mkdir $path, 0755 : make_file($path) or die "$path: $!\n";
 }
 
-# Closed for sure (see close_others): what is open for writing cannot become read-only.
+# Uses POSIX::close (see close_others), because a mount with a file open for writing cannot become read-only.
 sub make_file {
   my ($path) = @_;
   my $file = POSIX::open($path, POSIX::O_CREAT() | POSIX::O_EXCL() | POSIX::O_WRONLY(), 0644) // return 0;
   return POSIX::close($file);
 }
 
-# A copy of the mounts from a path on, attached nowhere yet.
+# Returns a detached copy of the mounts at and below a path.
 sub copy_tree {
   my ($path) = @_;
   my $tree = syscall $SYS->{open_tree}, AT_FDCWD, "$path", CLONE_RECURSIVE;
@@ -205,13 +204,13 @@ sub set_attributes {
 sub change {
   my ($path, $reach, @attributes) = @_;
   return if set_attributes(AT_FDCWD, $path, $reach, @attributes);
-  # No mount begins here: now one does.
+  # The path is not a mount point, so make it one.
   my $tree = copy_tree($path);
   set_attributes($tree, '', EMPTY_PATH | $reach, @attributes) or die "$path: $!\n";
   place($tree, $path);
 }
 
-# Gives the path where it is to become read-only.
+# Returns the path if it must become read-only.
 sub mount_tmpfs {
   my ($path, $options) = @_;
   my $flags = MS_SPARSE;
@@ -247,7 +246,7 @@ sub mount_private_devices {
   symlink 'pts/ptmx', '/dev/ptmx';
 }
 
-# Leaves in the bounding set what the mask has: neither this process nor its children get more.
+# Reduces the bounding set to the mask, for this process and its children.
 sub give_up_capabilities {
   my ($fail, $mask) = @_;
   my $last = slurp('/proc/sys/kernel/cap_last_cap') // 40;
@@ -258,7 +257,7 @@ sub give_up_capabilities {
   }
 }
 
-# After the user has changed, with PR_SET_KEEPCAPS on: capabilities that execve(2) leaves it.
+# Sets the ambient capabilities, which survive execve(2). Runs after the change of user, with PR_SET_KEEPCAPS on.
 sub take_ambient {
   my ($fail, $mask) = @_;
   my ($header, @half) = (pack('L2', 0x20080522, 0), $mask & 0xffffffff, $mask >> 32);
@@ -277,7 +276,7 @@ sub refuse_new_privileges {
   syscall($SYS->{prctl}, 38, 1, 0, 0, 0) == 0 or $fail->('NO_NEW_PRIVILEGES', 227, "prctl: $!");
 }
 
-# keyctl(2). A kernel without keys, or a full quota, keeps nobody from running.
+# See keyctl(2). Missing kernel support or a full quota does not prevent the start.
 sub join_keyring {
   my ($fail, $kind) = @_;
   my ($join, $link, $users, $sessions) = (1, 8, -4, -3);
@@ -294,14 +293,14 @@ sub set_secure_bits {
   syscall($SYS->{prctl}, 28, $bits + 0, 0, 0, 0) == 0 or $fail->('SECUREBITS', 213, "prctl: $!");
 }
 
-# Programs of BPF in hexadecimal digits. After this nothing but execve(2) is sure to be allowed.
+# Installs BPF programs, given in hexadecimal. Afterwards, only execve(2) is certain to be allowed.
 sub filter_calls {
   my ($fail, @programs) = @_;
   for my $program (map { pack 'H*', $_ } @programs) {
     my $filter = pack 'S x6 P', length($program) / 8, $program;
     my $set_mode_filter = 1;
     next if syscall($SYS->{seccomp}, $set_mode_filter, 0, $filter) == 0;
-    # Who is not root may filter only what can never become root (seccomp(2)).
+    # An unprivileged process may install a filter only with no_new_privs (seccomp(2)).
     refuse_new_privileges($fail) if $!{EACCES};
     syscall($SYS->{seccomp}, $set_mode_filter, 0, $filter) == 0 or $fail->('SECCOMP', 228, "seccomp: $!");
   }

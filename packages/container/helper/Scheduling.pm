@@ -1,4 +1,4 @@
-# How the kernel is to share out processors, memory and disks: nice(1), sched(7), set_mempolicy(2), ioprio_set(2).
+# CPU, memory and I/O scheduling: nice(1), sched(7), set_mempolicy(2), ioprio_set(2).
 package Scheduling;
 use strict;
 use warnings;
@@ -26,7 +26,7 @@ sub schedule {
   if (defined $spec->{'memory-policy'}) {
     my ($mode, @nodes) = split / /, $spec->{'memory-policy'};
     my $mask = mask_of(@nodes);
-    # The kernel counts one bit less than it is told.
+    # The kernel reads one bit fewer than maxnode.
     syscall($SYS->{set_mempolicy}, $mode + 0, $mask, 8 * length($mask) + 1) == 0
       or $fail->('NUMA_POLICY', 242, "memory policy, nodes @nodes: $!");
   }
@@ -50,8 +50,8 @@ sub mask_of {
   return $mask;
 }
 
-# Real-time round robin for this process, or not any more: it goes before all that share the processors.
-# What it forks does not inherit that. Where it is not allowed, nothing changes.
+# Turns real-time round-robin scheduling on or off for this process. Children do not inherit it. Does nothing if it is
+# not permitted.
 sub set_realtime {
   my ($whether) = @_;
   my ($round_robin, $reset_on_fork) = (2, 0x40000000);
@@ -59,7 +59,7 @@ sub set_realtime {
   syscall $SYS->{sched_setscheduler}, 0, $whether ? $round_robin | $reset_on_fork : 0, $priority;
 }
 
-# Nearly the same for the threads of a process that has been sent SIGKILL: it needs a processor to end.
+# Gives real-time priority to the threads of a process that was sent SIGKILL, since it needs CPU time to exit.
 sub boost_killed {
   my ($pid) = @_;
   opendir(my $threads, "/proc/$pid/task") or return;

@@ -1,4 +1,4 @@
-# What the helper does once, before it does anything for the daemon. Dies with what to tell it.
+# The helper's one-time set-up. Each step dies with a message for the daemon.
 package Setup;
 use strict;
 use warnings;
@@ -13,8 +13,8 @@ use constant CLOSE_ON_EXEC => 02000000;
 
 my @held;    # locks, as long as this process lives
 
-# What the daemon was started with and never looked at would go on to every unit, and keep pipes and locks of
-# others open. This program's own files are closed on exec.
+# Closes descriptors inherited from the daemon. They would leak to every unit and keep others' pipes and locks open.
+# This program's own files are closed on exec.
 sub close_inherited {
   opendir(my $all, '/proc/self/fd') or return;
   for my $number (grep { /^\d+$/ && $_ > 2 } readdir $all) {
@@ -63,8 +63,8 @@ sub open_signalfd {
   return $handle;
 }
 
-# Losing this process loses all units: let the kernel kill others first, where it may be told so.
-# Gives what the children are to have back.
+# Losing this process loses all units, so it lowers its OOM score if permitted. Returns the original score, for the
+# children.
 sub spare_from_oom {
   my $was = slurp('/proc/self/oom_score_adj');
   return undef unless defined $was && spew('/proc/self/oom_score_adj', '-900');
@@ -72,7 +72,7 @@ sub spare_from_oom {
   return $was;
 }
 
-# Orphans of units come here, not to init.
+# Makes orphans of units children of this process instead of init.
 sub become_subreaper {
   # PR_SET_CHILD_SUBREAPER
   die "prctl: $!\n" if syscall($SYS->{prctl}, 36, 1, 0, 0, 0) < 0;

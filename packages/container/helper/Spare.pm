@@ -1,5 +1,5 @@
-# A child that is forked before it is needed. After a fork both processes pay for each page that they touch,
-# in a virtual machine many times more: milliseconds that no start has to wait for where a child waits for it.
+# A spare child, forked ahead of need. After a fork, both processes pay for each page that they touch, and much more
+# in a virtual machine. A spare child takes these milliseconds out of each start.
 package Spare;
 use strict;
 use warnings;
@@ -9,30 +9,30 @@ use parent 'Exporter';
 
 our @EXPORT = qw(end_spare forget_spare make_spare take_spare);
 
-use constant MESSAGE_MAX => 65536;   # what an empty pipe takes without anybody who reads
+use constant MESSAGE_MAX => 65536;   # the capacity of an empty pipe
 
 my $spare;
 my $is_possible;
 
-# Forks one, unless there is one. In it $warm_up is called with its handles, and, when it is taken, $become with
-# them and with what take_spare was given; that never returns.
+# Forks a spare child unless one exists. The child calls $warm_up with its handles. Once taken, it calls $become,
+# which never returns, with the handles and the arguments of take_spare.
 sub make_spare {
   my ($stdin, $warm_up, $become) = @_;
-  # Asked here, of a number that no descriptor has: a child that finds out by itself may be taken before its end.
+  # Probe close_range here, on an unused number. A child that found it missing might be taken before it exits.
   $is_possible //= syscall($SYS->{close_range}, 0xffffffff, 0xffffffff, 0) == 0;
   return if $spare || !$is_possible;
   pipe(my $stdout, my $stdout_child) && pipe(my $stderr, my $stderr_child)
     && pipe(my $report, my $report_child) && pipe(my $wait, my $tell) or return;
   my $pid = fork // return;
   if ($pid == 0) {
-    # PR_SET_PDEATHSIG: it ends with the helper.
+    # PR_SET_PDEATHSIG: exit with the helper.
     syscall $SYS->{prctl}, 1, 9, 0, 0, 0;
     # It must not keep open what the helper closes: sockets, and the other ends of pipes.
     close_others($stdin, $stdout_child, $stderr_child, $report_child, $wait) or POSIX::_exit(1);
     my %handle = (stdin => $stdin, stdout => $stdout_child, stderr => $stderr_child, report => $report_child);
     $warm_up->(\%handle);
     my $message = '';
-    # Not up to the pipe's end: other children may have that open for a while.
+    # Do not read to end of file, because other children may keep the pipe open for a while.
     until (length $message >= 4 && length $message >= 4 + unpack 'N', $message) {
       sysread $wait, $message, MESSAGE_MAX, length $message or POSIX::_exit(0);
     }
@@ -41,15 +41,15 @@ sub make_spare {
   $spare = { pid => $pid, stdout => $stdout, stderr => $stderr, report => $report, tell => $tell };
 }
 
-# Has it become a process in the cgroup of $procs; gives its pid and the other ends of its stdout, stderr and
-# report. undef where there is none to have.
+# Starts a process from the spare child, in the cgroup of $procs. Returns its pid and the read ends of its stdout,
+# stderr and report pipes, or undef if no spare is available.
 sub take_spare {
   my ($procs, @message) = @_;
   my $message = pack 'N/a', pack '(N/a)*', @message;
   return undef if !$spare || length $message > MESSAGE_MAX;
-  # Here, so that a signal to the whole cgroup reaches it from now on.
+  # The helper moves it, so that a signal to the whole cgroup reaches it from now on.
   return undef unless spew($procs, $spare->{pid});
-  # It may have been killed just now: reap tells.
+  # It may just have been killed, which reap will detect.
   defined syswrite $spare->{tell}, $message or return undef;
   my $taken = $spare;
   undef $spare;
@@ -57,8 +57,8 @@ sub take_spare {
   return $taken;
 }
 
-# True when it was the spare child that ended: its pid may be anybody's from now on. Where it ended by itself, the
-# next one would, too.
+# Returns true if the exited process was the spare child, whose pid may now be reused. If it exited by itself, so
+# would the next one.
 sub forget_spare {
   my ($pid, $status) = @_;
   return 0 unless $spare && $spare->{pid} == $pid;

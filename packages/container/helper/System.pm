@@ -1,4 +1,4 @@
-# What the helper's parts share: system calls by number, whole files, descriptor flags.
+# Shared utilities: system calls by number, whole-file I/O and descriptor flags.
 package System;
 use strict;
 use warnings;
@@ -37,7 +37,7 @@ my %numbers = (
 # Undefined on a machine whose numbers or pointer size are not known.
 our $SYS = length(pack 'p', '') == 8 ? $numbers{ (POSIX::uname())[4] } : undef;
 
-# Since the machine booted, sleep included: what the rest of a cluster counts meanwhile.
+# Seconds since boot, including suspend, during which time passes for the rest of the cluster.
 sub boot_seconds { return seconds_of(7) }
 
 # The clock of Node's process.hrtime.
@@ -51,9 +51,8 @@ sub seconds_of {
   return $seconds + $nanoseconds / 1e9;
 }
 
-# Closes all descriptors but the standard ones and those given. False where the kernel cannot (before Linux 5.9).
-# Perl, which counts the handles of each number, is not told: of what is opened afterwards POSIX::close is sure to
-# close it, and close is not.
+# Closes all descriptors except the standard ones and those given. False before Linux 5.9. Perl's reference counts of
+# descriptors are not updated, so files opened later must be closed with POSIX::close, not close.
 sub close_others {
   my $next = 3;
   for my $fd (sort { $a <=> $b } map { fileno $_ } @_) {
@@ -65,7 +64,7 @@ sub close_others {
 
 sub nonblock {
   my ($handle) = @_;
-  # No other flag that F_SETFL can change is ever set on what this is used for.
+  # None of these handles has any other flag that F_SETFL can change.
   fcntl $handle, F_SETFL, O_NONBLOCK;
 }
 

@@ -1,4 +1,4 @@
-# Terminals of services (systemd.exec(5), "TTYPath=" and the settings behind it).
+# Terminals of services (systemd.exec(5), "TTYPath=" and related settings).
 package Terminal;
 use strict;
 use warnings;
@@ -33,14 +33,15 @@ sub open_terminal {
   return undef;
 }
 
-# It becomes this session's. While it waits for another one's end, it can be stopped, and it ends with the helper.
+# Makes it the session's controlling terminal. While the child waits for the current owner to release it, it can be
+# stopped, and it exits with the helper.
 sub take_terminal {
   my ($how, $path, $signals) = @_;
   my $helper = getppid;
   while (my $terminal = open_terminal($path, O_RDWR)) {
     return $terminal if ioctl $terminal, TIOCSCTTY, $how eq 'force' ? 1 : 0;
     return undef unless $!{EPERM} && $how eq 'wait';
-    # What its owner leaves behind is a terminal that was hung up: it is opened anew.
+    # The previous owner's exit hangs the terminal up, so it must be reopened.
     close $terminal;
     POSIX::sigprocmask(POSIX::SIG_UNBLOCK(), $signals);
     select undef, undef, undef, WAIT_STEP_MS / 1000;
@@ -50,36 +51,36 @@ sub take_terminal {
   return undef;
 }
 
-# Programs open it anew, by its name.
+# Gives the terminal to the user, because programs reopen it by name.
 sub give_terminal {
   my ($terminal, $uid) = @_;
   chown $uid, -1, $terminal;
   chmod 0620, $terminal;
 }
 
-# Free for a process that has a session of its own, and gets this one's standard input.
+# Releases the terminal for a process that has its own session and inherits this one's standard input.
 sub leave_terminal {
   my ($terminal) = @_;
   ioctl $terminal, TIOCNOTTY, 0;
-  # Who leaves it is told that it is gone: that waits for this process, and goes with what is ignored.
+  # Releasing it sends this process SIGHUP. Ignoring the signal discards the pending one.
   local $SIG{HUP} = 'IGNORE';
 }
 
-# Before a process starts, and once the last has ended. Takes what is wanted, with commas between (hang-up: whoever has
-# it loses it; reset; clear; ROWSxCOLUMNS, 0 for what stays), a space, and the path. What does not work is left at that.
+# Runs before a process starts, and after the last has exited. Takes comma-separated actions (hang-up, reset, clear,
+# or ROWSxCOLUMNS with 0 for unchanged), a space, and the path. Failures are ignored.
 sub clean_terminal {
   my ($wanted, $path) = split / /, $_[0], 2;
   my %wanted = map { $_ => 1 } split /,/, $wanted;
   my $open = sub { open_terminal($path, O_RDWR | O_NONBLOCK) };
   if ($wanted{'hang-up'} && (my $terminal = $open->())) { ioctl $terminal, TIOCVHANGUP, 0 }
-  # One that was hung up has to be opened anew.
+  # A terminal that was hung up must be reopened.
   my $terminal = $open->() or return;
   reset_terminal($terminal) if $wanted{reset};
   set_size($terminal, split /x/, $_) for grep { /x/ } keys %wanted;
   clear_terminal($terminal, $path) if $wanted{clear};
 }
 
-# Modes as termios(3) has them; how the line itself works is left alone.
+# Resets the termios(3) modes, but not the line's hardware settings.
 sub reset_terminal {
   my ($terminal) = @_;
   my ($text_mode, $unicode) = (0, 3);
@@ -88,7 +89,7 @@ sub reset_terminal {
   ioctl $terminal, KDSKBMODE, $unicode;
   if (ioctl $terminal, TCGETS, my $modes = "\0" x 36) {
     my ($input, $output, $control, undef, $line) = unpack 'L4 C', $modes;
-    # IGNBRK BRKINT ISTRIP INLCR IGNCR IUCLC go; ICRNL IMAXBEL IUTF8 come.
+    # Clears IGNBRK BRKINT ISTRIP INLCR IGNCR IUCLC, and sets ICRNL IMAXBEL IUTF8.
     $input = $input & ~01343 | 060400;
     # OPOST ONLCR; CREAD; ISIG ICANON ECHO ECHOE ECHOK ECHOCTL ECHOKE IEXTEN.
     my @flags = ($input, $output | 05, $control | 0200, 0105073);
@@ -107,8 +108,8 @@ sub set_size {
   ioctl $terminal, TIOCSWINSZ, pack 'S4', $rows || $is[0], $columns || $is[1], @is[2, 3];
 }
 
-# A virtual terminal that nobody looks at goes; of another one the screen and what was scrolled. As in systemd, only
-# what is called by a path of /dev.
+# Deallocates an inactive virtual terminal. Otherwise clears the screen and the scrollback. As in systemd, only for
+# paths in /dev.
 sub clear_terminal {
   my ($terminal, $path) = @_;
   return if $path !~ m{^/dev/};

@@ -1,5 +1,5 @@
-# Which descriptors to wait for. Two sorts: control (commands, SIGCHLD, reports of children), always
-# looked at, and data (output, notify messages), left alone while the daemon lags.
+# The descriptors to wait for. Control descriptors (commands, SIGCHLD, children's reports) are always polled. Data
+# descriptors (output, notifications) are skipped while the daemon lags.
 package Watch;
 use strict;
 use warnings;
@@ -10,8 +10,8 @@ our @EXPORT = qw(add_watch is_idle pause_watch remove_watch resume_watch wait_re
 my (%callback, %is_data);
 my ($control_set, $data_set) = ('', '');
 
-# Waits for what may be read, and for the descriptor $writer if given, at most $seconds (undef: for
-# ever); calls back for the readable ones. True when $writer may be written to.
+# Waits at most $seconds (undef: no limit) for readable descriptors, and for $writer if given. Calls the callbacks of
+# the readable ones. Returns true if $writer is writable.
 sub wait_readable {
   my ($with_data, $writer, $seconds) = @_;
   my $readable = $with_data ? $control_set | $data_set : $control_set;
@@ -25,7 +25,7 @@ sub wait_readable {
   return defined $writer && vec $writable, $writer, 1;
 }
 
-# Whether nothing waits to be looked at.
+# Whether no descriptor is readable.
 sub is_idle { return select(my $readable = $control_set | $data_set, undef, undef, 0) == 0 }
 
 sub add_watch {

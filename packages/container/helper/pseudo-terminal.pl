@@ -1,11 +1,11 @@
 #!/usr/bin/perl
-# A pseudo-terminal (pty(7)) for a command that the daemon runs: what comes on standard input is typed there, and what
-# is shown there goes to standard output. A process of its own because Node has no ioctl(2), and so that a daemon that
-# goes away hangs the terminal up.
+# A pseudo-terminal (pty(7)) for a command that the daemon runs. It relays standard input to the terminal, and the
+# terminal's output to standard output. It is a separate process because Node has no ioctl(2), and so that the terminal
+# hangs up when the daemon exits.
 #
-# Arguments: rows and columns. Descriptor 3 is a socket: the terminal's path comes out of it, on a line, and then a line
-# with the signal of each key that the kernel keeps from the first process of a container; lines of "ROWS COLUMNS" go in,
-# and its end is the terminal's.
+# Arguments: rows and columns. Descriptor 3 is a socket. This program writes the terminal's path to it, on one line, then
+# a line for each keyboard signal that the kernel withholds from a container's first process. It reads lines of
+# "ROWS COLUMNS", and closes the terminal at end of file.
 use strict;
 use warnings;
 use Cwd ();
@@ -36,7 +36,7 @@ set_size($master, @ARGV);
 syswrite $control, '/dev/pts/' . unpack('i', $number) . "\n";
 nonblock($_) for $master, $control, \*STDIN, \*STDOUT;
 
-# At most one piece waits in each direction: whoever does not read holds up who writes.
+# At most one chunk is buffered in each direction, so a slow reader blocks the writer.
 my ($typed, $shown, $orders) = ('', '', '');
 my ($has_input, $is_open) = (1, 1);
 while ($is_open || $shown ne '') {
@@ -55,18 +55,18 @@ while ($is_open || $shown ne '') {
     $has_input = 0;
     $typed = END_OF_INPUT;
   }
-  # It fails once nobody has the terminal open any more.
+  # The read fails once no process has the terminal open.
   $is_open = take($master, \$shown) if vec $readable, fileno $master, 1;
   if (vec $writable, fileno $master, 1) {
     my $keys = $typed;
     give($master, \$typed);
-    signal_withheld_keys(substr $keys, 0, length($keys) - length $typed);
+    report_withheld_keys(substr $keys, 0, length($keys) - length $typed);
   }
   last if vec($writable, fileno STDOUT, 1) && !give(\*STDOUT, \$shown);
 }
 
-# ^C and ^\ end such a process nevertheless, as other signals do: whoever runs it can see to that.
-sub signal_withheld_keys {
+# Reports ^C and ^\ for a container's first process, which the kernel does not signal, so that the daemon can.
+sub report_withheld_keys {
   my ($keys) = @_;
   ioctl $master, TCGETS, my $modes = "\0" x 36 or return;
   my ($flags, @signal_keys) = (unpack 'L4 C C2', $modes)[3, 5, 6];
@@ -81,14 +81,14 @@ sub signal_withheld_keys {
   }
 }
 
-# False at the end.
+# Returns false at end of file.
 sub take {
   my ($from, $piece) = @_;
   my $got = sysread $from, $$piece, READ_SIZE, length $$piece;
   return defined $got ? $got > 0 : $! == EAGAIN || $! == EINTR;
 }
 
-# False where nobody will take any more.
+# Returns false if the reader has gone.
 sub give {
   my ($to, $piece) = @_;
   my $written = syswrite $to, $$piece;

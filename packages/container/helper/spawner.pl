@@ -10,7 +10,7 @@
 #
 # Arguments: name=value. lock=DIR (repeatable: held as long as this process lives),
 # lock-wait-ms=N, grace-ms=N (between SIGTERM and SIGKILL once the daemon is gone), adopt-ms=N (how
-# long to wait for another daemon before that; 0: not at all) and socket=DIR (where it comes to).
+# long to wait for another daemon before that; 0: not at all) and socket=DIR (where that daemon connects).
 use strict;
 use warnings;
 use Errno qw(EAGAIN EINTR);
@@ -42,11 +42,11 @@ use constant {
   VERSION      => 11,
   OLDEST       => 11,          # the oldest daemon's protocol that this helper still serves
   READ_SIZE    => 65536,
-  LINGER_S     => 0.25,        # backstop: looks at sandboxes whose main processes are gone
+  LINGER_S     => 0.25,        # fallback poll of sandboxes whose main processes have exited
   REMOVE_S     => 0.005,
   REMOVE_MAX_S => 10,
   LATE_S       => 0.1,         # how long an answer may wait for execve
-  KEPT_CREDIT  => 256 << 10,   # output held of a sandbox while there is no daemon
+  KEPT_CREDIT  => 256 << 10,   # output buffered per sandbox while there is no daemon
   FIONREAD     => 0x541B,
   REAP_MAX     => 256,         # children reaped in one turn
   SURVIVORS_S  => 1,           # between checks that survivors still run and can be adopted
@@ -57,19 +57,19 @@ use constant FEATURES => qw(sigwait notify-credit drain-at-exit fence);
 
 my (@locks, $lock_wait_ms, $grace_ms);
 my (%sandbox, %process);             # by id; by pid
-# Those of the sandboxes that a turn has to look at: to remove, or without a main process; and those that
-# are leased. Looking at all of them would write to all (Perl counts references), and after a fork each page
-# that is written to is copied: starts would slow down with the number of services.
+# The sandboxes that each turn checks: those being removed or without a main process, and the leased ones. Scanning
+# all would write to all (Perl counts references), and after a fork each written page is copied, so starts would slow
+# down with the number of services.
 my (%restless, %leased);
 my %fence;                           # by sandbox id: its own deadline, with or without a daemon
 my ($adopt_s, $hold_until, $orphaned_until, @adopting);
-my @late;                            # when to answer at the latest, and which process
-my $launching = 0;                   # programs under way that will leave a pid file
-my %early_exit;                      # statuses of unknown children, kept only meanwhile
+my @late;                            # pairs of a reply deadline and its process
+my $launching = 0;                   # running launchers that will write a pid file
+my %early_exit;                      # statuses of unknown children, kept only while a launcher runs
 my ($over, $quit) = (0, 0);
 my $check_survivors_at;              # defined while only survivors run, without a daemon
 my $wants_spare = 0;
-my ($blocked, $oom_adjust);          # signals; what oom_score_adj was
+my ($blocked, $oom_adjust);          # the blocked signals; the original oom_score_adj
 open(my $null, '<', '/dev/null') or die "/dev/null: $!";
 
 sub main {
@@ -95,7 +95,7 @@ sub main {
   if ($adopt_s > 0) {
     listen_in($option{socket}) or refuse("$option{socket}: $!");
   }
-  # Away from 0 and 1, which no other file may ever take: children are given theirs there.
+  # Move the pipes away from descriptors 0 and 1, which are reserved for the children's standard streams.
   open(my $input, '<&', \*STDIN) && open(my $output, '>&', \*STDOUT)
     && open(STDIN, '<', '/dev/null') && open(STDOUT, '>', '/dev/null') or refuse("dup: $!");
   attach($input, $output);
@@ -165,7 +165,7 @@ my %command = (
   watch        => \&watch_orphan,
 );
 
-# Messages of no sandbox; those of the second kind have no request number and no answer.
+# Messages that name no sandbox. Those in %unanswered have no request number and no reply.
 my %unsandboxed = (
   accept      => \&accept_connection,
   arm         => \&arm_listener,
@@ -234,7 +234,7 @@ sub cgroups_of { return map { s{/cgroup\.procs$}{}r } @{ $_[0]{procs} } }
 # After an exit it reads all that the socket can hold (net.unix.max_dgram_qlen), with credit or without.
 sub read_notify {
   my ($box, $after_exit) = @_;
-  # A bound for one turn, so that a chatty unit does not keep others waiting.
+  # Bounded per turn, so that a chatty unit does not delay others.
   for (1 .. ($after_exit ? 1024 : 64)) {
     if (!$after_exit && ($box->{notify_credit} // 1) <= 0) { pause_watch(fileno $box->{socket}); return }
     my ($pid, $data, @numbers) = receive_notify($box->{socket}) or return;
@@ -245,7 +245,7 @@ sub read_notify {
   }
 }
 
-# The keys in a notification.
+# Returns the descriptor keys in a notification.
 sub sent_with { my ($name, undef, undef, undef, @keys) = @{ $_[0] }; return $name eq 'notify' ? @keys : () }
 
 sub add_credit {
@@ -286,10 +286,10 @@ sub remove_sandbox {
   signal_all($box, 9);
 }
 
-# What others may run from that moment on, whether the daemon has noticed or hangs.
+# Once the lease has expired, leased units may run elsewhere, even if the daemon hangs.
 sub lease_is_over { return defined $hold_until && boot_seconds() >= $hold_until }
 
-# This may be read long after it was said: behind many starts, or on a machine that has far too much to do.
+# Subtracts the message's age: it may be read late, behind many starts or on an overloaded machine.
 sub extend_hold {
   my ($ms, $said_at) = @_;
   my $late = defined $said_at ? monotonic_seconds() - $said_at / 1000 : 0;
@@ -312,10 +312,10 @@ sub fenced_sandboxes { return grep { defined && $_->{occupied} } map { $sandbox{
 
 sub end_fenced { signal_all($_, 9) for grep { is_fenced_off($_->{id}) } fenced_sandboxes() }
 
-# After children were reaped and on a timer: which sandboxes have lost their last process?
+# Finds the sandboxes that have lost their last process. Runs after children are reaped, and on a timer.
 sub check_lingering {
   for my $box (values %restless) {
-    # Seen again when it has lost its main process, is resumed or removed.
+    # It is added again when it loses its main process, or is resumed or removed.
     if (!$box->{removing} && (!$box->{occupied} || $box->{parked} || %{ $box->{main} })) {
       delete $restless{ $box->{id} };
       next;
@@ -352,7 +352,7 @@ sub forget_sandbox {
   clean_terminal($box->{terminal}) if defined $box->{terminal};
   return_account($box, grep { $_ != $box } values %sandbox);
   close_loose($box->{id});
-  # Ended processes know their sandbox: without this neither would ever be freed.
+  # Breaks the reference cycle between the sandbox and its exited processes.
   $box->{ended} = [];
   delete $_->{ $box->{id} } for \%sandbox, \%restless, \%leased;
   ok($box->{removing});
@@ -366,7 +366,7 @@ sub start_process {
     failed($request, 'resources', "the lease of $box->{id} has expired");
     return;
   }
-  # Others may go on then, but for a daemon that is there: one that is gone is noticed by what it is told.
+  # After the lease has expired, start processes only for a live daemon. A write detects a dead one.
   if (lease_is_over()) { flush_out(); return unless attached() }
   my $spec = specification(@settings);
   if (@{ $spec->{own} }) {
@@ -397,11 +397,11 @@ sub start_process {
     return;
   }
   $launching++;
-  # Not read before it is known which process writes: chunks carry its pid.
+  # Output chunks carry the writer's pid, so reading waits until it is known.
   pause_watch(fileno $_) for $stdout, $stderr;
 }
 
-# The settings of `exec` by their keys.
+# Parses the settings of `exec` into a hash.
 sub specification {
   my %spec = map { $_ => [] } qw(
     arg env supplementary rlimit detach-mount fd own namespace join mount seccomp pid-variable
@@ -412,15 +412,15 @@ sub specification {
   return \%spec;
 }
 
-# KEY of each descriptor that is handed over.
+# Returns the keys of the descriptors to pass to the process.
 sub handed_keys {
   my ($spec) = @_;
   my @keys = (@{ $spec->{fd} }, map { ($_ // '') =~ /^fd (.*)/s } @$spec{qw(stdin stdout stderr)});
   return @keys;
 }
 
-# Descriptors are not where the spare child could hand them over, and a container's runtime outlives a
-# helper that is killed.
+# The spare child cannot be used to pass descriptors, which it has closed, or for a container runtime, which must
+# outlive a killed helper.
 sub use_spare {
   my ($box, $spec, @settings) = @_;
   my ($procs, @join) = @{ $box->{procs} } or return undef;
@@ -438,7 +438,7 @@ sub fork_child {
     my @join = @{ $box->{procs} };
     shift @join if $joined;
     my %handle = (stdin => $null, stdout => $stdout_child, stderr => $stderr_child, report => $report_child);
-    # With some hundred services the helper has more open than a process may, and then this one could open nothing.
+    # With hundreds of services, the inherited descriptors exceed the child's limit, and it could open no file.
     my @handed = grep { defined } map { listener_handle($_) // kept_handle($_) } handed_keys($spec);
     close_others(values %handle, @handed);
     become(\%handle, $box->{notify}, \@join, $spec);
@@ -466,14 +466,14 @@ sub warm_up {
   );
 }
 
-# Tells which process a request has started, once.
+# Replies to a start request with the pid, at most once.
 sub answer {
   my ($process) = @_;
   my $request = delete $process->{request};
   ok($request, $process->{pid}) if defined $request;
 }
 
-# A set-up that hangs is to be seen, and stopped, by the daemon.
+# Replies even if the set-up hangs, so that the daemon can see and stop the process.
 sub answer_late {
   my $now = boot_seconds();
   answer((shift @late)->[1]) while @late && (!defined $late[0][1]{request} || $late[0][0] <= $now);
@@ -489,7 +489,7 @@ sub watch_pipe {
   pause_watch($fd) if $box->{credit} <= 0;
 }
 
-# Gives the number of bytes that were read.
+# Returns the number of bytes read.
 sub read_pipe {
   my ($process, $pipe, $stream, $without_credit) = @_;
   my $box = $process->{box};
@@ -512,7 +512,7 @@ sub read_pipe {
   return $got;
 }
 
-# An orphan of the sandbox has become a child of this helper, the subreaper: its end can be told.
+# Tracks an orphan that was reparented to this helper, the subreaper, so that its exit is reported.
 sub watch_orphan {
   my ($request, $box, $pid) = @_;
   my ($parent) = (slurp("/proc/$pid/stat") // '') =~ /.*\) \S (\d+)/s;
@@ -540,8 +540,8 @@ sub read_report {
     else { $process->{failure} = [$step, $code, $message] }
   }
   return if $process->{pid_file};
-  # Now, for a fork beside the start would have slowed it down. Without a cgroup it would be taken for a process
-  # of the sandbox.
+  # Fork the next spare only now, because a concurrent fork would have slowed the start. Without a cgroup, the spare
+  # would be mistaken for a process of the sandbox.
   $wants_spare = 1 if @{ $process->{box}{procs} };
   answer($process);
   send_frame('executed', $process->{pid}, @{ $process->{failure} // [] });
@@ -550,7 +550,7 @@ sub read_report {
 sub reap {
   my $reaped = 0;
   while (1) {
-    # Orphans may end as fast as they are reaped. The signal brings the rest into the next turn.
+    # Orphans may exit as fast as they are reaped. The signal defers the rest to the next turn.
     if (++$reaped > REAP_MAX) { kill 'CHLD', $$; return }
     (my $pid = waitpid -1, POSIX::WNOHANG()) > 0 or return;
     my $status = $?;
@@ -565,14 +565,14 @@ sub reap {
   }
 }
 
-# What was written before the end is sent before the end is told, with credit or without.
+# Sends the remaining output, regardless of credit, before reporting the exit.
 sub finished {
   my ($process, $status) = @_;
   my $box = $process->{box};
   for my $stream (1, 2) {
     my $pipe = $process->{pipes}[ $stream - 1 ] or next;
     next unless defined fileno $pipe;
-    # Only what is there now: a process that stays may keep writing to the pipe.
+    # Read only the bytes already there, because a remaining process may keep writing to the pipe.
     ioctl $pipe, FIONREAD, my $count = pack 'l', 0;
     my $left = unpack 'l', $count;
     while ($left > 0) { $left -= read_pipe($process, $pipe, $stream, 1) || $left }
@@ -587,8 +587,7 @@ sub finished {
   send_frame('exited', $process->{pid}, $status);
 }
 
-# A container runtime has done its part: the container's first process, whose parent is now this
-# one, takes the place of the runtime's.
+# Handles the exit of a container runtime. The container's first process, now a child of this helper, replaces it.
 sub launched {
   my ($process, $status) = @_;
   my $box = $process->{box};
@@ -617,24 +616,24 @@ sub launched {
   %early_exit = () unless --$launching;
 }
 
-# ---- daemons that go and come ---------------------------------------------------------------
+# ---- losing and adopting a daemon -----------------------------------------------------------
 
-# Without its daemon the helper stops everything, at once or when nobody has come in time. What a
-# daemon missed waits for the next one: ends for good, output and messages within bounds.
+# Without a daemon the helper stops everything, at once or when none has connected in time. Events are kept for the
+# next daemon: all exits, and a bounded amount of output and notifications.
 sub daemon_lost {
   my (@unsent) = @_;
   if ($quit || $adopt_s == 0) { $over = 1; return }
   my $now = boot_seconds();
-  # What ends in time may run elsewhere in time, however busy this machine is.
+  # Units must stop before they start elsewhere, however busy this machine is.
   set_realtime(1);
   $orphaned_until //= defined $hold_until ? $hold_until : $now + $adopt_s;
   ($hold_until, @adopting, @late) = (undef);
   drop_connections();
-  # Whoever comes next numbers requests anew.
+  # The next daemon restarts the request numbers.
   delete $_->{request} for values %process;
   for my $box (values %sandbox) {
     if ($box->{track} eq 'none') {
-      # Commands of the daemon's own: the next one gives them again.
+      # These are the daemon's own commands, which the next daemon runs again.
       $box->{removing} //= '-';
       $restless{ $box->{id} } = $box;
       $box->{deadline} = time + REMOVE_MAX_S;
@@ -698,7 +697,7 @@ sub drop_old_output {
   }
 }
 
-# A new daemon is told what there is, once nothing is half done.
+# Sends the kept state to a new daemon, once no launch or removal is in progress.
 sub answer_adopters {
   return if $launching || grep { $_->{removing} } values %sandbox;
   ($orphaned_until, $check_survivors_at) = ();
@@ -716,7 +715,7 @@ sub answer_adopters {
   ok($_) for splice @adopting;
 }
 
-# The daemon listens to a sandbox that it found: first to what was held.
+# Resumes the events of an adopted sandbox, starting with the buffered ones.
 sub resume_sandbox {
   my ($request, $box, $credit) = @_;
   delete $box->{parked};
@@ -727,15 +726,15 @@ sub resume_sandbox {
     send_frame(@$frame);
   }
   $box->{held_notify} = 0;
-  # Its end is told again: who told it before may have been the one that died.
+  # Report `empty` again, because the earlier report may have gone to the daemon that died.
   $box->{occupied} = 1;
   $restless{ $box->{id} } = $box;
   add_credit($box->{id}, 0);
 }
 
-# ---- the end --------------------------------------------------------------------------------
+# ---- shutdown -------------------------------------------------------------------------------
 
-# The daemon is gone. What it ran may be started elsewhere at once, so nothing may stay.
+# The daemon is gone. Its units may be started elsewhere at once, so no process may remain.
 sub stop_everything {
   set_realtime(1);
   my @boxes = grep { $_->{track} ne 'none' || %{ $_->{main} } } values %sandbox;
@@ -748,7 +747,7 @@ sub stop_everything {
       select undef, undef, undef, 0.01;
     }
   }
-  # Killed again and again for ten seconds; what survives that sits in the kernel.
+  # Repeats SIGKILL for ten seconds. A process that survives this is blocked in the kernel.
   for (1 .. 2000) {
     for my $box (@boxes) {
       signal_all($box, 9);
@@ -762,7 +761,7 @@ sub stop_everything {
   for my $box (values %sandbox) {
     unlink $box->{notify};
     return_account($box);
-    # The sandbox's own directories, then the runtime's, which goes when its last sandbox does.
+    # The sandbox's own directories, then the runtime's, which is removed with its last sandbox.
     for my $directory (cgroups_of($box), $box->{notify} =~ m{^(.+)/}) {
       remove_cgroups($directory);
       rmdir $directory =~ s{(?:/[^/]+\.slice)*/[^/]+$}{}r;
