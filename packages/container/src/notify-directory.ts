@@ -10,12 +10,13 @@ const SOCKET_PATH_MAX = 107;
 const PREFIX = "flotilla-notify-";
 
 /**
- * The directory of the notify sockets. Units may run as users who cannot enter the state directory,
- * and socket paths must be short. So it is under /run for root, and under the temporary directory
- * otherwise. A link in the state directory lets the next run remove it.
+ * The directory of the sd_notify sockets. Units may run as users who cannot enter the state
+ * directory, and socket paths must be short. So it is under /run for root, and under the temporary
+ * directory otherwise. A link in the state directory lets the next run remove it.
  */
 export class NotifyDirectory {
   readonly #link: string;
+  /** The directory's path. The directory is created on first use. */
   #place: Promise<string> | undefined;
 
   private constructor(link: string, place?: string) {
@@ -23,7 +24,10 @@ export class NotifyDirectory {
     if (place !== undefined) this.#place = Promise.resolve(place);
   }
 
-  /** Removes the previous run's directory, or reuses it with `keep`. Call it with the lock held. */
+  /**
+   * Removes the previous run's directory, or reuses it with `keep`. The state directory must be
+   * locked.
+   */
   static async open(stateDirectory: string, keep = false): Promise<NotifyDirectory> {
     const link = join(stateDirectory, "notify");
     const old = await readlink(link).catch(() => undefined);
@@ -62,6 +66,7 @@ function nameOf(id: string): string {
   return createHash("sha256").update(id).digest("hex").slice(0, 16);
 }
 
+/** Creates the directory, points `link` at it and returns its path. */
 async function makePlace(link: string): Promise<string> {
   const bases = process.geteuid?.() === 0 ? ["/run", tmpdir()] : [tmpdir()];
   for (const base of bases) {

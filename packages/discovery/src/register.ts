@@ -93,7 +93,7 @@ class LeasedRegistration implements Registration {
 
   ready(): Promise<void> {
     if (this.#registered) return Promise.resolve();
-    if (this.#stop.signal.aborted) return Promise.reject(deregistered(this.key));
+    if (this.#stop.signal.aborted) return Promise.reject(deregisteredError(this.key));
     return new Promise((resolve, reject) => this.#waiters.add({ resolve, reject }));
   }
 
@@ -219,7 +219,7 @@ class LeasedRegistration implements Registration {
     this.#stop.abort();
     await this.#done;
     this.#registered = false;
-    for (const { reject } of this.#waiters) reject(deregistered(this.key));
+    for (const { reject } of this.#waiters) reject(deregisteredError(this.key));
     this.#waiters.clear();
     const lease = this.#lease;
     if (lease === undefined) return;
@@ -250,7 +250,7 @@ function lost(key: string, why: string, cause?: unknown): DiscoveryError {
   return new DiscoveryError("lease-lost", `The registration ${key} was lost: ${why}.`, { cause });
 }
 
-function deregistered(key: string): DiscoveryError {
+function deregisteredError(key: string): DiscoveryError {
   return new DiscoveryError("lease-lost", `The registration ${key} was closed.`);
 }
 

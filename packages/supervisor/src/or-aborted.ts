@@ -1,4 +1,4 @@
-/** Rejects with the signal's reason once it aborts; the work itself goes on. */
+/** Rejects with the signal's reason once it aborts; the work itself continues. */
 export async function orAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   if (!signal) return work;
   signal.throwIfAborted();

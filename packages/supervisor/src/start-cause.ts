@@ -9,7 +9,10 @@ export function causeVariables(service: string, units: LoadedUnits): Record<stri
   return Object.assign({}, ...triggers, monitored(service, units));
 }
 
-/** Describes the unit that names this one in OnFailure= or OnSuccess=, if there is exactly one. */
+/**
+ * Returns the $MONITOR_… variables for the unit that names `service` in OnFailure= or OnSuccess=.
+ * There are none unless exactly one unit does so, and it is a service with an invocation ID.
+ */
 function monitored(service: string, units: LoadedUnits): Record<string, string> {
   const graph = units.dependencies;
   const watched = new Set([

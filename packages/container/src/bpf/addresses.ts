@@ -42,7 +42,8 @@ type Direction = "ingress" | "egress";
 
 /**
  * Builds the cgroup program that filters incoming or outgoing packets by peer address. An address
- * passes if it is in a range of `allowed`, or in none of `denied`.
+ * passes if it is in a range of `allowed`, or in none of `denied`. Returns the program as
+ * {@link encode} formats it for the helper.
  */
 export function addressProgram(rules: AddressRules, direction: Direction): string {
   const program: readonly Instruction[] = [
@@ -54,6 +55,7 @@ export function addressProgram(rules: AddressRules, direction: Direction): strin
   return encode(direction, program);
 }
 
+/** Returns the verdict for a packet of this address family. Other packets skip the code. */
 function matchRanges(
   family: Family,
   { allowed, denied }: AddressRules,
@@ -124,7 +126,7 @@ function bytesOfIpv6(address: string): readonly number[] {
   return [...front, ...Array<number>(16 - front.length - back.length).fill(0), ...back];
 }
 
-/** Parses one IPv6 group, or a trailing IPv4 address. */
+/** Returns the bytes of one IPv6 group, or of a trailing IPv4 address. */
 function part(text: string): readonly number[] {
   if (text.includes(".")) return text.split(".").map(Number);
   const value = Number.parseInt(text, 16);

@@ -21,6 +21,7 @@ const MINOR = 5;
 /** The kernel's numbers (`BPF_DEVCG_…` in linux/bpf.h). */
 const TYPES = { block: 1, char: 2 } as const;
 const RIGHTS = { m: 1, r: 2, w: 4 } as const;
+/** The mask of all `RIGHTS`. */
 const ALL = 7;
 
 /** Loads `struct bpf_cgroup_dev_ctx`. Its first word has the type (low) and the access (high). */
@@ -35,7 +36,7 @@ const PROLOGUE: readonly Instruction[] = [
 
 /**
  * Builds the cgroup program that allows opening or creating only the listed device nodes. cgroup v2
- * has no control file for this.
+ * has no control file for this. Returns the program as {@link encode} formats it for the helper.
  */
 export function deviceProgram(allowed: readonly DeviceAccess[]): string {
   return encode("device", [...PROLOGUE, ...allowed.flatMap(allow), ...answer(0)]);

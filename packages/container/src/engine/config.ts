@@ -6,7 +6,7 @@ import { SEARCH_PATH } from "../oci/starter.js";
 import { environmentEntries } from "../process/settings.js";
 import type { ContainerSpec, ProcessSpec, SandboxSpec } from "../runtime.js";
 
-/** The limits that the engine applies. */
+/** The sandbox's resource limits that the Docker Engine can apply. */
 const ENGINE_LIMITS: ReadonlySet<string> = new Set([
   ...["cpuQuotaPercent", "cpuWeight", "allowedCpus", "allowedMemoryNodes"],
   ...["memoryLowBytes", "memoryMaxBytes", "memorySwapMaxBytes", "tasksMax"],
@@ -18,14 +18,14 @@ const DOCKER_CAPABILITIES = [
   ...["NET_BIND_SERVICE", "SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT"],
 ].map((name) => `CAP_${name}`);
 
-/** How the proxy treats its standard input. */
+/** The kind of standard input that the proxy process, `helper/engine.pl`, forwards. */
 export function inputOf(spec: ProcessSpec): "none" | "stream" | "terminal" {
   if (terminalOf(spec) !== undefined) return "terminal";
   const { stdin = { path: "/dev/null" } } = spec;
   return "path" in stdin && stdin.path === "/dev/null" ? "none" : "stream";
 }
 
-/** Throws {@link StartFailure} if the container would lack something that it depends on. */
+/** Throws {@link StartFailure} if the container needs a feature that the engine cannot provide. */
 export function checkSupported(
   spec: ProcessSpec,
   container: ContainerSpec,
@@ -45,7 +45,7 @@ export function checkSupported(
   if (lacking) throw new StartFailure("NAMESPACE", `the Docker Engine cannot provide ${lacking}`);
 }
 
-/** The names of the settings that the container has to do without. */
+/** Lists the settings that the engine cannot apply. The container starts without them. */
 export function ignoredSettings(spec: ProcessSpec, box: SandboxSpec): string[] {
   return [
     ...limitsOf(box).flatMap(({ name }) => (ENGINE_LIMITS.has(name) ? [] : name)),
@@ -110,7 +110,7 @@ export function createRequest(input: {
         ...(isOwnNetwork && { "net.ipv4.ip_unprivileged_port_start": "0" }),
         ...container.sysctls,
       },
-      // The journal has the output.
+      // Output goes to the journal, so the engine keeps no log.
       LogConfig: { Type: "none" },
       RestartPolicy: { Name: "no" },
       Init: container.init ?? false,
@@ -168,7 +168,7 @@ function security(container: ContainerSpec, state: ContainerState): object {
   };
 }
 
-/** Podman gives a user other than root all that `CapAdd` names, so defaults must not be listed there. */
+/** Podman grants a non-root user every capability in `CapAdd`, so it must not list the defaults. */
 function capabilities({ capabilities: { bounding, added }, identity }: ContainerState): object {
   if (identity.uid === 0) return { CapDrop: ["ALL"], CapAdd: bounding };
   return { CapDrop: DOCKER_CAPABILITIES.filter((name) => !bounding.includes(name)), CapAdd: added };

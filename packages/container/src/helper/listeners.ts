@@ -2,7 +2,7 @@ import type { Connection, ListenerSpec } from "../runtime.js";
 import { listenerSettings } from "./listener-settings.js";
 import type { SendRequest } from "./protocol.js";
 
-/** The listeners that a helper holds, and the connections accepted from them. */
+/** Controls the socket activation listeners and accepted connections that the helper holds open. */
 export class Listeners {
   readonly #send: SendRequest;
   /** The callbacks of armed listeners. */
@@ -21,7 +21,7 @@ export class Listeners {
     return [Number(port), refused];
   }
 
-  /** Calls back once when a connection or data is pending. */
+  /** Calls back once when a connection or data is pending. `flush` first discards pending input. */
   async arm(id: string, incoming: () => void, flush: boolean): Promise<void> {
     this.#incoming.set(id, incoming);
     await this.#send("arm", id, flush ? ["1"] : []);
@@ -52,7 +52,7 @@ export class Listeners {
     await this.#send("unlisten", id, []);
   }
 
-  /** Handles a pending event on an armed listener. */
+  /** Called when the helper reports that an armed listener is readable. Disarms the listener. */
   incoming(id: string): void {
     const incoming = this.#incoming.get(id);
     this.#incoming.delete(id);

@@ -10,20 +10,24 @@ import { type Overlay, overlaySteps } from "./overlay.js";
 import { failing, StartFailure } from "./start-failure.js";
 
 /**
- * The merged image, mounted before the container starts. What is written to it goes to a separate
- * layer, so mount points made here never appear in the container's upper directory.
+ * A temporary mount of the image and the container's earlier changes, used to prepare a start.
+ * Writes go to a separate layer, so mount points made here never appear in the container's upper
+ * directory.
  */
 export interface ImageView {
   /** A host path of the merged root. */
   readonly root: string;
-  /** The probed paths that can be mounted with an ID mapping. */
+  /** The paths in {@link openView}'s `probed` that can be mounted with an ID mapping. */
   readonly mappable: ReadonlySet<string>;
-  /** The user namespace that owns the given network namespace has the container's ID mapping. */
+  /** True if the user namespace that owns `mapping.network` has the container's ID mapping. */
   readonly ownsNetwork: boolean;
   close(): Promise<void>;
 }
 
-/** The overlay that the container runs on: the image, then the mount points, then its changes. */
+/**
+ * The overlay that the container runs on: the image, then the mount points, then its changes.
+ * With `isMapped`, they are mounted with the container's ID mapping.
+ */
 export function containerOverlay(root: ContainerRoot, isMapped: boolean): Overlay {
   return {
     lower: [join(root.work, "mount-points"), ...topFirst(root)],
@@ -34,7 +38,10 @@ export function containerOverlay(root: ContainerRoot, isMapped: boolean): Overla
   };
 }
 
-/** Prepares the upper and work directories and mounts the view in a helper process. */
+/**
+ * Prepares the upper and work directories and mounts the view in a helper process. That process
+ * also tests whether each path in `probed` supports an ID mapping that starts at `firstId`.
+ */
 export async function openView(
   host: ImageHost,
   bundle: Bundle,

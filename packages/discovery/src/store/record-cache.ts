@@ -33,7 +33,7 @@ export class RecordCache implements AsyncDisposable {
   #current = false;
   #confirmedAt = Number.NEGATIVE_INFINITY;
 
-  /** `onChange` is called once for each change of the records or of `current`. */
+  /** `onChange` is called after each batch of changed records, and when `current` changes. */
   constructor(store: KeyValue, prefix: string, onChange: () => void) {
     this.#store = store;
     this.#prefix = prefix;
@@ -142,7 +142,7 @@ export class RecordCache implements AsyncDisposable {
   }
 
   async #probe(signal: AbortSignal): Promise<void> {
-    // No key has this prefix, so the probe is cheap regardless of the number of records.
+    // No key has this prefix, which ends in `//`, so the probe is cheap with any number of records.
     const nowhere = `${this.#prefix}/`;
     for (;;) {
       await sleep(PROBE_EVERY_MS, signal);

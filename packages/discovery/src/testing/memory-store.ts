@@ -91,7 +91,7 @@ export class MemoryStore implements KeyValue {
   async put(key: string, value: string, options: { lease?: bigint } = {}): Promise<void> {
     await this.#called("put");
     const { lease = 0n } = options;
-    if (lease !== 0n && !this.#leases.has(lease)) throw coded("lease-not-found");
+    if (lease !== 0n && !this.#leases.has(lease)) throw errorWithCode("lease-not-found");
     this.#change("put", key, value, lease);
   }
 
@@ -106,9 +106,9 @@ export class MemoryStore implements KeyValue {
   ): AsyncGenerator<Batch> {
     await this.#called("watch");
     const broken = this.#brokenWatches;
-    if (startRevision <= this.#compacted) throw coded("compacted");
+    if (startRevision <= this.#compacted) throw errorWithCode("compacted");
     for (let at = startRevision; !signal.aborted; ) {
-      if (this.#brokenWatches !== broken) throw coded("unavailable");
+      if (this.#brokenWatches !== broken) throw errorWithCode("unavailable");
       const next = this.#history.find(
         ({ revision, key }) => revision >= at && key.startsWith(prefix),
       );
@@ -130,20 +130,20 @@ export class MemoryStore implements KeyValue {
   async leaseKeepAlive(id: bigint): Promise<number> {
     await this.#called("leaseKeepAlive");
     const ttl = this.#leases.get(id);
-    if (ttl === undefined) throw coded("lease-not-found");
+    if (ttl === undefined) throw errorWithCode("lease-not-found");
     return ttl;
   }
 
   async leaseRevoke(id: bigint): Promise<void> {
     await this.#called("leaseRevoke");
-    if (!this.#leases.has(id)) throw coded("lease-not-found");
+    if (!this.#leases.has(id)) throw errorWithCode("lease-not-found");
     this.expire(id);
   }
 
   async #called(method: string): Promise<void> {
     this.calls[method] = (this.calls[method] ?? 0) + 1;
     if (this.hanging) await new Promise(() => {});
-    if (!this.#available) throw coded("unavailable");
+    if (!this.#available) throw errorWithCode("unavailable");
   }
 
   #change(type: "put" | "delete", key: string, value = "", lease = 0n): void {
@@ -171,6 +171,6 @@ export class MemoryStore implements KeyValue {
   }
 }
 
-function coded(code: string): Error {
+function errorWithCode(code: string): Error {
   return Object.assign(new Error(code), { code });
 }

@@ -46,7 +46,7 @@ export interface IncomingConnection {
   readonly socket: Socket;
 }
 
-/** What this member has applied so far. It may lag behind the leader, and is empty at first. */
+/** The state that this member has applied. It may lag behind the leader, and is empty at first. */
 export interface AppliedState {
   get(key: string): Uint8Array | undefined;
   members(): readonly StoreMemberInfo[];

@@ -319,12 +319,12 @@ export class Caller {
   }
 
   #checkOpen(): void {
-    if (this.closed) throw closed();
+    if (this.closed) throw closedError();
   }
 
   /** Closing the client during a call looks like a lost connection. Report it as a close. */
   #reason({ error, endpointDown }: CallFailure): KvError {
-    return this.closed && endpointDown ? closed() : error;
+    return this.closed && endpointDown ? closedError() : error;
   }
 
   async #pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
@@ -334,6 +334,6 @@ export class Caller {
   }
 }
 
-function closed(): KvError {
+function closedError(): KvError {
   return new KvError("cancelled", "the client is closed");
 }

@@ -181,7 +181,7 @@ export class ClientWatch implements AsyncIterator<WatchBatch, undefined> {
     else if (this.#reached) void this.#checkReached(this.#next - 1);
   }
 
-  /** Tells a lagging server from a reset store, using a linearizable read. */
+  /** Distinguishes a lagging server from a reset store, using a linearizable read. */
   async #checkReached(reached: number): Promise<void> {
     const stream = this.#stream;
     const endpoint = this.#endpoint as Endpoint;

@@ -31,7 +31,7 @@ export function writeRangeRequest(writer: Writer, request: RangeRequest): void {
   writer.bytes(1, request.key);
 }
 
-function named<T>(names: readonly T[], value: number): T {
+function sortOptionName<T>(names: readonly T[], value: number): T {
   const name = names[value];
   if (name === undefined) throw new KvError("invalid-sort-option");
   return name;
@@ -57,10 +57,10 @@ export function readRangeRequest(reader: Reader): RangeRequest {
         request.revision = reader.int();
         break;
       case 5:
-        request.sortOrder = named(ORDERS, reader.enum());
+        request.sortOrder = sortOptionName(ORDERS, reader.enum());
         break;
       case 6:
-        request.sortTarget = named(TARGETS, reader.enum());
+        request.sortTarget = sortOptionName(TARGETS, reader.enum());
         break;
       case 7:
         request.serializable = reader.bool();

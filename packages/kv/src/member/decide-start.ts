@@ -47,13 +47,13 @@ async function firstStart(
 ): Promise<Start> {
   // As in etcd, a restored directory defines its cluster, regardless of the options.
   if (restore?.cluster !== undefined) {
-    return await restored(settings, restore, restoredCluster(settings, restore.cluster));
+    return await startFromSnapshot(settings, restore, restoredCluster(settings, restore.cluster));
   }
   checkNamed(settings);
   if (settings.join) return await joinCluster(settings, tls);
   const identity = newIdentity(settings);
   const members = firstMembers(settings);
-  if (restore !== null) return await restored(settings, restore, { identity, members });
+  if (restore !== null) return await startFromSnapshot(settings, restore, { identity, members });
   await refuseIfDataLost(identity, settings, tls);
   return { identity, members, join: false };
 }
@@ -75,7 +75,7 @@ function restoredCluster(
 }
 
 /** Bootstraps an initial member from a snapshot. */
-async function restored(
+async function startFromSnapshot(
   settings: MemberSettings,
   restore: RestoreOptions,
   { identity, members: given }: InitialState,

@@ -15,8 +15,8 @@ export class MembershipStatus {
     this.#identity = identity;
   }
 
-  /** Whether this member had been added to the cluster by log `index`. */
-  had(index: number): boolean {
+  /** Whether this member had been added by log `index`. Always true for an initial member. */
+  wasAddedBy(index: number): boolean {
     const { joined, memberAt } = this.#identity;
     return !joined || (memberAt !== undefined && memberAt <= index);
   }

@@ -72,7 +72,7 @@ export class RunningMember implements StoreMember {
     const { backend, services, attributes, group } = parts;
     this.#parts = parts;
     // The log may already contain a removal that was never recorded in the identity.
-    this.#isMember = parts.membershipStatus.had(group.status().applied);
+    this.#isMember = parts.membershipStatus.wasAddedBy(group.status().applied);
     this.name = attributes.name;
     this.memberId = backend.memberId;
     this.clusterId = backend.clusterId;

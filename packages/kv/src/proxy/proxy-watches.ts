@@ -7,7 +7,7 @@ import { withPrefix } from "../client/namespace.js";
 import { Reader, readWatchRequest, type WatchRequest } from "../codec/index.js";
 import type { Limits } from "../server/backend.js";
 import type { BidiMethod, RpcStream, RpcStreamHandler } from "../server/rpc/rpc.js";
-import { copied, type WatchBackend, WatchStream } from "../server/watch/watch-stream.js";
+import { copyCreateRequest, type WatchBackend, WatchStream } from "../server/watch/watch-stream.js";
 import type { WatchSink } from "../watch/types.js";
 import { SharedWatches } from "./shared-watches.js";
 
@@ -140,7 +140,7 @@ class ProxyWatchStream implements RpcStreamHandler {
     if (message.type === "progress" && this.#watches.size > 0) {
       this.#revision = Number.MAX_SAFE_INTEGER;
     }
-    const request = message.type === "create" ? copied(message.request) : message;
+    const request = message.type === "create" ? copyCreateRequest(message.request) : message;
     if (this.#waiting === 0 && !isFromNow(request)) {
       this.#watches.receive(request);
       return;
@@ -194,7 +194,7 @@ class ProxyWatchStream implements RpcStreamHandler {
   }
 }
 
-type CreateMessage = ReturnType<typeof copied>;
+type CreateMessage = ReturnType<typeof copyCreateRequest>;
 
 function isFromNow(message: WatchRequest): message is CreateMessage {
   return message.type === "create" && message.request.startRevision <= 0;

@@ -33,7 +33,7 @@ export class Registration {
         await using session = await openSession(kv, { ttl: place.ttlSeconds, signal });
         const record = recordOf(place.address);
         await kv.put(`${place.prefix}/${place.address}`, record, { lease: session.lease, signal });
-        await aborted(AbortSignal.any([signal, session.lost]));
+        await untilAborted(AbortSignal.any([signal, session.lost]));
       } catch {
         // The cluster is unreachable. Keep retrying.
         await sleep(RETRY_MS, undefined, { signal }).catch(() => {});
@@ -42,7 +42,7 @@ export class Registration {
   }
 }
 
-async function aborted(signal: AbortSignal): Promise<void> {
+async function untilAborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return;
   await new Promise<void>((resolve) => {
     signal.addEventListener("abort", () => resolve(), { once: true });

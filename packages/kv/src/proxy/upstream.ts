@@ -29,7 +29,7 @@ export class Upstream {
     const bytes = bufferOf(request);
     if (WAITS.test(path)) {
       const channel = this.#channel();
-      return await answered(
+      return await unwrapFailure(
         channel.unary(path, bytes, { timeoutMs: Number.POSITIVE_INFINITY, signal, metadata }),
       );
     }
@@ -80,7 +80,7 @@ export class Upstream {
   }
 }
 
-async function answered(answer: Promise<Buffer>): Promise<Buffer> {
+async function unwrapFailure(answer: Promise<Buffer>): Promise<Buffer> {
   try {
     return await answer;
   } catch (failure) {

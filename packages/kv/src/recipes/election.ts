@@ -10,7 +10,7 @@ import { put, transaction } from "./transaction.js";
  *
  * @example
  * ```ts
- * if (!(await leadership.proclaim("10.0.0.7:8080"))) throw new Error("somebody else leads");
+ * if (!(await leadership.proclaim("10.0.0.7:8080"))) throw new Error("another candidate leads");
  * ```
  */
 export class Leadership extends Holding implements AsyncDisposable {

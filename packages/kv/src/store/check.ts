@@ -82,7 +82,7 @@ function checkOverlaps(ops: readonly RequestOp[]): Touched {
   const puts = new Set<Key>();
   const deletes = new RangeSet();
   for (const op of ops) {
-    if (op.type === "delete") deletes.add(claimed(op.request));
+    if (op.type === "delete") deletes.add(conflictRange(op.request));
   }
   for (const op of ops) {
     if (op.type === "txn") checkNested(op.request, puts, deletes);
@@ -97,7 +97,7 @@ function checkOverlaps(ops: readonly RequestOp[]): Touched {
  * Returns the range in which a delete conflicts with puts. etcd takes a range end of one zero byte
  * literally here, so an open-ended delete conflicts with nothing. Clients may rely on that.
  */
-function claimed({ key, rangeEnd }: DeleteRangeRequest): KeyRange {
+function conflictRange({ key, rangeEnd }: DeleteRangeRequest): KeyRange {
   if (rangeEnd === undefined || isSingle(rangeEnd)) return toRange(key, undefined);
   return { from: toKey(key), to: toKey(rangeEnd) };
 }

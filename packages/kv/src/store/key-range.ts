@@ -36,7 +36,7 @@ export function isSingle(rangeEnd: Bytes | undefined): boolean {
   return rangeEnd === undefined || rangeEnd.length === 0;
 }
 
-/** etcd's rule: no end is the one key, an end of one zero byte is everything from `key` on. */
+/** As in etcd, an empty `rangeEnd` selects only `key`, and a zero byte all keys from `key` on. */
 export function toRange(key: Bytes, rangeEnd: Bytes | undefined): KeyRange {
   const from = toKey(key);
   if (rangeEnd === undefined || rangeEnd.length === 0) return { from, to: `${from}\0` };

@@ -16,7 +16,7 @@ const YEAR_MS = 365 * 86_400_000;
 /** The CA outlives any member. The certificates that it signs have their own validity. */
 const AUTHORITY_YEARS = 100;
 /** Certificates are backdated by a day, to tolerate clock skew. */
-const EARLY_MS = 86_400_000;
+const BACKDATE_MS = 86_400_000;
 
 /** A certificate with its private key, both as PEM. */
 export interface CertificatePair {
@@ -45,7 +45,7 @@ export async function selfSigned(
   return { cert, key: pemOf(privateKey) };
 }
 
-/** A P-256 certificate for these hosts that `authority` signs; valid from `now` on. */
+/** A P-256 certificate for these hosts, signed by `authority`. Valid from a day before `now`. */
 export async function signedBy(
   authority: Authority,
   hosts: readonly string[],
@@ -59,14 +59,16 @@ export async function signedBy(
 }
 
 /**
- * Derives a CA deterministically from a shared secret. Anyone who knows `word` has the same key, so
- * this excludes only those who do not know it.
+ * Derives a CA deterministically from a shared secret. Anyone who knows `token` has the same key,
+ * so this excludes only those who do not know it.
  */
-export async function authorityOf(word: string): Promise<Authority> {
+export async function authorityOf(token: string): Promise<Authority> {
   const ecdh = createECDH("prime256v1");
   // A hash is an invalid key for the curve with probability 2⁻³². Then try the next round.
   for (let round = 0; ; round++) {
-    const secret = createHash("sha256").update(`flotilla peer authority ${round} ${word}`).digest();
+    const secret = createHash("sha256")
+      .update(`flotilla peer authority ${round} ${token}`)
+      .digest();
     try {
       ecdh.setPrivateKey(secret);
     } catch {
@@ -113,7 +115,7 @@ async function certificate(
   const made = await x509.X509CertificateGenerator.create({
     subject: nameOf(body.subject),
     issuer: nameOf(body.issuer),
-    notBefore: new Date(now - EARLY_MS),
+    notBefore: new Date(now - BACKDATE_MS),
     notAfter: new Date(now + (body.validYears ?? 1) * YEAR_MS),
     signingAlgorithm: ALGORITHM,
     publicKey: body.publicKey.export({ type: "spki", format: "der" }),

@@ -58,10 +58,10 @@ function insert<V>(node: Node<V> | undefined, added: Node<V>): Node<V> {
   if (node === undefined) return added;
   if (compare(added.range, node.range) < 0) {
     node.left = insert(node.left, added);
-    return node.left.priority > node.priority ? rotateRight(node) : measured(node);
+    return node.left.priority > node.priority ? rotateRight(node) : updateReach(node);
   }
   node.right = insert(node.right, added);
-  return node.right.priority > node.priority ? rotateLeft(node) : measured(node);
+  return node.right.priority > node.priority ? rotateLeft(node) : updateReach(node);
 }
 
 function remove<V>(node: Node<V> | undefined, range: KeyRange): Node<V> | undefined {
@@ -70,7 +70,7 @@ function remove<V>(node: Node<V> | undefined, range: KeyRange): Node<V> | undefi
   if (order === 0) return merge(node.left, node.right);
   if (order < 0) node.left = remove(node.left, range);
   else node.right = remove(node.right, range);
-  return measured(node);
+  return updateReach(node);
 }
 
 function merge<V>(left: Node<V> | undefined, right: Node<V> | undefined): Node<V> | undefined {
@@ -78,27 +78,27 @@ function merge<V>(left: Node<V> | undefined, right: Node<V> | undefined): Node<V
   if (right === undefined) return left;
   if (left.priority > right.priority) {
     left.right = merge(left.right, right);
-    return measured(left);
+    return updateReach(left);
   }
   right.left = merge(left, right.left);
-  return measured(right);
+  return updateReach(right);
 }
 
 function rotateRight<V>(node: Node<V>): Node<V> {
   const top = node.left!;
   node.left = top.right;
-  top.right = measured(node);
-  return measured(top);
+  top.right = updateReach(node);
+  return updateReach(top);
 }
 
 function rotateLeft<V>(node: Node<V>): Node<V> {
   const top = node.right!;
   node.right = top.left;
-  top.left = measured(node);
-  return measured(top);
+  top.left = updateReach(node);
+  return updateReach(top);
 }
 
-function measured<V>(node: Node<V>): Node<V> {
+function updateReach<V>(node: Node<V>): Node<V> {
   let reach = node.range.to;
   for (const child of [node.left, node.right]) {
     if (child !== undefined && endsBefore(reach, child.reach)) reach = child.reach;

@@ -29,7 +29,7 @@ import { type WatcherGroup, WatcherIndex } from "./watcher-index.js";
  * const hub = new WatchHub(store);
  * const watcher = hub.watch(
  *   { key: Buffer.from("/units/"), rangeEnd: Buffer.from("/units0"), startRevision: 7 },
- *   { deliver: (batch) => send(batch), ended: (end) => tell(end) },
+ *   { deliver: (batch) => send(batch), ended: (end) => report(end) },
  * );
  * ```
  */

@@ -128,6 +128,7 @@ export class Cluster {
     return on(machine, (other) => replaces(unit, other));
   }
 
+  /** Returns true if every unit that this one names in MachineOf= is on the machine. */
   hasPeers(unit: UnitNode, machine: MachineNode): boolean {
     return unit.peers.length === 0 || unit.peers.every((peer) => this.isOn(peer, machine));
   }

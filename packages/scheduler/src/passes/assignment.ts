@@ -27,12 +27,13 @@ export function assign(
   scheduling: Scheduling,
 ): Assignment {
   const pushed = new Map<UnitNode, string>();
-  const back = new Set<UnitNode>();
+  const returned = new Set<UnitNode>();
   let waiting = queue;
   for (;;) {
     const round = new Round(waiting, inOrder, pushed, scheduling);
     round.run();
-    if (!round.placedAny && !undoNeedlessEvictions(scheduling, back)) return { waiting, pushed };
+    if (!round.placedAny && !undoNeedlessEvictions(scheduling, returned))
+      return { waiting, pushed };
     // A unit that moved may have made room for one that was refused earlier.
     waiting = waiting.filter((unit) => unit.machine === undefined);
     const displacedUnits = round.displacedUnits.filter((unit) => unit.machine === undefined);

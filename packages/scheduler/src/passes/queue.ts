@@ -18,7 +18,7 @@ export class Queue {
   readonly order: Order;
   #sorted: readonly UnitNode[] = [];
   #added: UnitNode[] = [];
-  #left = false;
+  #hasDeletions = false;
 
   constructor(order: Order) {
     this.order = order;
@@ -35,19 +35,19 @@ export class Queue {
   delete(unit: UnitNode): void {
     if (!unit.waits) return;
     unit.waits = false;
-    this.#left = true;
+    this.#hasDeletions = true;
   }
 
   /** Returns the pending units in order. Do not modify the array. */
   sorted(): readonly UnitNode[] {
-    if (this.#left) {
+    if (this.#hasDeletions) {
       const stays = (unit: UnitNode): boolean => {
         unit.queued = unit.waits;
         return unit.waits;
       };
       this.#sorted = this.#sorted.filter(stays);
       this.#added = this.#added.filter(stays);
-      this.#left = false;
+      this.#hasDeletions = false;
     }
     if (this.#added.length > 0) {
       this.#sorted = merge(this.#sorted, this.#added.sort(this.order), this.order);

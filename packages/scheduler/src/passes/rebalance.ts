@@ -5,7 +5,7 @@ import type { Scheduling } from "./candidates.js";
 import { isAlone, movable, sortedByName } from "./groups.js";
 import { placeAll } from "./placement.js";
 
-/** Tells whether a unit may leave its machine. */
+/** Whether a unit may leave its machine. */
 type MayMove = (unit: string) => boolean;
 
 /**

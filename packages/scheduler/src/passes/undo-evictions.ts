@@ -5,10 +5,10 @@ import { placeAll, withFollowers } from "./placement.js";
 
 /**
  * Undoes needless evictions. If a unit was displaced by one that has since moved on, it returns to
- * its machine with its MachineOf= followers. Units are tried in name order, and `back` limits each
- * to one return. Returns true if any unit returned.
+ * its machine with its MachineOf= followers. Units are tried in name order. `returned` collects
+ * those that have returned, so that none does so twice. Returns true if any unit returned.
  */
-export function undoNeedlessEvictions(scheduling: Scheduling, back: Set<UnitNode>): boolean {
+export function undoNeedlessEvictions(scheduling: Scheduling, returned: Set<UnitNode>): boolean {
   const { cluster } = scheduling;
   const away = cluster.changed(
     (unit) => unit.assigned !== undefined && unit.machine?.id !== unit.assigned,
@@ -16,8 +16,8 @@ export function undoNeedlessEvictions(scheduling: Scheduling, back: Set<UnitNode
   let any = false;
   for (const unit of sortedByName(away)) {
     if (unit.machine === undefined || unit.machine.id === unit.assigned) continue;
-    if (back.has(unit) || !undoEviction(unit, scheduling)) continue;
-    back.add(unit);
+    if (returned.has(unit) || !undoEviction(unit, scheduling)) continue;
+    returned.add(unit);
     any = true;
   }
   return any;

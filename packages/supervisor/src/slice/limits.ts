@@ -57,6 +57,7 @@ const CONTROLLERS: Readonly<Record<string, string>> = {
   ...{ io: "io", blkio: "io", memory: "memory", pids: "pids" },
 };
 
+/** Translates Delegate= into the cgroup controllers to delegate to the sandbox. */
 export function delegated({ delegate }: ResourceControl): Pick<SandboxSpec, "delegated"> {
   if (delegate === undefined) return {};
   return { delegated: [...new Set(delegate.flatMap((name) => CONTROLLERS[name] ?? []))] };

@@ -1,4 +1,4 @@
-/** Tells a JSON array from a shell command that begins with `[`, such as `[ -f /ready ]`. */
+/** Distinguishes a JSON array from a shell command such as `[ -f /ready ]`. */
 export function isJsonArray(text: string): boolean {
   return /^\[\s*["'\]]/.test(text) && !/^\[\s+"[^"]*"\s+[^\s,\]]/.test(text);
 }

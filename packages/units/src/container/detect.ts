@@ -4,7 +4,7 @@ import type { UnitFile } from "../syntax/tree.js";
 import type { Diagnostic, Span, UnitName } from "../types.js";
 
 /**
- * Tells whether a unit runs a container image: it is a service with a [Container] section that
+ * Whether a unit runs a container image: it is a service with a [Container] section that
  * systemd would refuse for having nothing to run. A supervisor that does not know [Container]
  * therefore refuses every container unit, and never runs a part of one on the host.
  */

@@ -23,7 +23,7 @@ export interface NetworkExtensions {
   readonly NetworkLink?: readonly string[];
 }
 
-/** Tells whether a value of Network= is `host` or `none`, rather than the name of a network. */
+/** Whether a value of Network= is `host` or `none`, rather than the name of a network. */
 export function isNetworkMode(value: string): value is "host" | "none" {
   return value === "host" || value === "none";
 }
@@ -104,7 +104,7 @@ export function fixedHostPorts({ host, container }: PortMapping): PortRange | un
   return host && host.last - host.first === container.last - container.first ? host : undefined;
 }
 
-/** Tells whether a line outside [Container] names a port that the host connects to. */
+/** Whether a line outside [Container] names a port that the host connects to. */
 export function namesPort({ section, key }: { section: string; key: string }): boolean {
   return /^(?:X-Health\.\w*(?:HTTP|TCP)|X-Flotilla\.(?:Port|Ingress))$/.test(`${section}.${key}`);
 }

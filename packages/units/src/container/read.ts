@@ -15,7 +15,7 @@ import { isHostPath, isSet, readVolumes } from "./volumes.js";
 const STOP_TIMEOUT_MS = 10_000;
 const START_TIMEOUT_MS = 90_000;
 
-/** Tells whether the last value of a [Container] key depends on a template's instance name. */
+/** Whether the last value of a [Container] key depends on a template's instance name. */
 export function dependsOnInstance(
   name: UnitName,
   files: readonly UnitFile[],

@@ -36,7 +36,7 @@ const ROOT = "%C/flotilla-compose/%n";
 const DIRECTORY = new RegExp(`^${ROOT}(?:/\\d+|\\.[\\w.-]*[0-9a-f]{6})$`);
 
 /**
- * Tells whether the source of a bind mount, with its specifiers unexpanded, is an unpacked upload of
+ * Whether the source of a bind mount, with its specifiers unexpanded, is an unpacked upload of
  * the unit itself.
  *
  * @example

@@ -10,7 +10,8 @@ export const VOLUME_OPTIONS: readonly string[] = "ro rw z Z copy nocopy subpath"
 export const VOLUME_MOUNT_OPTIONS: readonly string[] = ["volume-nocopy", "subpath"];
 
 /**
- * Checks whether a text is a valid volume name: up to 128 letters, digits, `_`, `.` and `-`.
+ * Checks whether a text is a valid volume name: up to 128 letters, digits, `_`, `.` and `-`,
+ * beginning with a letter or digit.
  *
  * @example
  * ```ts
@@ -22,9 +23,9 @@ export function isVolumeName(text: string): boolean {
   return /^[A-Za-z0-9][\w.-]{0,127}$/.test(text);
 }
 
-/** Tells whether the source of a Volume= is a path of the host. A specifier may start one. */
+/** Whether the source of a Volume= is a host path, which may begin with a specifier such as %h. */
 export function isHostPath(source: string | undefined): boolean {
-  // These specifiers are parts of the unit's name.
+  // %i, %j, %n, %N and %p expand to parts of the unit's name, so they begin a volume name instead.
   return source !== undefined && /^(?:[/.~]|%[^ijnNp])/.test(source);
 }
 
@@ -53,7 +54,7 @@ export function subpathOf(options: readonly string[]): string | undefined {
   return options.findLast((option) => /^subpath(?:=|$)/.test(option))?.slice("subpath=".length);
 }
 
-/** Tells whether a flag of a Mount= is set, as in `ro` or `ro=true`. */
+/** Whether a flag of a Mount= is set, as in `ro` or `ro=true`. */
 export function isSet(flag: string | true | undefined): boolean {
   return flag === true || (flag !== undefined && parseBoolean(flag) === true);
 }

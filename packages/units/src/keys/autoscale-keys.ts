@@ -9,7 +9,7 @@ export const AUTOSCALE_LIMITS = {
   windowMs: { min: 0, max: 3_600_000 },
 } as const;
 
-function bounded(
+function boundedNumber(
   name: string,
   expected: string,
   { min, max }: { readonly min: number; readonly max: number },
@@ -34,28 +34,28 @@ function milliseconds(value: string): number {
   return Math.round(Number(span) / 1_000);
 }
 
-export const instanceCount: ValueType<number> = bounded(
+export const instanceCount: ValueType<number> = boundedNumber(
   "number of instances",
   "a number of instances from 1 to 1000",
   AUTOSCALE_LIMITS.count,
   (value) => Number(/^\d+$/.exec(value)?.[0]),
 );
 
-export const targetPercent: ValueType<number> = bounded(
+export const targetPercent: ValueType<number> = boundedNumber(
   "percentage",
   "a whole percentage from 1% to 1000%",
   AUTOSCALE_LIMITS.percent,
   (value) => Number(/^(\d+) ?%?$/.exec(value)?.[1]),
 );
 
-export const sampleInterval: ValueType<number> = bounded(
+export const sampleInterval: ValueType<number> = boundedNumber(
   "time span",
   "a time span from 200ms to 5min",
   AUTOSCALE_LIMITS.intervalMs,
   milliseconds,
 );
 
-export const scaleWindow: ValueType<number> = bounded(
+export const scaleWindow: ValueType<number> = boundedNumber(
   "time span",
   "a time span from 0 to 1h",
   AUTOSCALE_LIMITS.windowMs,

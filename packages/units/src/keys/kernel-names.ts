@@ -1,4 +1,5 @@
-/** Kernel names used in unit files, as of Linux 6.1 and systemd 252. */
+// Kernel names used in unit files, as of Linux 6.1 and systemd 252, plus a few later system calls.
+
 function names(list: string): ReadonlySet<string> {
   return new Set(list.split(/\s+/));
 }

@@ -50,15 +50,18 @@ export function readIoControl(
   const old = settings.last(blockWeight, section, "BlockIOWeight");
   const { ioDevices } = readDevices(settings, section, OLD_DEVICE_KEYS);
   return {
-    ...defined("ioWeight", old && scaled(old)),
+    ...defined("ioWeight", old && fromOldWeight(old)),
     ...defined(
       "ioDevices",
-      ioDevices?.map((one) => ({ ...one, ...defined("weight", one.weight && scaled(one.weight)) })),
+      ioDevices?.map((one) => ({
+        ...one,
+        ...defined("weight", one.weight && fromOldWeight(one.weight)),
+      })),
     ),
   };
 }
 
-function scaled(old: number): number {
+function fromOldWeight(old: number): number {
   return Math.floor(old / OLD_WEIGHT_SCALE);
 }
 

@@ -48,24 +48,24 @@ export function readResourceControl(
     ...defined("tasksMax", tasks),
     ...readIoControl(settings, section),
     ...readDevices(settings, section),
-    ...defined("ipAddressAllow", filled(settings.list(addressRanges, section, "IPAddressAllow"))),
-    ...defined("ipAddressDeny", filled(settings.list(addressRanges, section, "IPAddressDeny"))),
-    ...defined("socketBindAllow", filled(settings.list(bindRule, section, "SocketBindAllow"))),
-    ...defined("socketBindDeny", filled(settings.list(bindRule, section, "SocketBindDeny"))),
+    ...defined("ipAddressAllow", nonEmpty(settings.list(addressRanges, section, "IPAddressAllow"))),
+    ...defined("ipAddressDeny", nonEmpty(settings.list(addressRanges, section, "IPAddressDeny"))),
+    ...defined("socketBindAllow", nonEmpty(settings.list(bindRule, section, "SocketBindAllow"))),
+    ...defined("socketBindDeny", nonEmpty(settings.list(bindRule, section, "SocketBindDeny"))),
     ...defined(
       "disableControllers",
-      joined(settings, section, "DisableControllers", disabledControllers),
+      joinValues(settings, section, "DisableControllers", disabledControllers),
     ),
-    ...defined("delegate", joined(settings, section, "Delegate", delegate)),
+    ...defined("delegate", joinValues(settings, section, "Delegate", delegate)),
   };
 }
 
-function filled<T>(list: readonly T[]): readonly T[] | undefined {
+function nonEmpty<T>(list: readonly T[]): readonly T[] | undefined {
   return list.length === 0 ? undefined : list;
 }
 
 /** Merges all values of a key with its type's `join`. */
-function joined<T>(
+function joinValues<T>(
   settings: Settings,
   section: string,
   key: string,
@@ -98,7 +98,7 @@ function readCpuWeight(settings: Settings, section: string): number | undefined 
 }
 
 function readSet(settings: Settings, section: string, key: string): string | undefined {
-  return filled(settings.list(cpuSet, section, key))?.join(",");
+  return nonEmpty(settings.list(cpuSet, section, key))?.join(",");
 }
 
 function readMemory(settings: Settings, section: string, machine: MachineSize) {

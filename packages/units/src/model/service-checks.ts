@@ -23,7 +23,7 @@ export function checkContainerService(settings: Settings, machine: MachineSize):
   checkPercentages(settings, machine);
 }
 
-/** Tells whether systemd accepts this service, which has no ExecStart=. */
+/** Whether systemd accepts this service, which has no ExecStart=. */
 export function loadsWithoutExecStart(settings: Settings): boolean {
   return checkCommands(readType(settings), settings);
 }

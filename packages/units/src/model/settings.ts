@@ -213,7 +213,7 @@ export class Settings {
     this.#report(problem, line.keySpan);
   }
 
-  /** Tells whether the key table has the line's key. */
+  /** Whether the key table has the line's key. */
   knows({ section, key }: AssignmentNode): boolean {
     return this.#table.key(section, key) !== undefined;
   }

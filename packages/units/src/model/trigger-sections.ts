@@ -15,7 +15,7 @@ export function readTimerSection(settings: Settings, name: UnitName): TimerSecti
     triggers: settings.list(timerTrigger, "Timer", TIMER_TRIGGERS),
     onClockChange: flag("OnClockChange"),
     onTimezoneChange: flag("OnTimezoneChange"),
-    unit: triggered(settings, "Timer", name),
+    unit: triggeredUnit(settings, "Timer", name),
     persistent: flag("Persistent"),
     wakeSystem: flag("WakeSystem"),
     remainAfterElapse: settings.last(boolean, "Timer", "RemainAfterElapse") ?? true,
@@ -49,7 +49,7 @@ function checkFirstTime(settings: Settings, name: UnitName): void {
   if (!settings.fills("Install", "WantedBy")) return;
   const keys = settings.writtenAs("Timer", TIMER_TRIGGERS);
   if (!keys.every((key) => key === "OnUnitActiveSec" || key === "OnUnitInactiveSec")) return;
-  const message = `The timer does not elapse until something else starts ${triggered(settings, "Timer", name)}.`;
+  const message = `The timer does not elapse until something else starts ${triggeredUnit(settings, "Timer", name)}.`;
   const hint = "Add OnActiveSec= or OnBootSec= for the first run.";
   settings.reportProblem({ code: "no-first-time", severity: "info", message, hint }, [
     `Timer.${TIMER_TRIGGERS}`,
@@ -60,7 +60,7 @@ export function readPathSection(settings: Settings, name: UnitName): PathSection
   const interval = settings.last(timeSpan, "Path", "TriggerLimitIntervalSec");
   return {
     watches: settings.list(pathWatch, "Path", PATH_WATCHES),
-    unit: triggered(settings, "Path", name),
+    unit: triggeredUnit(settings, "Path", name),
     makeDirectory: settings.last(boolean, "Path", "MakeDirectory") ?? false,
     directoryMode: settings.last(mode, "Path", "DirectoryMode") ?? DIRECTORY_MODE,
     // systemd treats infinity as unset.
@@ -79,7 +79,7 @@ export function checkPath(settings: Settings, name: UnitName): void {
 }
 
 /** Returns the unit to trigger. systemd uses only the first Unit=, and ignores a self-reference. */
-function triggered(settings: Settings, section: string, name: UnitName): string {
+function triggeredUnit(settings: Settings, section: string, name: UnitName): string {
   const [first] = settings.every(unitReference, section, "Unit");
   return first === undefined || first === name.name ? ownService(name) : first;
 }

@@ -18,7 +18,7 @@ import { isValidUnitName, UNIT_NAME_LENGTH_MAX } from "./unit-name.js";
  */
 export function unitNameOfPath(path: string, type: UnitType): string {
   const name = `${escapeUnitName(path, { path: true })}.${type}`;
-  const short = name.length > UNIT_NAME_LENGTH_MAX ? hashed(name, type) : name;
+  const short = name.length > UNIT_NAME_LENGTH_MAX ? shortenWithHash(name, type) : name;
   if (isValidUnitName(short) && !short.includes("@")) return short;
   throw new UnitsError("invalid-name", `Cannot convert ${JSON.stringify(path)} to a unit name.`);
 }
@@ -29,7 +29,7 @@ const HASH_KEY = Uint8Array.of(
   0x9a,
 );
 
-function hashed(name: string, type: UnitType): string {
+function shortenWithHash(name: string, type: UnitType): string {
   // systemd also hashes the terminating NUL.
   const hash = sipHash24(HASH_KEY, new TextEncoder().encode(`${name}\0`));
   const bytes = Array.from({ length: 8 }, (_, index) => Number((hash >> BigInt(8 * index)) & 255n));

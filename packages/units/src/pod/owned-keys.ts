@@ -13,19 +13,19 @@ export const SHARED_KEYS = [
   "UserNS",
 ] as const;
 
-/** Tells whether a key of a container sets something that a pod's containers share. */
+/** Whether a key of a container sets something that a pod's containers share. */
 export function isSharedKey(section: string, key: string): boolean {
   return section === "Container" && SHARED_KEYS.some((shared) => shared === key);
 }
 
-/** Tells whether a key chooses the machine. Resource requests do not: a pod adds up its containers'. */
+/** Whether a key chooses the machine. Resource requests do not: a pod adds up its containers'. */
 export function isPlacementKey(section: string, key: string): boolean {
   if (section === "X-Fleet") return !/^(?:CPU|Memory|Tasks)$/.test(key);
   return section === "X-Flotilla" && /^(?:Machine|Sticky|Priority|Affinity|Spread)$/.test(key);
 }
 
 /**
- * Tells whether a container with `Pod=` must leave a key to its pod. In the pod's file, such a key
+ * Whether a container with `Pod=` must leave a key to its pod. In the pod's file, such a key
  * of [Container] goes into [Pod], and the others keep their section.
  *
  * @example

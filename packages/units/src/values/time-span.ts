@@ -110,7 +110,7 @@ function readSpan(
     const unit = readUnit(text, unitAt, units);
     if (unit === undefined && unitAt === end && unitAt < text.length) return "invalid";
     const size = unit?.size ?? defaultUnit;
-    const value = scaled(text.slice(wholeAt, wholeEnd), text.slice(wholeEnd + 1, end), size);
+    const value = scaleDecimal(text.slice(wholeAt, wholeEnd), text.slice(wholeEnd + 1, end), size);
     if (value === undefined || value >= MICROSECONDS_INFINITY - total) return "out-of-range";
     if (dotted && end === wholeEnd + 1) return "invalid";
     total += value;
@@ -161,7 +161,7 @@ function exceedsInt64(text: string, from: number, to: number): boolean {
   return to - from > 18 && BigInt(text.slice(from, to)) > 2n ** 63n - 1n;
 }
 
-function scaled(whole: string, fraction: string, factor: bigint): bigint | undefined {
+function scaleDecimal(whole: string, fraction: string, factor: bigint): bigint | undefined {
   const units = BigInt(whole === "" ? 0 : whole);
   if (units >= MICROSECONDS_INFINITY / factor) return undefined;
   let value = units * factor;

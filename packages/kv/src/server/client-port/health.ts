@@ -58,10 +58,10 @@ export async function healthAnswer(backend: Backend, url: URL): Promise<HealthAn
     return { isHealthy, type: "application/json", body };
   }
   const names = checksAt(pathname)?.filter((name) => !excluded.has(name));
-  return names === undefined ? null : await checked(backend, names, searchParams.has("verbose"));
+  return names === undefined ? null : await runChecks(backend, names, searchParams.has("verbose"));
 }
 
-async function checked(
+async function runChecks(
   backend: Backend,
   names: readonly CheckName[],
   isVerbose: boolean,

@@ -3,7 +3,7 @@ import { KvError } from "../../api/errors.js";
 /** Maximum number of calls waiting for a slot. */
 const WAITING_MAX = 10_000;
 
-/** A FIFO counting semaphore. */
+/** A FIFO counting semaphore that limits the gateway's concurrent calls. */
 export class Slots {
   readonly #waiting: (() => void)[] = [];
   #free: number;
@@ -18,17 +18,17 @@ export class Slots {
       this.#free--;
     } else {
       if (this.#waiting.length >= WAITING_MAX) throw new KvError("too-many-requests");
-      await this.#turn(signal);
+      await this.#waitForSlot(signal);
     }
     let taken = true;
     return () => {
       if (!taken) return;
       taken = false;
-      this.#grant();
+      this.#release();
     };
   }
 
-  async #turn(signal: AbortSignal): Promise<void> {
+  async #waitForSlot(signal: AbortSignal): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       const turn = (): void => {
         signal.removeEventListener("abort", gone);
@@ -43,7 +43,7 @@ export class Slots {
     });
   }
 
-  #grant(): void {
+  #release(): void {
     const next = this.#waiting.shift();
     if (next === undefined) this.#free++;
     else next();

@@ -48,7 +48,10 @@ export function trailersOf(error: unknown): Record<string, string> {
   return { "grpc-status": String(CODES[status]), "grpc-message": encodeMessage(message) };
 }
 
-/** Percent-encoding of `grpc-message`: printable ASCII but `%` goes as it is (gRPC over HTTP/2, "Responses"). */
+/**
+ * Percent-encodes `grpc-message`. Printable ASCII other than `%` is unchanged (gRPC over HTTP/2,
+ * "Responses").
+ */
 export function encodeMessage(message: string): string {
   if (/^[ -$&-~]*$/.test(message)) return message;
   let encoded = "";

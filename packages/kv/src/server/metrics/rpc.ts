@@ -18,13 +18,13 @@ export function rpcMetrics(rpc: RpcCounts): Family[] {
       "Bytes sent to clients.",
       one(rpc.sentBytes),
     ),
-    counter("grpc_server_started_total", "RPCs started.", started(rpc)),
+    counter("grpc_server_started_total", "RPCs started.", startedSamples(rpc)),
     histogram("grpc_server_handling_seconds", "RPC duration in seconds.", handling(rpc)),
-    counter("grpc_server_handled_total", "RPCs completed, by status code.", handled(rpc)),
+    counter("grpc_server_handled_total", "RPCs completed, by status code.", handledSamples(rpc)),
   ];
 }
 
-function started(rpc: RpcCounts): Sample[] {
+function startedSamples(rpc: RpcCounts): Sample[] {
   return Array.from(rpc.starts(), ({ service, method, kind, count }): Sample => {
     return [{ grpc_method: method, grpc_service: service, grpc_type: kind }, count];
   });
@@ -36,7 +36,7 @@ function handling(rpc: RpcCounts): (readonly [Labels, Histogram])[] {
   });
 }
 
-function handled(rpc: RpcCounts): Sample[] {
+function handledSamples(rpc: RpcCounts): Sample[] {
   return Array.from(rpc, ({ service, method, kind, code, count }): Sample => {
     const grpc_code = CODES[code] ?? code;
     return [{ grpc_code, grpc_method: method, grpc_service: service, grpc_type: kind }, count];

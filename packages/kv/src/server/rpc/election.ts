@@ -34,7 +34,7 @@ export function electionMethods(backend: Backend, storeFor: StoreFor): readonly 
       return { header: header(revision) };
     }),
     unary(at("Leader"), pb.LeaderRequestSchema, pb.LeaderResponseSchema, async (q, call) => {
-      const { kv, revision } = await elected(storeFor(call), q.name);
+      const { kv, revision } = await currentLeader(storeFor(call), q.name);
       if (kv === undefined) throw new KvError("no-elected");
       return { header: header(revision), kv: wirePair(kv) };
     }),
@@ -77,7 +77,7 @@ interface Proclamation {
 
 const queueOf = (name: Bytes): Bytes => Buffer.concat([name, Buffer.from("/")]);
 
-async function elected(
+async function currentLeader(
   store: KeyValue,
   name: Bytes,
   signal?: AbortSignal,
@@ -103,7 +103,7 @@ async function* observe(
   { signal }: RpcCall,
 ): AsyncGenerator<Proclamation, void, undefined> {
   while (!signal.aborted) {
-    const now = await elected(store, name, signal);
+    const now = await currentLeader(store, name, signal);
     const leader = now.kv === undefined ? await nextLeader(store, name, now.revision, signal) : now;
     if (leader === null) return;
     yield leader;

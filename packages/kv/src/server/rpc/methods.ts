@@ -75,7 +75,7 @@ const LEARNER_PATHS: ReadonlySet<string> = new Set([
 ]);
 
 /** Wraps a method so that `check` runs before each call. */
-function checked(method: RpcMethod, check: (call: RpcCall) => void): RpcMethod {
+function withCheck(method: RpcMethod, check: (call: RpcCall) => void): RpcMethod {
   if (method.kind === "unary") {
     return {
       ...method,
@@ -106,7 +106,7 @@ function checked(method: RpcMethod, check: (call: RpcCall) => void): RpcMethod {
 /** Refuses callers whose policy does not include the method. */
 function requirePolicy(method: RpcMethod): RpcMethod {
   const check = methodCheck(method.path);
-  return checked(method, ({ policy }) => {
+  return withCheck(method, ({ policy }) => {
     if (policy !== undefined) check(policy);
   });
 }
@@ -114,14 +114,14 @@ function requirePolicy(method: RpcMethod): RpcMethod {
 /** Refuses clients of a learner. */
 function requireVoter(backend: Backend, method: RpcMethod): RpcMethod {
   if (LEARNER_PATHS.has(method.path)) return method;
-  return checked(method, () => backend.checkNotLearner());
+  return withCheck(method, () => backend.checkNotLearner());
 }
 
 /** For callers that require a leader, rejects calls and ends streams while there is none. */
 function requireLeader({ leadership }: Backend, method: RpcMethod): RpcMethod {
   const asks = (call: RpcCall): boolean => call.metadata(HAS_LEADER) === "true";
   if (method.kind === "unary" || method.kind === "server-stream") {
-    return checked(method, (call) => {
+    return withCheck(method, (call) => {
       // This runs for every request, so read the metadata only if there is no leader.
       if (leadership.leader === 0 && asks(call)) leadership.check();
     });

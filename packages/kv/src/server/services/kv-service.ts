@@ -51,7 +51,7 @@ export class KvService {
     options?: RequestOptions,
   ): Promise<{ readonly revision: number; readonly result: RangeResult }> {
     const answer = await this.rangeAnswer(request, options);
-    return "chunks" in answer ? await gathered(answer.chunks) : answer;
+    return "chunks" in answer ? await collectChunks(answer.chunks) : answer;
   }
 
   /** Like `range`, but a large result is returned in chunks, all at one revision. */
@@ -209,7 +209,7 @@ async function* masked(
   }
 }
 
-async function gathered(
+async function collectChunks(
   chunks: AsyncIterable<RangeChunk>,
 ): Promise<{ readonly revision: number; readonly result: RangeResult }> {
   const kvs: KeyValuePair[] = [];

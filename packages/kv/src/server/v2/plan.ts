@@ -61,7 +61,7 @@ export function planWrite(request: KeyRequest, state: PathState, now: number): P
   const isConditional = request.prevIndex > 0 || request.prevValue !== "";
   if (method === "DELETE") {
     if (!isConditional) return planDelete(request, state);
-    compared(request, state);
+    matchingFile(request, state);
     return planRemoval(state, "compareAndDelete");
   }
   if (prevExist === false) {
@@ -75,7 +75,7 @@ export function planWrite(request: KeyRequest, state: PathState, now: number): P
     const value = refresh && !dir ? node?.value : fresh.value;
     return planPut(state, "set", { value, expires }, refresh);
   }
-  const node = isConditional ? compared(request, state) : existing(state);
+  const node = isConditional ? matchingFile(request, state) : existing(state);
   const isDirectory = node.value === undefined;
   if (isDirectory && request.value !== "") throw new V2Error("not-file", path, revision);
   const value = refresh || isDirectory ? node.value : request.value;
@@ -137,7 +137,7 @@ function planPut(state: PathState, action: Action, record: NodeRecord, isSilent 
 }
 
 /** Returns the file at the path if it matches `prevValue` and `prevIndex`. */
-function compared({ prevValue, prevIndex }: KeyRequest, state: PathState): StoredNode {
+function matchingFile({ prevValue, prevIndex }: KeyRequest, state: PathState): StoredNode {
   const node = existing(state);
   const { value, modifiedIndex } = node;
   if (value === undefined) throw new V2Error("not-file", state.path, state.revision);

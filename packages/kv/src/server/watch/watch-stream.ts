@@ -24,7 +24,7 @@ export interface WatchOutput {
 const NO_WATCH_ID = -1;
 /** Maximum requests per stream that are waiting for authorization. */
 const WAITING_MAX = 10_000;
-const ZERO = Uint8Array.of(0);
+const SMALLEST_KEY = Uint8Array.of(0);
 /** Estimated memory per watch, excluding its keys. */
 const WATCH_BYTES = 1024;
 
@@ -48,13 +48,13 @@ interface Entry {
   readonly id: number;
   readonly key: Uint8Array;
   readonly rangeEnd?: Uint8Array;
-  /** The guard's `stamp` when this watch was last authorized. */
-  allowedBy: number;
+  /** The version of the permissions (`AuthGuard.stamp`) when this watch was last authorized. */
+  authStamp: number;
   readonly prevKv: boolean;
   readonly fragment: boolean;
   readonly watcher: Watcher;
   /** Releases the watch's slot in the request gate. */
-  readonly left: () => void;
+  readonly releaseSlot: () => void;
 }
 
 /**
@@ -70,10 +70,11 @@ export class WatchStream {
   /** The user name; empty for an unauthenticated client. */
   #user: string;
   /** While authentication is on, requests are chained here to keep them in order. */
-  #checked: Promise<void> | null = null;
+  #authorizing: Promise<void> | null = null;
   #waiting = 0;
   readonly #entries = new Map<number, Entry>();
-  readonly #full = new Set<Entry>();
+  /** The watches that wait for {@link WatchStream.drained}. */
+  readonly #paused = new Set<Entry>();
   #nextId = 0;
   #bytes = 0;
   /** The watchers that a pending stream-wide progress request is still waiting for. */
@@ -107,7 +108,7 @@ export class WatchStream {
   }
 
   receive(message: WatchRequest): void {
-    if (this.#checked === null && !this.#backend.guard.enabled) {
+    if (this.#authorizing === null && !this.#backend.guard.enabled) {
       this.#handle(message);
       return;
     }
@@ -116,16 +117,16 @@ export class WatchStream {
       return;
     }
     this.#waiting++;
-    const copy = message.type === "create" ? copied(message.request) : message;
+    const copy = message.type === "create" ? copyCreateRequest(message.request) : message;
     const cost = copy.type === "create" ? costOf(copy.request) : 0;
     this.#bytes += cost;
-    const done = (this.#checked ?? Promise.resolve()).then(async () => {
+    const done = (this.#authorizing ?? Promise.resolve()).then(async () => {
       if (this.#open) await this.#handleChecked(copy);
       this.#waiting--;
       this.#bytes -= cost;
-      if (this.#checked === done) this.#checked = null;
+      if (this.#authorizing === done) this.#authorizing = null;
     });
-    this.#checked = done;
+    this.#authorizing = done;
   }
 
   async #handleChecked(message: WatchRequest): Promise<void> {
@@ -155,9 +156,9 @@ export class WatchStream {
 
   /** The transport has room again. */
   drained(): void {
-    const full = [...this.#full];
-    this.#full.clear();
-    for (const entry of full) entry.watcher.resume();
+    const paused = [...this.#paused];
+    this.#paused.clear();
+    for (const entry of paused) entry.watcher.resume();
   }
 
   /** Cancels every watcher and stops writing. */
@@ -165,10 +166,10 @@ export class WatchStream {
     this.#open = false;
     for (const entry of this.#entries.values()) {
       entry.watcher.cancel();
-      entry.left();
+      entry.releaseSlot();
     }
     this.#entries.clear();
-    this.#full.clear();
+    this.#paused.clear();
   }
 
   #create(request: WatchCreateRequest): void {
@@ -193,11 +194,11 @@ export class WatchStream {
       this.#refuse("mvcc: watcher range is empty");
       return;
     }
-    // As in etcd, although a range treats a negative revision as the newest.
+    // As in etcd, a negative revision is an error here, although Range treats it as the newest.
     if (request.startRevision < 0) throw new KvError("compacted");
     if (this.#caller?.policy !== undefined) allowRange(this.#caller.policy, range);
     const { noPut, noDelete } = request;
-    const left = this.#backend.gate.openWatch(range);
+    const releaseSlot = this.#backend.gate.openWatch(range);
     const watcher = this.#backend.hub.watch(
       {
         ...range,
@@ -214,8 +215,8 @@ export class WatchStream {
       },
     );
     const { prevKv, fragment } = request;
-    const allowedBy = this.#backend.guard.stamp;
-    const entry: Entry = { ...range, id, prevKv, fragment, watcher, left, allowedBy };
+    const authStamp = this.#backend.guard.stamp;
+    const entry: Entry = { ...range, id, prevKv, fragment, watcher, releaseSlot, authStamp };
     this.#entries.set(id, entry);
     this.#bytes += costOf(entry);
     this.#onCreated?.(range, this.#user, null);
@@ -254,24 +255,24 @@ export class WatchStream {
   #remove(entry: Entry): void {
     this.#entries.delete(entry.id);
     this.#bytes -= costOf(entry);
-    entry.left();
-    this.#full.delete(entry);
-    this.#answered(entry.id);
+    entry.releaseSlot();
+    this.#paused.delete(entry);
+    this.#recordProgress(entry.id);
   }
 
   #deliver(entry: Entry, batch: WatchBatch): boolean {
-    if (entry.allowedBy !== this.#backend.guard.stamp && !this.#isStillAllowed(entry)) return true;
-    if (batch.events.length === 0 && this.#answered(entry.id)) return true;
+    if (entry.authStamp !== this.#backend.guard.stamp && !this.#isStillAllowed(entry)) return true;
+    if (batch.events.length === 0 && this.#recordProgress(entry.id)) return true;
     const policy = this.#caller?.policy;
     const hasRoom = this.#write(entry, policy?.masked ? maskBatch(policy, batch) : batch);
-    if (!hasRoom) this.#full.add(entry);
+    if (!hasRoom) this.#paused.add(entry);
     return hasRoom;
   }
 
   /** Rechecks permissions. Unlike in etcd, a revocation ends the watch before its next event. */
   #isStillAllowed(entry: Entry): boolean {
     const { guard } = this.#backend;
-    entry.allowedBy = guard.stamp;
+    entry.authStamp = guard.stamp;
     if (this.#caller === undefined || guard.mayRead(this.#user, entry.key, entry.rangeEnd)) {
       return true;
     }
@@ -336,14 +337,14 @@ export class WatchStream {
     if (this.#awaited !== null) return;
     this.#awaited = new Set(this.#entries.keys());
     for (const entry of [...this.#entries.values()]) entry.watcher.requestProgress();
-    this.#answered(NO_WATCH_ID);
+    this.#recordProgress(NO_WATCH_ID);
   }
 
   /**
    * Records a watcher's progress and returns true if it was awaited. The last one triggers the
    * response, unless others have fallen behind again: clients apply its revision to every watcher.
    */
-  #answered(id: number): boolean {
+  #recordProgress(id: number): boolean {
     if (this.#awaited === null) return false;
     const awaited = this.#awaited.delete(id);
     if (this.#awaited.size === 0) {
@@ -362,7 +363,9 @@ function costOf({ key, rangeEnd }: Pick<WatchCreateRequest, "key" | "rangeEnd">)
 }
 
 /** Copies a request, so that it does not reference the buffer it was decoded from. */
-export function copied(request: WatchCreateRequest): Extract<WatchRequest, { type: "create" }> {
+export function copyCreateRequest(
+  request: WatchCreateRequest,
+): Extract<WatchRequest, { type: "create" }> {
   const { key, rangeEnd } = request;
   const own = rangeEnd === undefined ? {} : { rangeEnd: Uint8Array.from(rangeEnd) };
   return { type: "create", request: { ...request, key: Uint8Array.from(key), ...own } };
@@ -372,7 +375,7 @@ export function copied(request: WatchCreateRequest): Extract<WatchRequest, { typ
 function watchedRange(
   request: WatchCreateRequest,
 ): { readonly key: Uint8Array; readonly rangeEnd?: Uint8Array } | null {
-  const key = request.key.length === 0 ? ZERO : Uint8Array.from(request.key);
+  const key = request.key.length === 0 ? SMALLEST_KEY : Uint8Array.from(request.key);
   if (request.rangeEnd === undefined || request.rangeEnd.length === 0) return { key };
   const rangeEnd = Uint8Array.from(request.rangeEnd);
   const all = rangeEnd.length === 1 && rangeEnd[0] === 0;

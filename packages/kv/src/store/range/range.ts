@@ -34,7 +34,7 @@ export function evaluateRange(keyspace: Keyspace, request: RangeRequest): RangeR
   }
   const rows: Row[] = [];
   const end = finish(answerSteps(keyspace, request, revision, (row) => rows.push(row)));
-  return answered(keyspace, request, rows, end);
+  return toRangeResult(keyspace, request, rows, end);
 }
 
 /**
@@ -59,10 +59,10 @@ export function shortRange(keyspace: Keyspace, request: RangeRequest): RangeResu
   const lengthOf = (row: Row) => (request.keysOnly ? table.keyLength(row) : table.length(row));
   const bytes = rows.reduce((sum, row) => sum + lengthOf(row), 0);
   if (bytes > SHORT_BYTES || table.ahead(rows, request.keysOnly)?.()) return null;
-  return answered(keyspace, request, rows, end);
+  return toRangeResult(keyspace, request, rows, end);
 }
 
-function answered(
+function toRangeResult(
   { table }: Keyspace,
   { keysOnly }: RangeRequest,
   rows: readonly Row[],

@@ -19,11 +19,11 @@ import { restoreConfiguration } from "./restore.js";
  * is skipped if a snapshot that includes it arrived after the entry was handed out.
  */
 export function applyConfChange(raft: Raft, change: ConfChange, index: number): ConfState {
-  if (index > raft.restoredIndex) switchTo(raft, changed(raft, change));
+  if (index > raft.restoredIndex) switchTo(raft, configurationAfter(raft, change));
   return raft.tracker.confState();
 }
 
-function changed(raft: Raft, change: ConfChange): Configuration {
+function configurationAfter(raft: Raft, change: ConfChange): Configuration {
   const { membership, progress } = raft.tracker;
   const base: Configuration = { membership, progress };
   if (leavesJoint(change)) return leaveJoint(base);

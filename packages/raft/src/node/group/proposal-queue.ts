@@ -79,7 +79,7 @@ export class ProposalQueue {
   receive(message: Message, refusal: string | null): void {
     if (message.reject) {
       const { ids, why } = refusedIn(message);
-      for (const id of ids) this.#waiting.fail(id, dropped(`member ${message.from}: ${why}`));
+      for (const id of ids) this.#waiting.fail(id, droppedError(`member ${message.from}: ${why}`));
       return;
     }
     const { role, term } = this.#raw.basicStatus();
@@ -89,7 +89,7 @@ export class ProposalQueue {
     if (late.length > 0) this.#refuse(message.from, late.map(idOf), OVERTAKEN);
     const entries = message.entries.filter((entry) => !late.includes(entry));
     if (entries.length === 0) return;
-    const error = why === null ? this.#tryStep({ ...message, entries }) : dropped(why);
+    const error = why === null ? this.#tryStep({ ...message, entries }) : droppedError(why);
     if (error) this.#refuse(message.from, entries.map(idOf), error.message);
     else {
       const changes = entries.filter(({ type }) => type !== EntryType.Normal);
@@ -132,11 +132,11 @@ export class ProposalQueue {
     for (const queued of this.#queue.splice(0)) {
       const { leaderTerm, id, data } = queued;
       if (leaderTerm !== null && (!leads || (leaderTerm !== 0 && leaderTerm !== term))) {
-        this.#waiting.fail(id, dropped("this member is not the leader in the requested term"));
+        this.#waiting.fail(id, droppedError("this member is not the leader in the requested term"));
         continue;
       }
       if (leads && this.#isOvertaken(queued)) {
-        this.#waiting.fail(id, dropped(OVERTAKEN));
+        this.#waiting.fail(id, droppedError(OVERTAKEN));
         continue;
       }
       if (bytes + data.length > BATCH_BYTES && batch.length > 0) {
@@ -189,10 +189,10 @@ export class ProposalQueue {
 
   #refuse(origin: NodeId, ids: readonly ProposalId[], why: string): void {
     if (origin !== this.#id) this.#port.send(refusalOf(this.#id, origin, ids, why));
-    else for (const id of ids) this.#waiting.fail(id, dropped(why));
+    else for (const id of ids) this.#waiting.fail(id, droppedError(why));
   }
 }
 
-function dropped(why: string): RaftError {
+function droppedError(why: string): RaftError {
   return new RaftError("proposal-dropped", why);
 }

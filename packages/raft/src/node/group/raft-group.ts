@@ -428,7 +428,7 @@ async function prepare<Command, Result>(
   try {
     await options.transport.bind?.();
     const { stateMachine } = options;
-    return await openStorage(measured(options), onDiskFull, (state, at, open) =>
+    return await openStorage(withDiskMetrics(options), onDiskFull, (state, at, open) =>
       stateMachine.restore(state, at, open),
     );
   } catch (error) {
@@ -438,7 +438,7 @@ async function prepare<Command, Result>(
 }
 
 /** Wraps the storage's disk to record the duration of the log's fdatasync calls. */
-function measured<Command, Result>(
+function withDiskMetrics<Command, Result>(
   options: RaftGroupOptions<Command, Result>,
 ): RaftGroupOptions<Command, Result> {
   const { storage, metrics } = options;

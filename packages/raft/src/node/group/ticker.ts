@@ -12,7 +12,8 @@ const TICKERS: WeakMap<Clock, Map<number, Ticker>> = new WeakMap();
  *
  * Missed ticks are skipped. After an event loop stall, the heartbeats that would have prevented an
  * election are still unread in the sockets, so only one tick fires. For the same reason, a tick
- * fires only after the loop has polled its sockets, and a late tick only after two polls.
+ * fires only after the loop has polled its sockets, and only after two polls if it is more than an
+ * interval late.
  */
 export class Ticker {
   readonly #clock: Clock;

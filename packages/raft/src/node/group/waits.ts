@@ -48,7 +48,7 @@ export class Waits {
   /** Settles the waits whose condition holds or whose deadline has passed. */
   check(now: number): void {
     if (this.#waits.length === 0) return;
-    this.#waits = this.#waits.filter((wait) => !wait.done && !settled(wait, now));
+    this.#waits = this.#waits.filter((wait) => !wait.done && !trySettle(wait, now));
   }
 
   failAll(error: RaftError): void {
@@ -56,7 +56,7 @@ export class Waits {
   }
 }
 
-function settled({ holds, deadline, expired, resolve, reject }: Wait, now: number): boolean {
+function trySettle({ holds, deadline, expired, resolve, reject }: Wait, now: number): boolean {
   try {
     if (holds()) resolve();
     else if (deadline <= now) reject(expired());

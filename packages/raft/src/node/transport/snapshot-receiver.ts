@@ -93,10 +93,12 @@ export class SnapshotReceiver {
     const { index, term } = message.snapshot!.metadata;
     const from = resumes ? ((await handlers.snapshotLength?.(index, term)) ?? 0) : 0;
     let length = from;
-    const want = resumes ? (offset: number): void => void call.write(encodeWanted(offset)) : null;
-    want?.(from);
+    const requestChunk = resumes
+      ? (offset: number): void => void call.write(encodeWanted(offset))
+      : null;
+    requestChunk?.(from);
     const counted = async function* (): AsyncGenerator<Uint8Array> {
-      for await (const bytes of fileBytes(next, from, want)) {
+      for await (const bytes of fileBytes(next, from, requestChunk)) {
         length += bytes.length;
         yield bytes;
       }
@@ -129,23 +131,26 @@ function snapshotMessage(messages: readonly Message[]): Message {
 }
 
 /**
- * Yields the file from offset `from`. `want` requests each chunk; if null, the sender pushes them.
+ * Yields the file from offset `from`. `requestChunk` asks for each chunk, and asks again for a
+ * damaged one. If it is null, the sender pushes the chunks.
  */
 async function* fileBytes(
   next: (what: string) => Promise<Buffer>,
   from: number,
-  want: ((offset: number) => void) | null,
+  requestChunk: ((offset: number) => void) | null,
 ): AsyncGenerator<Uint8Array> {
-  let due = from;
+  let nextOffset = from;
   for (;;) {
-    const { offset, bytes, whole } = decodeChunk(await next("the end of the file"));
-    if (offset !== due) throw new TypeError(`received offset ${offset}, expected ${due}`);
+    const { offset, bytes, isIntact } = decodeChunk(await next("the end of the file"));
+    if (offset !== nextOffset)
+      throw new TypeError(`received offset ${offset}, expected ${nextOffset}`);
     if (bytes.length === 0) return;
-    if (!whole && !want) throw new TypeError(`the chunk at ${offset} was damaged in transit`);
-    if (whole) {
-      due += bytes.length;
+    if (!isIntact && !requestChunk)
+      throw new TypeError(`the chunk at ${offset} was damaged in transit`);
+    if (isIntact) {
+      nextOffset += bytes.length;
       yield bytes;
     }
-    want?.(due);
+    requestChunk?.(nextOffset);
   }
 }

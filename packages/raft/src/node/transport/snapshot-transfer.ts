@@ -19,7 +19,7 @@ export interface Chunk {
   readonly offset: number;
   readonly bytes: Uint8Array;
   /** True if its checksum matches. */
-  readonly whole: boolean;
+  readonly isIntact: boolean;
 }
 
 /** `[offset, CRC32C, bytes]` */
@@ -31,8 +31,8 @@ export function encodeChunk(offset: number, bytes: Uint8Array): Buffer {
 export function decodeChunk(message: Uint8Array): Chunk {
   const fields = asArray(fromCbor(message), 3, "snapshot chunk");
   const bytes = asBytes(fields[2], "bytes");
-  const whole = asNumber(fields[1], "checksum") === crc32c(bytes);
-  return { offset: asNumber(fields[0], "offset"), bytes, whole };
+  const isIntact = asNumber(fields[1], "checksum") === crc32c(bytes);
+  return { offset: asNumber(fields[0], "offset"), bytes, isIntact };
 }
 
 /** `[offset]`: the offset that the receiver requests next. */

@@ -12,6 +12,7 @@ export interface Damage {
    * `corrupt`: damage that a crash cannot explain, which is never repaired.
    */
   readonly kind: "torn" | "corrupt";
+  /** A description for messages, such as "this segment is missing". */
   readonly what: string;
 }
 

@@ -44,7 +44,10 @@ export const churn: Fault = {
   },
 };
 
-/** Proposes removing a permanently lost member, if there is one and the group has a leader. */
+/**
+ * Proposes removing a permanently lost member, if there is one and the group has a leader. If it
+ * was a voter, the newest member becomes a voter in its place.
+ */
 export function replaceLost(group: SimulatedGroup): void {
   const [nodeId] = group.lostMembers();
   const leader = group.leader();

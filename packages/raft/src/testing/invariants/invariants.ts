@@ -19,8 +19,8 @@ const NOTHING_DURABLE: HardState = { term: 0, vote: 0, commit: 0 };
  * Observes all members and stops the run at the first event that violates a Raft safety property
  * (paper, figure 3, and its consequences). Each check costs about as much as the event itself.
  *
- * - One leader and one vote per term. Term, vote, commit index, applied index and durable state
- *   never regress, even across restarts.
+ * - One leader and one vote per term. Term, vote, commit index and applied index never regress
+ *   while a member runs. Durable state never regresses, even across restarts.
  * - Log matching, and leader completeness.
  * - Members apply the same entries and reach the same state. Snapshots hold committed state.
  * - Committed entries never change, are never replaced on disk, and are durable on a quorum when
@@ -85,17 +85,17 @@ export class Invariants {
     const before = this.#statuses.get(status.id)!;
     this.#statuses.set(status.id, status);
     this.#checkMonotonic(before, status);
-    this.#ordered(status, member);
-    this.#lease(status);
+    this.#checkIndexOrder(status, member);
+    this.#checkSingleLease(status);
     const { term, commit, role } = status;
     if (role !== Role.Leader) {
       if (commit > before.commit) this.#committed.learned(member, commit);
       return;
     }
-    if (before.role !== Role.Leader || before.term !== term) this.#elected(status, member);
+    if (before.role !== Role.Leader || before.term !== term) this.#checkNewLeader(status, member);
     if (commit > before.commit) {
       this.#committed.committed(member, term, before.commit, commit);
-      this.#onDurableQuorum(status, member, members);
+      this.#checkDurableQuorum(status, member, members);
     }
   }
 
@@ -113,7 +113,7 @@ export class Invariants {
     }
   }
 
-  #ordered({ id, commit, applied }: BasicStatus, member: Watched): void {
+  #checkIndexOrder({ id, commit, applied }: BasicStatus, member: Watched): void {
     const { storage, appliedIndex } = member;
     const purged = storage.firstIndex() - 1;
     const { snapshotIndex } = storage;
@@ -133,7 +133,7 @@ export class Invariants {
     );
   }
 
-  #lease({ id, holdsLease }: BasicStatus): void {
+  #checkSingleLease({ id, holdsLease }: BasicStatus): void {
     if (!holdsLease) {
       if (this.#leases.size > 0) this.#leases.delete(id);
       return;
@@ -142,7 +142,7 @@ export class Invariants {
     if (this.#leases.size > 1) violated("no two valid leases", `${[...this.#leases]}`);
   }
 
-  #elected({ id, term }: BasicStatus, member: Watched): void {
+  #checkNewLeader({ id, term }: BasicStatus, member: Watched): void {
     const other = this.#leaders.get(term);
     if (other !== undefined && other !== id) {
       violated("one leader a term", `${other} and ${id} in term ${term}`);
@@ -154,7 +154,7 @@ export class Invariants {
   /**
    * Checks that a newly committed entry is durable on a majority of each half of the configuration.
    */
-  #onDurableQuorum(
+  #checkDurableQuorum(
     { id, term, commit }: BasicStatus,
     { confState }: Watched,
     members: ReadonlyMap<NodeId, Watched>,
@@ -189,7 +189,7 @@ export class Invariants {
     snapshot: Snapshot | null,
     entries: readonly Entry[],
   ): void {
-    if (hardState !== null) this.#hardState(member, hardState);
+    if (hardState !== null) this.#checkHardState(member, hardState);
     const first = entries[0];
     if (first === undefined) return;
     // Entries that come with a snapshot follow it.
@@ -198,7 +198,7 @@ export class Invariants {
     this.#entries.logMatching(member.id, termBefore, entries);
   }
 
-  #hardState({ id, hardState: before }: Watched, now: HardState): void {
+  #checkHardState({ id, hardState: before }: Watched, now: HardState): void {
     const { term, vote, commit } = now;
     this.#durable.set(id, now);
     if (term < before.term || commit < before.commit) {
@@ -210,7 +210,7 @@ export class Invariants {
     }
   }
 
-  /** Checks that the recovered state equals what the member had made durable. */
+  /** Checks that the recovered state equals the durable state. The commit index may be higher. */
   recovered(before: Watched, storage: Watched["storage"], hardState: HardState): void {
     const { id, term, vote, commit } = { id: before.id, ...before.hardState };
     if (hardState.term !== term || hardState.vote !== vote || hardState.commit < commit) {
