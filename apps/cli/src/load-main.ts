@@ -10,6 +10,14 @@ const { Script }: typeof import("node:vm") = require("node:vm");
 
 /** Each of these has its own cache, because a cache holds the functions that one run has called. */
 const FREQUENT_COMMANDS = ["ps", "exec", "run", "up", "down", "logs", "build"];
+/** Built-in modules that the bundle imports at its start, and that few commands use. */
+const DEFERRED = /^(?:node:)?(?:child_process|crypto|https|os|tls|zlib)$/;
+
+function requireOnUse(name: string): unknown {
+  if (!DEFERRED.test(name)) return require(name);
+  // esbuild copies a module for `import()`, and keeps only its prototype as it is.
+  return Object.create(new Proxy({}, { get: (_, key) => require(name)[key] }));
+}
 
 /**
  * Loads the CLI from its bundle and V8's code cache, which halves the time to start. Node's own
@@ -24,7 +32,7 @@ export async function loadMain(
   if (user === undefined || !process.features.require_module) {
     return (await import("./main.js")).main;
   }
-  const filename = require.resolve("./bundle.cjs");
+  const filename = join(import.meta.dirname, "bundle.cjs");
   const { ino, size, ctimeMs } = fs.statSync(filename);
   // V8 compares only the length of the source.
   const stamp = Buffer.from(`${process.version} ${ino} ${size} ${ctimeMs}\n`);
@@ -36,7 +44,7 @@ export async function loadMain(
     process.once("exit", () => writeCache(cache, [stamp, script.createCachedData()]));
   }
   const module = { exports: {} as { main: typeof main } };
-  script.runInThisContext()(module, require, filename);
+  script.runInThisContext()(module, requireOnUse, filename);
   return module.exports.main;
 }
 

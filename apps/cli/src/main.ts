@@ -1,10 +1,10 @@
 import { ClientError } from "@flotilla/client";
-import { CommanderError } from "commander";
+import { type Command, CommanderError } from "commander";
+import { programWith } from "./base-program.js";
 import { CliError, Exit, errorText, INTERRUPTED, messageOf } from "./errors.js";
-import { normalizeOptions, wantsDebug } from "./global-options.js";
+import { type Environment, normalizeOptions, wantsDebug } from "./global-options.js";
 import { forStream } from "./output/printable.js";
 import { separatePassedOn } from "./passed-on.js";
-import { createProgram } from "./program.js";
 import { withFullVerb } from "./verb.js";
 
 /** Runs one command. Resolves to the exit code: 0 done, 1 failed, 2 the command line is wrong. */
@@ -14,7 +14,7 @@ export async function main(
 ): Promise<number> {
   process.stdout.off("error", endWithPipe).on("error", endWithPipe);
   const showsAll = /^(help|--help|-h) (--all|-a)$/.test(argv.join(" "));
-  const program = createProgram(environment, showsAll);
+  const program = await programFor(argv[0], environment, showsAll);
   try {
     if (argv.length === 0 || showsAll) program.outputHelp();
     else {
@@ -32,6 +32,24 @@ export async function main(
     }
     return report(error, wantsDebug(program.getOptionValue("debug")));
   }
+}
+
+/** An everyday command gets only its own group, because loading the others takes longer than it does. */
+async function programFor(
+  verb: string | undefined,
+  environment: Environment,
+  showsAll: boolean,
+): Promise<Command> {
+  if (verb === "compose") {
+    const { addCompose } = await import("./commands/compose/index.js");
+    return programWith([addCompose], environment);
+  }
+  if (verb === "run" || verb === "image") {
+    const { addImages } = await import("./commands/images/index.js");
+    const { addTrust } = await import("./commands/trust/index.js");
+    return programWith([addImages, addTrust], environment);
+  }
+  return (await import("./program.js")).createProgram(environment, showsAll);
 }
 
 /**

@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { Command } from "commander";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { runCli } from "../test/run-cli.js";
 import { main } from "./main.js";
 import { FORMATS } from "./output/format-option.js";
 import { createProgram } from "./program.js";
@@ -147,5 +148,13 @@ it.each(["context ls", "context rm a", "machine rm a", "token ls"])(
   "accepts the short form %s",
   async (words) => {
     expect((await run(words)).errors).not.toContain("unknown command");
+  },
+);
+
+it.each(["compose", "image", "run"])(
+  "gives %s the same help when it loads only its group",
+  async (verb) => {
+    const whole = createProgram({}).commands.find((command) => command.name() === verb);
+    expect((await runCli([verb, "--help"])).text).toContain(whole.helpInformation());
   },
 );

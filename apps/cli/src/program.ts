@@ -1,5 +1,5 @@
-import { createRequire } from "node:module";
-import { Command, Help } from "commander";
+import type { Command } from "commander";
+import { programWith, version } from "./base-program.js";
 import { addAlerts } from "./commands/alert.js";
 import { addAudit } from "./commands/audit.js";
 import { addAutoscale } from "./commands/autoscale/index.js";
@@ -40,31 +40,16 @@ import { unitsCommand } from "./commands/units/index.js";
 import { addUpdate } from "./commands/update/index.js";
 import { addVolumes } from "./commands/volumes/index.js";
 import type { ContextOf } from "./context.js";
-import { createContext, createOutput } from "./create-context.js";
-import { addGlobalOptions, type Environment, warnIgnored } from "./global-options.js";
-import { programHelp } from "./help.js";
+import { createOutput } from "./create-context.js";
+import type { Environment } from "./global-options.js";
 import { withFormat } from "./output/format-option.js";
-
-const { version } = createRequire(import.meta.url)("@flotilla/cli/package.json") as {
-  version: string;
-};
 
 /** Creates the command tree. With `showsAll`, its help lists every command and option. */
 export function createProgram(environment: Environment, showsAll = false): Command {
-  const formatHelp = (command: Command, help: Help): string =>
-    command.parent === null
-      ? programHelp(command, help, showsAll)
-      : Help.prototype.formatHelp.call(help, command, help);
-  const program = new Command("flotilla")
-    .description("Run applications on a cluster of your own machines.")
-    .version(`flotilla version ${version}`)
-    .showHelpAfterError("(flotilla help lists the commands)")
-    .addHelpText("after", `\nflotilla version ${version}`)
-    .configureHelp({ formatHelp })
-    .exitOverride()
-    .hook("preAction", (_, command) => warnIgnored(program, command));
-  addGlobalOptions(program, environment);
-  const context: ContextOf = (command) => createContext(command, program, environment);
+  return programWith([addCommands], environment, showsAll);
+}
+
+function addCommands(program: Command, context: ContextOf, environment: Environment): void {
   addUnitVerbs(program, context);
   addScale(program, context);
   addAutoscale(program, context);
@@ -115,15 +100,6 @@ export function createProgram(environment: Environment, showsAll = false): Comma
     .action((_: unknown, command: Command) =>
       createOutput(command).show({ version }, () => `flotilla version ${version}\n`),
     );
-  for (const command of program.commands) pointToHelp(command, "flotilla");
-  return program;
-}
-
-/** Makes the usage errors of a command and its subcommands point to their own --help. */
-function pointToHelp(command: Command, parent: string): void {
-  const words = `${parent} ${command.name()}`;
-  command.showHelpAfterError(`(see ${words} --help)`);
-  for (const each of command.commands) pointToHelp(each, words);
 }
 
 /**

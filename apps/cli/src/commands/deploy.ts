@@ -8,7 +8,8 @@ import { machineLegends } from "../output/machine-names.js";
 import { table } from "../output/table.js";
 import { spanOption } from "../span-option.js";
 import { podPathOf } from "../units/pod-arguments.js";
-import { readDeployedFile, unitArgument } from "../units/unit-source.js";
+import { unitArgument } from "../units/unit-argument.js";
+import { readDeployedFile } from "../units/unit-source.js";
 import { poll, type WaitOptions } from "../units/wait.js";
 import { blocking, type GivenWaitOptions, waiting, waitOptions } from "./wait-options.js";
 

@@ -21,13 +21,12 @@ import {
 } from "../units/outcome.js";
 import { podsFirst, withTheirContainers } from "../units/pod-arguments.js";
 import { podFileOf } from "../units/pod-files.js";
+import { type UnitArgument, unitArgument } from "../units/unit-argument.js";
 import {
   dropInOwner,
   hasContainerSection,
   isContainerPath,
   readUnitFile,
-  type UnitArgument,
-  unitArgument,
 } from "../units/unit-source.js";
 import {
   shareBefore,

@@ -15,7 +15,7 @@ import {
 import { ago, bytes, longTime } from "../output/times.js";
 import { withContainerArguments } from "../units/pod-arguments.js";
 import { Selection } from "../units/selection.js";
-import { unitArgument } from "../units/unit-source.js";
+import { unitArgument } from "../units/unit-argument.js";
 import { autoscalersOf } from "./autoscale/lookup.js";
 import { explanationLines } from "./autoscale/text.js";
 import { printable } from "./images/printable.js";

@@ -13,7 +13,8 @@ import { numberOption } from "../number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineNames } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
-import { readDeployedFile, unitArgument } from "../units/unit-source.js";
+import { unitArgument } from "../units/unit-argument.js";
+import { readDeployedFile } from "../units/unit-source.js";
 import { putRequest } from "./desire.js";
 import { instancesToScale } from "./scale.js";
 

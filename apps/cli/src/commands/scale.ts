@@ -5,12 +5,8 @@ import { CliError } from "../errors.js";
 import { instanceDropIns } from "../units/local-drop-ins.js";
 import type { UnitContext } from "../units/outcome.js";
 import { podPathOf, withTheirContainers } from "../units/pod-arguments.js";
-import {
-  dropInOwner,
-  hasContainerSection,
-  readUnitFile,
-  unitArgument,
-} from "../units/unit-source.js";
+import { unitArgument } from "../units/unit-argument.js";
+import { dropInOwner, hasContainerSection, readUnitFile } from "../units/unit-source.js";
 import { poll, type WaitOptions } from "../units/wait.js";
 import { ifUnsupported } from "./autoscale/lookup.js";
 import { raiseState, report } from "./desire.js";

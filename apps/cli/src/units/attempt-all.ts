@@ -1,6 +1,6 @@
 import { Progress } from "../output/terminal.js";
 import { attempt, type UnitContext } from "./outcome.js";
-import type { UnitArgument } from "./unit-source.js";
+import type { UnitArgument } from "./unit-argument.js";
 
 /**
  * The number of units changed concurrently. The store syncs concurrent writes to disk in one batch.

@@ -9,7 +9,8 @@ import { reportStarts } from "../commands/report-starts.js";
 import { supervise } from "../commands/supervise/run.js";
 import { withOutcomes } from "./outcome.js";
 import { Selection } from "./selection.js";
-import { readUnitFile, unitArgument } from "./unit-source.js";
+import { unitArgument } from "./unit-argument.js";
+import { readUnitFile } from "./unit-source.js";
 
 const TEXT = "[Container]\nImage=localhost/web\n";
 const PINNED = withPins(TEXT, { "image:localhost/web:latest": "sha256:1" });

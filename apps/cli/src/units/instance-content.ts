@@ -2,12 +2,8 @@ import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
 import { parseUnitName } from "@flotilla/units";
 import { CliError } from "../errors.js";
 import { instanceDropIns, withDropIns } from "./local-drop-ins.js";
-import {
-  dropInOwner,
-  hasContainerSection,
-  readTemplateFile,
-  type UnitArgument,
-} from "./unit-source.js";
+import type { UnitArgument } from "./unit-argument.js";
+import { dropInOwner, hasContainerSection, readTemplateFile } from "./unit-source.js";
 
 /** The units at the time of a command's first question. `scale` asks once for each instance. */
 const listed = new WeakMap<Client, Promise<readonly UnitInfo[]>>();

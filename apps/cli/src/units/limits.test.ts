@@ -8,7 +8,8 @@ import { runCli } from "../../test/run-cli.js";
 import { instancesToScale } from "../commands/scale.js";
 // The CLI loads this on demand, which would count against the first test's timeout.
 import "../commands/units/lint.js";
-import { readUnitFile, unitArgument } from "./unit-source.js";
+import { unitArgument } from "./unit-argument.js";
+import { readUnitFile } from "./unit-source.js";
 
 const folder = mkdtempSync(join(tmpdir(), "flotilla-limits-"));
 afterAll(() => rmSync(folder, { recursive: true }));

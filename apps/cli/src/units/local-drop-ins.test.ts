@@ -6,7 +6,8 @@ import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../test/context.js";
 import { putRequest } from "../commands/desire.js";
-import { readDeployedFile, readUnitFile, type UnitArgument, unitArgument } from "./unit-source.js";
+import { type UnitArgument, unitArgument } from "./unit-argument.js";
+import { readDeployedFile, readUnitFile } from "./unit-source.js";
 
 const modelOf = (name: string, text: string) =>
   loadUnit(name, parseUnitFile(text)).unit ?? expect.unreachable(text);

@@ -3,7 +3,7 @@ import type { Context } from "../context.js";
 import { CliError, errorText, INTERRUPTED, messageOf } from "../errors.js";
 import { machineLegends } from "../output/machine-names.js";
 import type { Outcomes } from "../output/output.js";
-import { type UnitArgument, unitArgument } from "./unit-source.js";
+import { type UnitArgument, unitArgument } from "./unit-argument.js";
 
 /** A command's outcome for one unit, as printed by `-o json`. */
 export interface UnitOutcome {

@@ -2,7 +2,8 @@ import { dirname, join } from "node:path";
 import type { Client, UnitInfo } from "@flotilla/client";
 import { podNameOf } from "@flotilla/units";
 import { podFileOf } from "./pod-files.js";
-import { readTemplateFile, readUnitFile, unitArgument } from "./unit-source.js";
+import { unitArgument } from "./unit-argument.js";
+import { readTemplateFile, readUnitFile } from "./unit-source.js";
 
 /** Returns the path of the pod if an argument names the local file of one of its containers. */
 export function podPathOf(arg: string): string | undefined {

@@ -4,7 +4,8 @@ import { dirname, join } from "node:path";
 import { parseUnitFile, podContainerFiles } from "@flotilla/units";
 import { expect, it, onTestFinished } from "vitest";
 import { podPathOf } from "./pod-arguments.js";
-import { readUnitFile, unitArgument } from "./unit-source.js";
+import { unitArgument } from "./unit-argument.js";
+import { readUnitFile } from "./unit-source.js";
 
 function folder(files: Record<string, string>): (name: string) => string {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-pods-"));

@@ -3,7 +3,7 @@ import type { UnitInfo } from "@flotilla/client";
 import { compilePattern, parseUnitName, serviceNameOf } from "@flotilla/units";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
-import { unitArgument } from "./unit-source.js";
+import { unitArgument } from "./unit-argument.js";
 
 /** A parsed argument: an exact unit name, or a matcher for a pattern or a template's instances. */
 type Choice =

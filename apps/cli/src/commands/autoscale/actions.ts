@@ -5,7 +5,7 @@ import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { spanOption } from "../../span-option.js";
-import { unitArgument } from "../../units/unit-source.js";
+import { unitArgument } from "../../units/unit-argument.js";
 import { ifUnsupported } from "./lookup.js";
 import { decisionText, policyLines } from "./text.js";
 

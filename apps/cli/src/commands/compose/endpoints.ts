@@ -1,11 +1,8 @@
 import type { Client, NetworkPorts } from "@flotilla/client";
-import { loadUnit, parseUnitFile } from "@flotilla/units";
 
-/** Returns the URLs under which the ingress serves a unit. */
-export function ingressUrls(unit: string, content: string): string[] {
-  if (!content.includes("\nIngress=")) return [];
-  const rules = loadUnit(unit, parseUnitFile(content)).unit?.flotilla.ingress ?? [];
-  return rules.map(({ host, path, tls }) => `${tls === "off" ? "http" : "https"}://${host}${path}`);
+/** Tells whether the ingress serves the unit with this file. */
+export function hasIngress(content: string): boolean {
+  return content.includes("\nIngress=");
 }
 
 /** Returns a lookup of a container's published ports. Each has an `ip`, by default its machine's. */

@@ -1,5 +1,4 @@
 import type { NetworkPorts, UnitDetail, UnitInfo } from "@flotilla/client";
-import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../../errors.js";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
@@ -13,7 +12,7 @@ import {
   oneOffsOf,
   readTargets,
 } from "./containers.js";
-import { ingressUrls, portsText, readPorts } from "./endpoints.js";
+import { hasIngress, portsText, readPorts } from "./endpoints.js";
 import type { Invocation } from "./invocation.js";
 import { formatRows, type TemplateRow } from "./template.js";
 
@@ -68,7 +67,7 @@ export async function ps(
     (one) => states.length === 0 || states.includes(stateOf(one, codes.get(one.unit))),
   );
   const [containers, machineName] = await Promise.all([
-    describe(invocation, wanted),
+    describe(invocation, wanted, format !== "table" || output.wide || output.isData),
     machineNames(context),
   ]);
   const machineText = ({ machine }: Described): string => (machine ? machineName(machine) : "-");
@@ -111,9 +110,11 @@ function wantedStates({ status = [], filter }: PsOptions): string[] {
   throw new CliError(`cannot filter by "${unknown}"`, { hint, exitCode: 2 });
 }
 
+/** Without `isDetailed`, `command` and `labels` may be empty. */
 async function describe(
   { context: { api } }: Invocation,
   containers: readonly Container[],
+  isDetailed: boolean,
 ): Promise<Described[]> {
   // Running replicas with the same file share one request.
   const details = new Map<string, Promise<UnitDetail | undefined>>();
@@ -127,10 +128,13 @@ async function describe(
     readPorts(api),
     Promise.all(containers.map(({ unit }) => detailOf(unit))),
   ]);
+  // Loading the model of unit files takes a fifth of the time of a plain listing.
+  const needsModel = isDetailed || found.some((one) => hasIngress(one?.content ?? ""));
+  const reader = needsModel ? await import("./unit-details.js") : undefined;
   return containers.map((container, index) => {
     const { unit, state } = container;
     const { content = "", awaits } = found[index] ?? {};
-    const model = loadUnit(unit.name, parseUnitFile(content)).unit?.container;
+    const model = reader?.containerOf(unit.name, content);
     const ports = portsOf(unit.pod ?? unit.name, state?.machine);
     return {
       ...container,
@@ -140,7 +144,7 @@ async function describe(
       command: [...(model?.entrypoint ?? []), ...(model?.command ?? [])],
       labels: model?.labels ?? {},
       ports,
-      endpoints: [...ingressUrls(unit.name, content), ...ports.map(portsText)],
+      endpoints: [...(reader?.ingressUrls(unit.name, content) ?? []), ...ports.map(portsText)],
     };
   });
 }

@@ -5,7 +5,7 @@ import { Command } from "commander";
 import type { Context } from "../../context.js";
 import { CliError, Exit } from "../../errors.js";
 import { getMachine } from "../../ssh/find-machine.js";
-import { unitArgument } from "../../units/unit-source.js";
+import { unitArgument } from "../../units/unit-argument.js";
 import { OwnInput, terminalOption } from "./own-input.js";
 
 /** Options of `flotilla exec`. */

@@ -10,7 +10,7 @@ import type { Context, ContextOf } from "../../context.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { bytes } from "../../output/times.js";
-import { unitArgument } from "../../units/unit-source.js";
+import { unitArgument } from "../../units/unit-argument.js";
 import { addSnapshots } from "./snapshots.js";
 import { lossText, standbyText } from "./standby-text.js";
 import { unlinkedText } from "./unlinked.js";

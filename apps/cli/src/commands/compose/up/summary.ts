@@ -2,7 +2,8 @@ import { INGRESS_UNIT } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
-import { ingressUrls, publishedPorts } from "../endpoints.js";
+import { publishedPorts } from "../endpoints.js";
+import { ingressUrls } from "../unit-details.js";
 import type { ClusterPoller } from "./cluster-poller.js";
 import type { ProjectPlan } from "./plan-text.js";
 

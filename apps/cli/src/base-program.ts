@@ -1,0 +1,44 @@
+import { createRequire } from "node:module";
+import { Command, Help } from "commander";
+import type { ContextOf } from "./context.js";
+import { createContext } from "./create-context.js";
+import { addGlobalOptions, type Environment, warnIgnored } from "./global-options.js";
+import { programHelp } from "./help.js";
+
+/** The version of this package. */
+export const version: string = createRequire(import.meta.url)("@flotilla/cli/package.json").version;
+
+/** Adds commands to the program. */
+export type AddCommands = (program: Command, context: ContextOf, environment: Environment) => void;
+
+/** Creates a program with the given commands. With `showsAll`, its help lists every command and option. */
+export function programWith(
+  groups: readonly AddCommands[],
+  environment: Environment,
+  showsAll = false,
+): Command {
+  const formatHelp = (command: Command, help: Help): string =>
+    command.parent === null
+      ? programHelp(command, help, showsAll)
+      : Help.prototype.formatHelp.call(help, command, help);
+  const program = new Command("flotilla")
+    .description("Run applications on a cluster of your own machines.")
+    .version(`flotilla version ${version}`)
+    .showHelpAfterError("(flotilla help lists the commands)")
+    .addHelpText("after", `\nflotilla version ${version}`)
+    .configureHelp({ formatHelp })
+    .exitOverride()
+    .hook("preAction", (_, command) => warnIgnored(program, command));
+  addGlobalOptions(program, environment);
+  const context: ContextOf = (command) => createContext(command, program, environment);
+  for (const add of groups) add(program, context, environment);
+  for (const command of program.commands) pointToHelp(command, "flotilla");
+  return program;
+}
+
+/** Makes the usage errors of a command and its subcommands point to their own --help. */
+function pointToHelp(command: Command, parent: string): void {
+  const words = `${parent} ${command.name()}`;
+  command.showHelpAfterError(`(see ${words} --help)`);
+  for (const each of command.commands) pointToHelp(each, words);
+}

@@ -1,0 +1,14 @@
+import { type ContainerSection, loadUnit, parseUnitFile } from "@flotilla/units";
+import { hasIngress } from "./endpoints.js";
+
+/** Returns the URLs under which the ingress serves a unit. */
+export function ingressUrls(unit: string, content: string): string[] {
+  if (!hasIngress(content)) return [];
+  const rules = loadUnit(unit, parseUnitFile(content)).unit?.flotilla.ingress ?? [];
+  return rules.map(({ host, path, tls }) => `${tls === "off" ? "http" : "https"}://${host}${path}`);
+}
+
+/** Returns the [Container] section of a unit's file. */
+export function containerOf(unit: string, content: string): ContainerSection | undefined {
+  return loadUnit(unit, parseUnitFile(content)).unit?.container;
+}

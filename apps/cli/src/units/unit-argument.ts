@@ -1,0 +1,24 @@
+import { basename } from "node:path";
+import { parseUnitName, serviceNameOf, UNIT_TYPES, type UnitName } from "@flotilla/units";
+import { CliError, messageOf } from "../errors.js";
+
+/** A parsed command-line argument: a unit name, and the path where its file may be. */
+export interface UnitArgument {
+  readonly name: UnitName;
+  /** The argument as a path, with the suffix that the name got. */
+  readonly path: string;
+}
+
+/**
+ * `web@1`, `web@1.service` or `some/folder/web@1.service`: without a unit type it is a service.
+ * `web@1.container` names `web@1.service`, and `web@1.pod` names `web-pod@1.service`.
+ */
+export function unitArgument(text: string): UnitArgument {
+  const typed = [...UNIT_TYPES, "container", "pod"].some((type) => text.endsWith(`.${type}`));
+  const path = typed ? text : `${text}.service`;
+  try {
+    return { name: parseUnitName(serviceNameOf(basename(path))), path };
+  } catch (error) {
+    throw new CliError(messageOf(error), { code: "bad-unit", cause: error });
+  }
+}
