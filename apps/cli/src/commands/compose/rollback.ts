@@ -100,7 +100,7 @@ function startOf(name: string): (snapshot: Snapshot) => Outcome {
     if (unit.desired !== "launched") return { text: "created" };
     const verdicts = statesOf(unit, states).map((state) => {
       const key = unit.global ? state?.machine : name;
-      const judge = judges.get(key) ?? new Readiness({ isUntouched: false });
+      const judge = judges.get(key) ?? new Readiness({ isKnown: false });
       judges.set(key, judge);
       return judge.judge(unit, state, performance.now());
     });

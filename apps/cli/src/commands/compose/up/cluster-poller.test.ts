@@ -24,6 +24,15 @@ it("reads the cluster once for a burst of events, and closes the stream", async 
   expect(cluster.listenerCount("event")).toBe(0);
 });
 
+it("reads the cluster at a moment that no event marks", async () => {
+  const events = (_, { signal }) => on(new EventEmitter(), "event", { signal });
+  const api = { units: async () => [], states: async () => [], events };
+  using poller = new ClusterPoller(api, NEVER_MS);
+  await poller.next();
+  poller.readIn(5);
+  expect(await poller.next()).toEqual({ units: [], states: [] });
+});
+
 it("polls if the events are refused", async () => {
   const events = () => {
     throw new Error("not allowed");

@@ -70,6 +70,11 @@ export class ClusterPoller implements Disposable {
     return this.#next;
   }
 
+  /** Starts a poll early, for a moment that no event marks. */
+  readIn(ms: number): void {
+    if (ms > 0 && ms < this.#pollMs) setTimeout(() => this.#outdate(), Math.ceil(ms)).unref();
+  }
+
   [Symbol.dispose](): void {
     this.#closed.abort();
   }
@@ -88,12 +93,16 @@ export class ClusterPoller implements Disposable {
     await sleep(Math.max(1, Math.min(this.#pausedUntil, began + POLL_MS) - performance.now()));
   }
 
+  #outdate(): void {
+    this.#isOutdated = true;
+    this.#wake?.();
+  }
+
   async #listen(): Promise<void> {
     this.#isListening = true;
     try {
       for await (const _ of this.#api.events({}, { signal: this.#closed.signal })) {
-        this.#isOutdated = true;
-        this.#wake?.();
+        this.#outdate();
       }
     } catch {
       // Polling continues.

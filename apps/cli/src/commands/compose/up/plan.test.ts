@@ -53,7 +53,7 @@ it.each([
 });
 
 it("takes a container without a health check for ready only once it has stayed up", () => {
-  const readiness = new Readiness({ isUntouched: false });
+  const readiness = new Readiness({ isKnown: false });
   const at = (ms: number, more) => readiness.judge(unit(web(1)), state(web(1), more), ms).type;
   expect(at(0, { mainPid: 1 })).toBe("waiting");
   expect(at(1_500, { mainPid: 2, restarts: 1 })).toBe("waiting");
@@ -64,10 +64,17 @@ it("takes a container without a health check for ready only once it has stayed u
 });
 
 it("does not blame a new run for the failure of the previous one", () => {
-  const verdict = new Readiness({ isUntouched: false }).judge(
+  const verdict = new Readiness({ isKnown: false }).judge(
     unit(web(1), { current: "loaded" }),
     failed[0],
     0,
   );
   expect(verdict).toEqual({ type: "waiting", status: "pending" });
+});
+
+it("says when a container will have stayed up, unless it is known to", () => {
+  const judge = (readiness, ms) => readiness.judge(unit(web(1)), state(web(1), { mainPid: 1 }), ms);
+  const readiness = new Readiness({ isKnown: false });
+  expect([0, 700].map((ms) => judge(readiness, ms).leftMs)).toEqual([1_000, 300]);
+  expect(judge(new Readiness({ isKnown: true }), 0).type).toBe("ready");
 });

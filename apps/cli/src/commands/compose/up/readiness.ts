@@ -4,11 +4,13 @@ import { type Status, statusOf } from "../status.js";
 /** The verdict on one container. `failed` has a reason that follows the container's name. */
 export type Verdict =
   /** `looping` is waiting, for a container that has restarted several times. */
-  | { readonly type: "ready" | "waiting" | "looping"; readonly status: Status }
+  | { readonly type: "ready" | "looping"; readonly status: Status }
+  /** It becomes ready in `leftMs` unless it changes. */
+  | { readonly type: "waiting"; readonly status: Status; readonly leftMs?: number }
   | { readonly type: "failed"; readonly status: Status; readonly reason: string };
 
 /** A container without a health check must stay up this long. */
-const STABLE_MS = 1_000;
+export const STABLE_MS = 1_000;
 /** Many programs exit until their database is up, so a few restarts are not worth a warning. */
 const RESTARTS_MAX = 4;
 /** A machine may be about to register, or another unit about to leave. */
@@ -16,14 +18,14 @@ const UNPLACED_MS = 10_000;
 
 /** Judges one container by what it does over time. */
 export class Readiness {
-  /** The container ran before this `up`, so it need not prove that it stays up. */
-  readonly #isUntouched: boolean;
+  /** The container ran before this `up`, or an update has monitored it, so it is known to stay up. */
+  readonly #isKnown: boolean;
   #seen = "";
   #sinceMs = 0;
   #restarts: number | undefined;
 
-  constructor({ isUntouched }: { readonly isUntouched: boolean }) {
-    this.#isUntouched = isUntouched;
+  constructor({ isKnown }: { readonly isKnown: boolean }) {
+    this.#isKnown = isKnown;
   }
 
   /** `nowMs` is the time of a monotonic clock. */
@@ -45,9 +47,11 @@ export class Readiness {
       const isLooping = state.restarts - this.#restarts >= RESTARTS_MAX;
       if (isLooping && status === "restarting") return { type: "looping", status };
     }
-    const isProven = this.#isUntouched && status === "running" && state?.restarts === 0;
+    if (this.#isKnown && status === "running" && state?.restarts === 0)
+      return { type: "ready", status };
     // A launched unit also looks like an exited one in the moment before it starts.
-    const isStable = (status === "running" || status === "exited") && lastedMs >= STABLE_MS;
-    return { type: isProven || isStable ? "ready" : "waiting", status };
+    if (status !== "running" && status !== "exited") return { type: "waiting", status };
+    const leftMs = STABLE_MS - lastedMs;
+    return leftMs > 0 ? { type: "waiting", status, leftMs } : { type: "ready", status };
   }
 }

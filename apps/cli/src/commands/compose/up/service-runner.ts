@@ -11,7 +11,7 @@ import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller
 import { lastLines } from "./last-lines.js";
 import type { ServicePlan } from "./plan.js";
 import type { Deployment } from "./pods.js";
-import { Readiness } from "./readiness.js";
+import { Readiness, STABLE_MS } from "./readiness.js";
 
 /** The parts that all services of one `up` share. */
 export interface RunnerOptions {
@@ -51,6 +51,8 @@ export class ServiceRunner {
   readonly #exitedSince = new Map<string, number>();
   /** The extra replica that the cluster runs during a start-first update. */
   #extra: string | undefined;
+  /** Replicas that an update has monitored for at least as long as a new one must stay up. */
+  #monitored: readonly string[] = [];
 
   readonly #abandoned: AbortSignal;
 
@@ -102,6 +104,9 @@ export class ServiceRunner {
       const gone = (this.#service.autoscale ? [] : running).filter(
         (name) => !units.some((one) => one.name === name),
       );
+      if (action === "update" && this.#service.update.healthyMs >= STABLE_MS) {
+        this.#monitored = running.filter((name) => !gone.includes(name));
+      }
       await concurrently([...add, ...start, ...gone], (name) =>
         this.#api.put(name, { desired: wanted }),
       );
@@ -246,6 +251,7 @@ export class ServiceRunner {
       const { units, states } = snapshot ?? (await this.#options.poller.next());
       await this.#report({ units, states });
       let waiting: string | undefined;
+      let leftMs = 0;
       for (const name of names) {
         const unit = units.find((one) => one.name === name);
         if (unit === undefined && this.#service.autoscale) continue;
@@ -254,12 +260,14 @@ export class ServiceRunner {
         const own = statesOf(unit, states);
         for (const state of own) {
           const key = unit.global ? `${state?.machine}` : name;
-          const judge = judges.get(key) ?? new Readiness({ isUntouched: untouched !== undefined });
+          const isKnown = untouched !== undefined || this.#monitored.includes(name);
+          const judge = judges.get(key) ?? new Readiness({ isKnown });
           judges.set(key, judge);
           const isStale = unit.global && state?.hash !== unit.hash;
           const verdict = judge.judge(unit, isStale ? undefined : state, performance.now());
           if (verdict.type === "failed") throw await this.#failed(name, verdict.reason);
           if (verdict.type === "looping") await this.#noteLoop(name);
+          if (verdict.type === "waiting") leftMs = Math.max(leftMs, verdict.leftMs ?? Infinity);
           const isDone =
             verdict.type === "ready" &&
             (mode !== "job" || unit.finished) &&
@@ -270,6 +278,7 @@ export class ServiceRunner {
       }
       if (waiting === undefined) return;
       this.#abandoned.throwIfAborted();
+      this.#options.poller.readIn(leftMs);
       if (performance.now() > deadline) {
         const { awaits } = await this.#api.unit(waiting);
         const lines = awaits ? [awaits] : await lastLines(this.#api, waiting, { replaced: false });
