@@ -1,11 +1,11 @@
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { defineConfig, type Options } from "tsup";
 import { esm } from "../../tsup.base.js";
 
 /** Third-party packages in the bundle. Their licences open it. */
-const LIBRARIES = ["commander", "yaml"];
+const LIBRARIES = ["commander", "valibot", "yaml"];
 /** The imports of everyday commands. turbo.json lists their sources. */
 const BUNDLED =
   /^(commander|yaml|@flotilla\/(client|compose(\/convert)?|units(\/node)?|image\/(reference|build\/context)|raft))$/;
@@ -13,34 +13,56 @@ const BUNDLED =
 function licenceOf(name: string): string {
   const entry = createRequire(import.meta.url).resolve(name);
   const directory = dirname(entry).replace(/[\\/]dist$/, "");
-  return `/*! ${name}\n${readFileSync(join(directory, "LICENSE"), "utf8")}*/`;
+  const file = readdirSync(directory).find((one) => one.startsWith("LICENSE")) ?? "LICENSE";
+  return `/*! ${name}\n${readFileSync(join(directory, file), "utf8")}*/`;
 }
 
-const UNITS = join(import.meta.dirname, "../../packages/units/src");
+const PACKAGES = join(import.meta.dirname, "../../packages");
+
+/** One wide character, as in a regular expression, would double the size of the script in memory. */
+function toAscii(source: string): string {
+  const escaped = (one: string): string => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return source.replace(/[\u0080-\uffff]/g, escaped);
+}
+
+function namesIn(list = ""): string[] {
+  return list.split(",").flatMap((name) => name.trim().replace(/^type .*/, "") || []);
+}
+
+/** Returns the module of each name that an index exports, if its path matches `wanted`. */
+function modulesOf(index: string, wanted = /./): Map<string, string> {
+  const file = join(PACKAGES, index);
+  const exports = readFileSync(file, "utf8").matchAll(/^export \{([^}]*)\} from "(.*)\.js"/gm);
+  return new Map(
+    [...exports]
+      .filter(([, , path = ""]) => wanted.test(path))
+      .flatMap(([, list, path]) =>
+        namesIn(list).map((name) => [name, join(file, `../${path}.ts`)]),
+      ),
+  );
+}
 
 /**
- * Imports each name of `@flotilla/units` from its own module. Through the package's index, every
- * command would build the tables of all unit keys.
+ * Imports names from their own modules. Through the packages' indexes, every command would build the
+ * tables of all unit keys, and `run` would load the registry client.
  */
 const directImports: NonNullable<Options["esbuildPlugins"]>[number] = {
   name: "direct-imports",
   setup(build) {
-    const index = readFileSync(join(UNITS, "index.ts"), "utf8");
-    const namesIn = (list = ""): string[] =>
-      list.split(",").flatMap((name) => name.trim().replace(/^type .*/, "") || []);
-    const modules = new Map(
-      [...index.matchAll(/^export \{([^}]*)\} from "(.*)\.js"/gm)].flatMap(([, list, path]) =>
-        namesIn(list).map((name) => [name, join(UNITS, `${path}.ts`)]),
-      ),
-    );
-    const importOf = (name: string): string =>
-      `import { ${name} } from ${JSON.stringify(modules.get(name) ?? "@flotilla/units")};`;
+    const modules: Record<string, Map<string, string>> = {
+      "@flotilla/units": modulesOf("units/src/index.ts"),
+      "@flotilla/image/registry": modulesOf("image/src/registry/index.ts", /docker-config/),
+    };
+    const rewrite = (_: string, list: string, from: string): string =>
+      namesIn(list)
+        .map(
+          (name) => `import { ${name} } from ${JSON.stringify(modules[from]?.get(name) ?? from)};`,
+        )
+        .join("");
+    const imports = /^import \{([^}]*)\} from "(@flotilla\/(?:units|image\/registry))";/gm;
     build.onLoad({ filter: /\.ts$/ }, ({ path }) => ({
       loader: "ts",
-      contents: readFileSync(path, "utf8").replace(
-        /^import \{([^}]*)\} from "@flotilla\/units";/gm,
-        (_, list: string) => namesIn(list).map(importOf).join(""),
-      ),
+      contents: toAscii(readFileSync(path, "utf8")).replace(imports, rewrite),
     }));
   },
 };

@@ -9,7 +9,7 @@ async function readProxies(
   { warn }: Pick<Context, "warn">,
   environment: Environment,
 ): Promise<Readonly<Record<string, unknown>>> {
-  const path = (await import("@flotilla/image/registry")).dockerConfigPath({ environment });
+  const path = (await import("./docker-config.js")).dockerConfigPath({ environment });
   try {
     return JSON.parse((await readFile(path, "utf8")).trim() || "{}").proxies?.default ?? {};
   } catch (error) {

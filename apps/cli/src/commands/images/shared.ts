@@ -53,7 +53,7 @@ export async function credentialsFor(
   const parsed = references.flatMap((each) => tryParseReference(each) ?? []);
   const registries = new Set(parsed.flatMap(({ scheme, registry }) => (scheme ? [] : registry)));
   if (registries.size === 0) return {};
-  const lookUp = (await import("@flotilla/image/registry")).dockerCredentials({ environment });
+  const lookUp = (await import("./docker-config.js")).dockerCredentials({ environment });
   const logins = [];
   for (const registry of registries) {
     try {
