@@ -2,6 +2,7 @@
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { pino } from "pino";
 import { loadConfig } from "../../src/config/load-config.js";
+import { clientOptions } from "./certificate.js";
 import { type SimulatedMachine, startMachine } from "./machine.js";
 import { BYSTANDER, type GroupOptions, type GroupRequest, type GroupStatus } from "./protocol.js";
 
@@ -13,7 +14,12 @@ const delay = monitorEventLoopDelay({ resolution: 100 });
 let silenceMs = 0;
 
 async function start(options: GroupOptions): Promise<void> {
-  const flags = { store: `etcd://${options.address}`, "machine-ttl": String(options.ttlSeconds) };
+  const flags = {
+    ...clientOptions(options.path, options.address),
+    "machine-ttl": String(options.ttlSeconds),
+    // A request that times out drops its connection, which adds to the load that delayed it.
+    "store-request-timeout": String(Math.max(5, options.ttlSeconds / 2)),
+  };
   const config = loadConfig({ flags, environment: {} });
   const context = { ...options, config, log: pino({ level: "warn" }) };
   const waiting = [...options.indexes];

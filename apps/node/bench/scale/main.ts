@@ -12,7 +12,7 @@ const TTL_SECONDS = { embedded: 3, etcd: 10 };
 const LARGE = { machines: 100, ttlSeconds: 30 };
 
 const LEFT_OUT = `Each machine has its own connection, lease, feed from the manager, and view.
-Left out: the supervisor and unit processes, container networks, the machines' own APIs, TLS, member records and
+Left out: the supervisor and unit processes, container networks, the machines' own APIs, the feed's TLS, member records and
 per-machine authorization, store replication (one member) and network latency. Units are written to the
 store directly. "manager" is one real flotillad with all controllers and, if embedded, the store.`;
 

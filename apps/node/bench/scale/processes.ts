@@ -4,6 +4,7 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "@flotilla/test-support";
+import { clientOptions, serverFlags } from "./certificate.js";
 import type { GroupRequest, GroupStatus } from "./protocol.js";
 
 /** The unit of the CPU times in /proc, which is fixed on Linux. */
@@ -34,7 +35,8 @@ export class Processes {
 
   /** Starts an etcd with its defaults. */
   async etcd(program: string, port: number): Promise<ChildProcess> {
-    const [client, peer] = [port, ...(await freePorts(1))].map((one) => `http://127.0.0.1:${one}`);
+    const client = `https://127.0.0.1:${port}`;
+    const peer = `http://127.0.0.1:${(await freePorts(1))[0]}`;
     return this.#spawn("etcd", program, [
       `--data-dir=${join(this.#directory, "etcd")}`,
       `--listen-client-urls=${client}`,
@@ -42,6 +44,7 @@ export class Processes {
       `--listen-peer-urls=${peer}`,
       `--initial-advertise-peer-urls=${peer}`,
       `--initial-cluster=default=${peer}`,
+      ...serverFlags(this.#directory),
     ]);
   }
 
@@ -52,9 +55,16 @@ export class Processes {
     ttlSeconds: number,
   ): Promise<ChildProcess> {
     const [peer] = await freePorts(1);
+    const address = `127.0.0.1:${port}`;
     const store = isEmbedded
-      ? [`--listen-client=127.0.0.1:${port}`, `--listen-peer=127.0.0.1:${peer}`]
-      : [`--store=etcd://127.0.0.1:${port}`];
+      ? [
+          `--listen-client=${address}`,
+          `--listen-peer=127.0.0.1:${peer}`,
+          ...serverFlags(this.#directory),
+        ]
+      : Object.entries(clientOptions(this.#directory, address)).map(
+          ([name, value]) => `--${name}=${value}`,
+        );
     return this.#node("manager", "../../../bin/flotillad.js", [
       `--data-dir=${join(this.#directory, "manager")}`,
       `--listen-api=127.0.0.1:${api}`,
@@ -92,6 +102,8 @@ export class Processes {
         ]
       : [];
     const path = fileURLToPath(new URL(script, import.meta.url));
+    // Hundreds of machines share one heap, so its young generation must be larger.
+    if (ipc) flags.push("--max-semi-space-size=128");
     return this.#spawn(name, process.execPath, [...flags, path, ...args], ipc);
   }
 

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyValue } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import { freePorts, waitFor } from "@flotilla/test-support";
+import { certificateIn, createCertificate } from "./certificate.js";
 import { hasLeader, submitUnits, verifyUnits, watchDeaths } from "./cluster-records.js";
 import { machineIdOf } from "./machine.js";
 import { ask, Processes, usageOf } from "./processes.js";
@@ -21,7 +22,7 @@ export interface RunOptions extends Pick<GroupOptions, "ttlSeconds" | "path"> {
   readonly report: (measurement: string, result: string) => void;
 }
 
-const POLL_MS = 500;
+const POLL_MS = 1_000;
 /** Every tenth machine is lost. */
 const LOST_EVERY = 10;
 
@@ -30,7 +31,10 @@ export async function run(options: RunOptions): Promise<void> {
   const ports = await freePorts(2);
   const [port = 0] = ports;
   const processes = new Processes(options.path);
-  const store = connect({ endpoints: [`http://127.0.0.1:${port}`], timeoutMs: 60_000 });
+  createCertificate(options.path);
+  const { cert, key } = certificateIn(options.path);
+  const tls = { caFile: cert, certFile: cert, keyFile: key, serverName: "localhost" };
+  const store = connect({ endpoints: [`https://127.0.0.1:${port}`], tls, timeoutMs: 60_000 });
   const ending = new AbortController();
   try {
     const etcd = options.etcd === undefined ? [] : [await processes.etcd(options.etcd, port)];
