@@ -4,7 +4,13 @@ import { pino } from "pino";
 import { loadConfig } from "../../src/config/load-config.js";
 import { clientOptions } from "./certificate.js";
 import { type SimulatedMachine, startMachine } from "./machine.js";
-import { BYSTANDER, type GroupOptions, type GroupRequest, type GroupStatus } from "./protocol.js";
+import {
+  BYSTANDER,
+  type GroupOptions,
+  type GroupRequest,
+  type GroupStatus,
+  requestSecondsFor,
+} from "./protocol.js";
 
 /** Machines that boot at the same time. */
 const CONCURRENCY = 8;
@@ -17,8 +23,7 @@ async function start(options: GroupOptions): Promise<void> {
   const flags = {
     ...clientOptions(options.path, options.address),
     "machine-ttl": String(options.ttlSeconds),
-    // A request that times out drops its connection, which adds to the load that delayed it.
-    "store-request-timeout": String(Math.max(5, options.ttlSeconds / 2)),
+    "store-request-timeout": String(requestSecondsFor(options.ttlSeconds)),
   };
   const config = loadConfig({ flags, environment: {} });
   const context = { ...options, config, log: pino({ level: "warn" }) };

@@ -44,7 +44,7 @@ const size = {
   processes: count("PROCESSES", 2),
   idleSeconds: count("IDLE_SECONDS", 5),
 };
-const limitSeconds = count("LIMIT_SECONDS", 600);
+const limitSeconds = count("LIMIT_SECONDS", 900);
 const stores = choices("STORES", "embedded,etcd", TTL_SECONDS);
 const ttls = process.env["TTL"]?.split(",").map((text) => whole("TTL", text, 2));
 const etcd = process.env["ETCD"] ?? "etcd";

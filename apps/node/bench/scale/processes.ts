@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "@flotilla/test-support";
 import { clientOptions, serverFlags } from "./certificate.js";
-import type { GroupRequest, GroupStatus } from "./protocol.js";
+import { type GroupRequest, type GroupStatus, requestSecondsFor } from "./protocol.js";
 
 /** The unit of the CPU times in /proc, which is fixed on Linux. */
 const TICKS_PER_SECOND = 100;
@@ -69,6 +69,7 @@ export class Processes {
       `--data-dir=${join(this.#directory, "manager")}`,
       `--listen-api=127.0.0.1:${api}`,
       `--machine-ttl=${ttlSeconds}`,
+      `--store-request-timeout=${requestSecondsFor(ttlSeconds)}`,
       "--public-ip=127.0.0.1",
       "--network=false",
       ...store,

@@ -1,6 +1,9 @@
 /** The index of the machine that gets no units. */
 export const BYSTANDER = 1;
 
+/** Returns the --store-request-timeout that the manual recommends for a --machine-ttl. */
+export const requestSecondsFor = (ttlSeconds: number): number => Math.max(5, ttlSeconds / 2);
+
 /** The settings of one process of simulated machines. */
 export interface GroupOptions {
   readonly indexes: readonly number[];
