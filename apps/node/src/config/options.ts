@@ -204,7 +204,7 @@ export const OPTIONS = {
   "store-request-timeout": {
     schema: number(0.1, 3_600),
     default: "5",
-    help: "time limit in seconds for a request to an external etcd, including retries on other members",
+    help: "time limit in seconds for a request to an external etcd, or from a worker to the store, including retries on other members",
   },
   "store-keep-revisions": {
     schema: v.pipe(

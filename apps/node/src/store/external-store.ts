@@ -10,6 +10,10 @@ import {
   REQUEST_BYTES,
 } from "./node-store.js";
 
+const PING_TIMEOUT_MS_MIN = 2_000;
+/** The part of --store-request-timeout that a ping may take. */
+const PING_SHARE = 0.4;
+
 function endpointsOf({ store }: Config): string[] {
   const [scheme, addresses = ""] = store.split("://");
   return addresses
@@ -29,9 +33,12 @@ export function connectExternal(
   };
   const tls = Object.fromEntries(Object.entries(files).filter(([, file]) => file !== ""));
   const username = config["store-username"];
+  const timeoutMs = config["store-request-timeout"] * 1_000;
   return connect({
     endpoints,
-    timeoutMs: config["store-request-timeout"] * 1_000,
+    timeoutMs,
+    // A manager that loses its connection lists the store again, and so do all its workers.
+    pingTimeoutMs: Math.max(PING_TIMEOUT_MS_MIN, timeoutMs * PING_SHARE),
     ...(config.store.startsWith("etcds:") ? { tls } : {}),
     ...(username === "" ? {} : { auth: { username, password: config["store-password"] } }),
   });

@@ -45,6 +45,7 @@ export interface Repeat {
 export interface CallerOptions {
   /** Deadline of a call with all its attempts, in milliseconds. */
   readonly timeoutMs: number;
+  readonly pingTimeoutMs?: number | undefined;
   readonly tls?: ConnectionTls | undefined;
   readonly auth?: Credentials | undefined;
   /** An existing token to use instead of logging in. */
@@ -74,7 +75,7 @@ export class Caller {
     this.endpoints =
       urls instanceof Endpoints
         ? urls
-        : new Endpoints(urls, tls === undefined ? null : new TlsSource(tls));
+        : new Endpoints(urls, tls === undefined ? null : new TlsSource(tls), options.pingTimeoutMs);
     if (auth !== undefined) this.#login = new Login(auth);
     else this.#login = token === null ? null : { token: async () => token, forget: () => {} };
     this.timeoutMs = timeoutMs;

@@ -66,6 +66,11 @@ export interface ConnectOptions {
   readonly endpoints: readonly string[];
   /** Deadline of each call with all its attempts, in milliseconds; 5,000 by default. */
   readonly timeoutMs?: number;
+  /**
+   * A connection with open calls is pinged every 6 s, and dropped if the answer takes longer than this
+   * many milliseconds; 2,000 by default. A stall of the client's own process counts too.
+   */
+  readonly pingTimeoutMs?: number;
   /** For `https` endpoints, and those without a scheme. */
   readonly tls?: ConnectionTls;
   /** Logs in on the first call, and again transparently when the token expires. */
@@ -318,7 +323,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
  * ```
  */
 export function connect(options: ConnectOptions): KeyValueClient {
-  const { endpoints, timeoutMs = 5000, tls, auth, requireLeader = false } = options;
+  const { endpoints, timeoutMs = 5000, pingTimeoutMs, tls, auth, requireLeader = false } = options;
   if (!Array.isArray(endpoints) || endpoints.length === 0) {
     throw new KvError("invalid-options", "endpoints must be a list with at least one endpoint");
   }
@@ -328,6 +333,12 @@ export function connect(options: ConnectOptions): KeyValueClient {
       `timeoutMs must be a number of milliseconds, not ${timeoutMs}`,
     );
   }
+  if (pingTimeoutMs !== undefined && !(pingTimeoutMs > 0 && pingTimeoutMs <= TIMER_MS_MAX)) {
+    throw new KvError(
+      "invalid-options",
+      `pingTimeoutMs must be a positive number of milliseconds, not ${pingTimeoutMs}`,
+    );
+  }
   const settings = { timeoutMs: Math.min(timeoutMs, TIMER_MS_MAX), tls, auth, requireLeader };
-  return new KeyValueClient(new Caller(endpoints, settings));
+  return new KeyValueClient(new Caller(endpoints, { ...settings, pingTimeoutMs }));
 }

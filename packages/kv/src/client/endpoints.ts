@@ -20,10 +20,12 @@ export class Endpoint {
   probing: Promise<void> | null;
   readonly #address: string;
   readonly #tls: TlsSource | null;
+  readonly #pingTimeoutMs: number | undefined;
   #channel: GrpcChannel;
   #channelTls: ChannelTls | null;
 
-  constructor(url: string, tls: TlsSource | null) {
+  constructor(url: string, tls: TlsSource | null, pingTimeoutMs?: number) {
+    this.#pingTimeoutMs = pingTimeoutMs;
     this.url = url;
     this.downUntil = 0;
     this.ejectMs = EJECT_MS_MIN;
@@ -34,7 +36,7 @@ export class Endpoint {
     this.#address = address;
     this.#tls = secure ? tls : null;
     this.#channelTls = this.#tls?.current ?? (secure ? {} : null);
-    this.#channel = new GrpcChannel(address, this.#channelTls);
+    this.#channel = new GrpcChannel(address, this.#channelTls, pingTimeoutMs);
   }
 
   /** The channel is recreated when the TLS files change. Calls on the old one continue. */
@@ -43,7 +45,7 @@ export class Endpoint {
     if (tls !== undefined && tls !== this.#channelTls) {
       this.#channel.close();
       this.#channelTls = tls;
-      this.#channel = new GrpcChannel(this.#address, tls);
+      this.#channel = new GrpcChannel(this.#address, tls, this.#pingTimeoutMs);
     }
     return this.#channel;
   }
@@ -56,12 +58,14 @@ export class Endpoint {
 /** A client's servers, used round-robin. A failed one is skipped until it responds again. */
 export class Endpoints {
   readonly #tls: TlsSource | null;
+  readonly #pingTimeoutMs: number | undefined;
   #all: readonly Endpoint[];
   #turn: number;
 
-  constructor(urls: readonly string[], tls: TlsSource | null = null) {
+  constructor(urls: readonly string[], tls: TlsSource | null = null, pingTimeoutMs?: number) {
+    this.#pingTimeoutMs = pingTimeoutMs;
     this.#tls = tls;
-    this.#all = urls.map((url) => new Endpoint(url, tls));
+    this.#all = urls.map((url) => new Endpoint(url, tls, pingTimeoutMs));
     // A random start spreads clients that start together across the servers.
     this.#turn = Math.floor(Math.random() * urls.length);
   }
@@ -74,7 +78,10 @@ export class Endpoints {
   replace(urls: readonly string[]): void {
     const before = this.#all;
     this.#all = urls.map((url) => {
-      return before.find((endpoint) => endpoint.url === url) ?? new Endpoint(url, this.#tls);
+      return (
+        before.find((endpoint) => endpoint.url === url) ??
+        new Endpoint(url, this.#tls, this.#pingTimeoutMs)
+      );
     });
     for (const endpoint of before) if (!this.#all.includes(endpoint)) endpoint.close();
   }

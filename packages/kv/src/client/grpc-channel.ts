@@ -17,7 +17,7 @@ export interface CallSettings {
  * than every 5 s.
  */
 const KEEPALIVE_MS = 6000;
-const KEEPALIVE_TIMEOUT_MS = 2000;
+const PING_TIMEOUT_MS = 2000;
 /**
  * A client that has had no connection for this long is replaced. gRPC sets no limit on connecting, and
  * the kernel doubles the pause between unanswered SYNs up to a minute.
@@ -50,13 +50,19 @@ function channelCredentials(tls: ChannelTls | null): ChannelCredentials {
 export class GrpcChannel {
   readonly address: string;
   readonly #tls: ChannelTls | null;
+  readonly #pingTimeoutMs: number;
   #client: Client;
   /** Since when calls have found the client without a connection, by `performance.now()`. */
   #dialingSince: number | undefined;
   #isClosed = false;
 
   /** Uses plaintext if `tls` is null. */
-  constructor(address: string, tls: ChannelTls | null = null) {
+  constructor(
+    address: string,
+    tls: ChannelTls | null = null,
+    pingTimeoutMs: number = PING_TIMEOUT_MS,
+  ) {
+    this.#pingTimeoutMs = pingTimeoutMs;
     this.address = address;
     this.#tls = tls;
     this.#client = this.#connect();
@@ -67,7 +73,7 @@ export class GrpcChannel {
     const tls = this.#tls;
     return new Client(address, channelCredentials(tls), {
       "grpc.keepalive_time_ms": KEEPALIVE_MS,
-      "grpc.keepalive_timeout_ms": KEEPALIVE_TIMEOUT_MS,
+      "grpc.keepalive_timeout_ms": this.#pingTimeoutMs,
       "grpc.initial_reconnect_backoff_ms": 200,
       "grpc.max_reconnect_backoff_ms": 2000,
       "grpc.max_receive_message_length": -1,
