@@ -6,7 +6,7 @@ import { KvError, type KvErrorCode } from "../api/errors.js";
 import { CLUSTER_ID } from "../api/metadata.js";
 import type { LeaseId } from "../api/types.js";
 import { isSecureUrl } from "../api/urls.js";
-import { untilAny } from "../client/abort.js";
+import { unlessAborted, untilAny } from "../client/abort.js";
 import type { LeaseTime } from "../lease/types.js";
 import type { Backend } from "../server/backend.js";
 import { attributesOf } from "../server/member-record.js";
@@ -14,11 +14,13 @@ import { LEASE_PATH, PROMOTE_PATH } from "../server/peer-port/leader-routes.js";
 import type { PromotionPort } from "../server/services/cluster-service.js";
 import type { RequestOptions } from "../server/services/kv-service.js";
 import type { LeaderPort } from "../server/services/lease-service.js";
+import { Slots } from "../server/slots.js";
 import { sendHttpRequest } from "../tls/http-request.js";
 import { bodyOf, pemOf } from "./remote-members.js";
 
 /** Delay between attempts to reach the leader. */
 const RETRY_MS = 100;
+/** The time limit of the first attempt. It doubles for each further one that is sent. */
 const ATTEMPT_MS = 1000;
 /**
  * Limits concurrent connections to the leader, whose peer port allows 128 in total. Further
@@ -41,6 +43,8 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   readonly #backend: Backend;
   readonly #tls: (() => TlsOptions) | null;
   readonly #agents = { plain: new HttpAgent(CONNECTIONS), secure: new HttpsAgent(CONNECTIONS) };
+  /** An agent's own queue opens a connection even for a request that was aborted while it waited. */
+  readonly #slots = new Slots(CONNECTIONS.maxSockets);
   #closed = false;
 
   /** `tls` is called for each connection. It is null for plaintext. */
@@ -82,27 +86,37 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   }
 
   async #request(path: string, request: LeaderRequest): Promise<unknown> {
-    const deadline = performance.now() + this.#backend.limits.requestTimeoutMs;
+    const expiry = AbortSignal.timeout(Math.ceil(this.#backend.limits.requestTimeoutMs));
+    let { attemptMs } = request;
     for (let attempt = 0; ; attempt++) {
       let last = new KvError("no-leader");
       try {
-        const url = this.#leaderUrl(attempt);
-        if (url !== undefined) {
-          // Abort the request if the leader changes.
-          const ends = [this.#backend.leadership.leaderSignal, request.signal];
-          return await untilAny(ends, (signal) => this.#requestAt(url, path, request, signal));
+        if (this.#leaderUrl(attempt) !== undefined) {
+          const release = await untilAny([expiry, request.signal], (end) => this.#slots.take(end));
+          const answer = this.#send(path, { ...request, attemptMs }, attempt).finally(release);
+          attemptMs = Math.min(2 * attemptMs, this.#backend.limits.requestTimeoutMs);
+          // A caller that gives up leaves the request running. Aborting it would cost a TLS handshake
+          // just when the members are overloaded.
+          return await unlessAborted(answer, request.signal);
         }
       } catch (thrown) {
-        const error = KvError.is(thrown)
-          ? thrown
-          : new KvError("no-leader", undefined, { cause: thrown });
+        const isOwn = KvError.is(thrown) && thrown.code !== "cancelled";
+        const error = isOwn ? thrown : new KvError("no-leader", undefined, { cause: thrown });
         if (error.code !== "no-leader" && error.code !== "not-leader") throw error;
         last = error;
       }
       if (request.signal?.aborted === true) throw new KvError("cancelled", "the call was aborted");
-      if (performance.now() >= deadline || this.#closed) throw last;
+      if (expiry.aborted || this.#closed) throw last;
       await sleep(RETRY_MS);
     }
+  }
+
+  /** Sends one request to the current leader, and aborts it if the leader changes. */
+  async #send(path: string, request: LeaderRequest, attempt: number): Promise<unknown> {
+    const url = this.#leaderUrl(attempt);
+    if (url === undefined || this.#closed) throw new KvError("no-leader");
+    const ends = [this.#backend.leadership.leaderSignal];
+    return await untilAny(ends, (signal) => this.#requestAt(url, path, request, signal));
   }
 
   async #requestAt(

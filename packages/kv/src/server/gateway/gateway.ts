@@ -8,11 +8,11 @@ import type { Limits } from "../backend.js";
 import { toKvError } from "../backend.js";
 import { callerAddress } from "../client-port/listen.js";
 import type { RpcCall, RpcMethod, RpcStream, RpcStreamHandler } from "../rpc/rpc.js";
+import { Slots } from "../slots.js";
 import { JsonDocuments } from "./json-documents.js";
 import { decodedPieces, decodeResponse, encodeRequest, malformedJson } from "./json-messages.js";
 import { jsonOfPieces } from "./json-pieces.js";
 import { type GatewayRoute, gatewayRoutes } from "./routes.js";
-import { Slots } from "./slots.js";
 
 const PREFIX = /^\/v3(?:beta|alpha)?(?=\/)/;
 /** grpc-gateway's mapping of each status to a gRPC code and an HTTP status. */

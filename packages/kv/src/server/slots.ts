@@ -1,9 +1,9 @@
-import { KvError } from "../../api/errors.js";
+import { KvError } from "../api/errors.js";
 
 /** Maximum number of calls waiting for a slot. */
 const WAITING_MAX = 10_000;
 
-/** A FIFO counting semaphore that limits the gateway's concurrent calls. */
+/** A FIFO counting semaphore that limits concurrent calls. */
 export class Slots {
   readonly #waiting: (() => void)[] = [];
   #free: number;
