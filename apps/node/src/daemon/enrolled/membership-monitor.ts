@@ -11,10 +11,9 @@ import { checkBindable } from "../setup/network.js";
 import { adoptAccess } from "./adopt-access.js";
 import { checkIn } from "./check-in.js";
 import type { EnrolledOptions } from "./prepare-start.js";
+import { StoreSilence } from "./store-silence.js";
 
 const INTERVAL_MS = 500;
-/** A node without contact to the store asks the managers why after this long. */
-const SILENCE_MS = 2_000;
 const BACKOFF_MS_MAX = 5_000;
 
 /** Why a node has to restart. */
@@ -41,7 +40,7 @@ export class MembershipMonitor {
   readonly #config: Config;
   readonly #machineId: string;
   readonly #role: MachineRole;
-  #healthyAt = performance.now();
+  readonly #silence = new StoreSilence(performance.now(), Math.random());
   #problem: string | undefined;
 
   constructor(options: EnrolledOptions, config: Config, machineId: string) {
@@ -109,7 +108,9 @@ export class MembershipMonitor {
     const { enrollment, read } = this.#options;
     const record = this.node?.view.records.member.get(this.#machineId)?.value;
     if (record?.removed) throw machineRemoved(record);
-    if (this.node?.isHealthy) this.#healthyAt = performance.now();
+    // The few managers never wait for a turn.
+    const workers = this.#role === "worker" ? (this.node?.view.machines.size ?? 0) : 0;
+    this.#silence.observe(performance.now(), this.node?.isHealthy ?? false, workers);
     if (record !== undefined) this.#saveManagers();
     const isDue = isRenewalDue(enrollment.certificate, Date.now());
     const authority = isDue && this.#role === "manager" ? enrollment.authority : undefined;
@@ -121,7 +122,7 @@ export class MembershipMonitor {
     return (
       (isDue && authority === undefined) ||
       (this.node !== undefined && record?.role !== this.#role) ||
-      performance.now() - this.#healthyAt > SILENCE_MS
+      this.#silence.takeTurn(performance.now())
     );
   }
 

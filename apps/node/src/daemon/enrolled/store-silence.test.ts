@@ -1,0 +1,26 @@
+import { expect, it } from "vitest";
+import { StoreSilence } from "./store-silence.js";
+
+/** Returns, for each worker, the seconds at which it checks in after all have lost the store. */
+function outage(workers: number, seconds: number): number[][] {
+  return Array.from({ length: workers }, (_, i) => {
+    const silence = new StoreSilence(-5_000, i / workers);
+    silence.observe(0, true, workers);
+    return Array.from({ length: seconds }, (_, second) => second).filter((second) => {
+      silence.observe(second * 1_000, false, 0);
+      return silence.takeTurn(second * 1_000);
+    });
+  });
+}
+
+it("lets the workers of a small cluster check in after two seconds", () => {
+  expect(outage(10, 6)).toEqual(Array(10).fill([3, 4, 5]));
+});
+
+it("spreads the check-ins of 1,000 workers, and gives each its turns", () => {
+  const turns = outage(1_000, 500);
+  const bySecond = new Map<number, number>();
+  for (const second of turns.flat()) bySecond.set(second, (bySecond.get(second) ?? 0) + 1);
+  expect(Math.max(...bySecond.values())).toBeLessThanOrEqual(5);
+  expect(Math.min(...turns.map(({ length }) => length))).toBe(2);
+});

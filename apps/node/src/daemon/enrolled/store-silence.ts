@@ -1,0 +1,40 @@
+/** A node without contact to the store asks the managers why after this many milliseconds. */
+const SILENCE_MS = 2_000;
+/** Clusters of up to this many machines can check in all at once. */
+const SMALL_CLUSTER = 10;
+/** In a larger one, the managers get about one check-in per this many milliseconds. */
+const SPACING_MS = 250;
+
+/**
+ * Decides when a machine that has lost the store checks in with the managers. All workers lose it
+ * together, and each check-in costs every manager a TLS handshake and a listing of all members, so
+ * they take turns. Times are in milliseconds.
+ */
+export class StoreSilence {
+  readonly #offset: number;
+  #healthyAt: number;
+  #askedAt = -Infinity;
+  /** The most workers that were ever counted. The count drops during an outage. */
+  #workers = 0;
+
+  /** `offset` is this machine's place in the order of turns: a random number from 0 to 1. */
+  constructor(now: number, offset: number) {
+    this.#healthyAt = now;
+    this.#offset = offset;
+  }
+
+  /** Records the machine's health, and how many machines would check in together with it. */
+  observe(now: number, isHealthy: boolean, workers: number): void {
+    if (isHealthy) this.#healthyAt = now;
+    this.#workers = Math.max(this.#workers, workers);
+  }
+
+  /** Returns whether to check in now, and if so uses up this turn. */
+  takeTurn(now: number): boolean {
+    const periodMs = Math.max(0, this.#workers - SMALL_CLUSTER) * SPACING_MS;
+    const first = this.#healthyAt + SILENCE_MS + this.#offset * periodMs;
+    if (now <= Math.max(first, this.#askedAt + periodMs)) return false;
+    this.#askedAt = now;
+    return true;
+  }
+}
