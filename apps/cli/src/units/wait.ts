@@ -10,6 +10,8 @@ const POLL_MS = 500;
 /** The interval of the first polls. Most units reach their state quickly. */
 const QUICK_MS = 100;
 const QUICK_POLLS = 20;
+/** A quick poll is followed by a pause of at least this many times its duration. */
+const PAUSE_FACTOR = 4;
 /** After this many polls, the user is told what the command is waiting for. */
 const REPORT_AFTER = 25;
 /**
@@ -77,6 +79,7 @@ export async function poll<T>(
     return deadline === undefined && still >= STALLED_POLLS ? TIMED_OUT : undefined;
   };
   for (let look = 1; ; look++) {
+    const began = performance.now();
     const answer = await interrupt.orElse(done(report), () => interrupted(what, reason));
     if ("value" in answer) return answer.value;
     progress.show(`waiting for ${what}: ${answer.waiting}`, answer.share ?? share);
@@ -86,7 +89,9 @@ export async function poll<T>(
       reported = reason;
       warn(`waiting for ${what}: ${reason}`);
     }
-    const pause = look <= QUICK_POLLS ? QUICK_MS : POLL_MS;
+    // Quick polls of a long listing would take the daemon's time from the work that they wait for.
+    const costMs = Math.min(POLL_MS, PAUSE_FACTOR * (performance.now() - began));
+    const pause = look <= QUICK_POLLS ? Math.max(QUICK_MS, costMs) : POLL_MS;
     await interrupt.orElse(sleep(pause), () => interrupted(what, reason));
     const exitCode = codeAfter(look);
     if (exitCode !== undefined) throw timedOut(what, reason, exitCode);
