@@ -43,7 +43,8 @@ export async function readArchive(
     for (let header = await reader.next(); header; header = await reader.next()) {
       const xattrs = header.xattrs && new Map([...header.xattrs].filter(([n]) => !isHostXattr(n)));
       let entry: Entry = { ...header, xattrs };
-      if (header.type === "file") entry = { ...entry, ...(await spool.add(contentOf(reader))) };
+      if (header.type === "file")
+        entry = { ...entry, ...(await spool.addBuffered(contentOf(reader))) };
       if (header.type === "hardlink") {
         const targetPath = placeOf(tree, header.linkTarget ?? "");
         const target = tree.get(targetPath);
@@ -59,6 +60,7 @@ export async function readArchive(
   } finally {
     await reader.close();
   }
+  spool.flush();
   return tree;
 }
 

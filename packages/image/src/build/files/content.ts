@@ -7,6 +7,8 @@ import type { Pacer } from "./pacer.js";
 import type { Entry } from "./tree.js";
 
 const CHUNK_BYTES = 1024 * 1024;
+/** The characters of a fingerprint that are hashed in one call. */
+const BATCH_LENGTH = 16 * 1024;
 
 function changed({ hostPath }: Entry): ImageError {
   return new ImageError("invalid-context", `${quote(hostPath!)} changed while it was being read`, {
@@ -14,21 +16,43 @@ function changed({ hostPath }: Entry): ImageError {
   });
 }
 
-/** Reads the content of an entry. Each chunk is a new buffer. */
-export function* readContent(entry: Entry): Generator<Buffer> {
-  if (entry.size === 0) return;
-  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
-  const fd = openSync(fsPath(entry.hostPath!), O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
-  try {
+/** Reads entries in turn. It keeps the last file open, because the entries of a spool share one. */
+class ContentReader implements Disposable {
+  #open: { readonly path: ByteString; readonly fd: number } | undefined;
+
+  *read(entry: Entry): Generator<Buffer> {
     for (let done = 0; done < entry.size; ) {
+      const fd = this.#descriptorOf(entry.hostPath!);
       const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, entry.size - done));
       const length = readSync(fd, chunk, 0, chunk.length, (entry.offset ?? 0) + done);
       if (length === 0) throw changed(entry);
       done += length;
       yield chunk.subarray(0, length);
     }
+  }
+
+  [Symbol.dispose](): void {
+    const fd = this.#open?.fd;
+    this.#open = undefined;
+    if (fd !== undefined) closeSync(fd);
+  }
+
+  #descriptorOf(path: ByteString): number {
+    if (this.#open?.path === path) return this.#open.fd;
+    this[Symbol.dispose]();
+    const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = constants;
+    this.#open = { path, fd: openSync(fsPath(path), O_RDONLY | O_NOFOLLOW | O_NONBLOCK) };
+    return this.#open.fd;
+  }
+}
+
+/** Reads the content of an entry. Each chunk is a new buffer. */
+export function* readContent(entry: Entry): Generator<Buffer> {
+  const reader = new ContentReader();
+  try {
+    yield* reader.read(entry);
   } finally {
-    closeSync(fd);
+    reader[Symbol.dispose]();
   }
 }
 
@@ -73,17 +97,23 @@ export async function fingerprint(
   pacer: Pacer,
 ): Promise<{ key: string; listing: Listing }> {
   const key = createHash("sha256");
-  const hashed: [ByteString, Entry][] = [];
-  for (const [path, entry] of listing) {
+  const hashed: Listing[number][] = [];
+  let text = "";
+  for (const item of listing) {
+    const [path, entry] = item;
     const { type, mode, uid, gid, linkTarget = "", major = 0, minor = 0, xattrs = [] } = entry;
-    const sha256 = type === "file" ? await hashContent(entry, "sha256", pacer) : undefined;
+    const sha256 =
+      type === "file" ? (entry.sha256 ?? (await hashContent(entry, "sha256", pacer))) : undefined;
     const attributes = [...xattrs].sort();
     const fields = [path, type, mode, uid, gid, linkTarget, major, minor, attributes, sha256];
-    key.update(JSON.stringify(fields));
-    hashed.push([path, { ...entry, sha256 }]);
+    text += JSON.stringify(fields);
+    hashed.push(sha256 === entry.sha256 ? item : [path, { ...entry, sha256 }]);
+    if (text.length < BATCH_LENGTH) continue;
+    key.update(text);
+    text = "";
     await pacer.pause();
   }
-  return { key: key.digest("hex"), listing: hashed };
+  return { key: key.update(text).digest("hex"), listing: hashed };
 }
 
 /** Encodes entries as a tar archive. Modification times are limited to `mtimeMax`. */
@@ -92,10 +122,11 @@ export async function* encodeTar(
   pacer: Pacer,
   mtimeMax: number = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Buffer> {
+  using reader = new ContentReader();
   for (const [path, entry] of listing) {
     yield encodeHeader({ ...entry, path: path.slice(1), mtime: Math.min(entry.mtime, mtimeMax) });
     const hash = entry.sha256 === undefined ? undefined : createHash("sha256");
-    for (const chunk of readContent(entry)) {
+    for (const chunk of reader.read(entry)) {
       hash?.update(chunk);
       yield chunk;
       await pacer.pause();

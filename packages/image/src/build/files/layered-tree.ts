@@ -8,7 +8,10 @@ export function layeredTree(directories: readonly string[]): Tree {
   const known = new Map([["/", MergedDirectory.root(directories)]]);
   function find(path: ByteString): LowerEntry | undefined {
     if (known.has(path)) return known.get(path);
-    const found = find(posix.dirname(path))?.directory?.lookup(posix.basename(path));
+    const parent = posix.dirname(path);
+    // Also if it is missing, or each file of a new directory would be looked up in every layer.
+    known.set(parent, find(parent));
+    const found = known.get(parent)?.directory?.lookup(posix.basename(path));
     if (found?.directory) known.set(path, found);
     return found;
   }

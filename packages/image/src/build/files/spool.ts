@@ -8,6 +8,7 @@ import type { Pacer } from "./pacer.js";
 import type { Entry } from "./tree.js";
 
 const BYTES_MAX = 32 * 1024 ** 3;
+const BUFFER_BYTES = 256 * 1024;
 /** Left free for the other users of the disk, such as the cluster's log. */
 const FREE_BYTES_MIN = 256 * 1024 * 1024;
 
@@ -24,6 +25,9 @@ export class Spool {
   readonly #fd: number;
   readonly #disk: DiskGuard;
   #size = 0;
+  /** Small files are collected here, and written together. */
+  #pending: Buffer | undefined;
+  #pendingBytes = 0;
 
   constructor(path: string, pacer: Pacer) {
     this.#path = path;
@@ -34,13 +38,20 @@ export class Spool {
 
   /** Appends content. Calls must not overlap. */
   async add(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Content> {
+    const content = await this.addBuffered(chunks);
+    this.flush();
+    return content;
+  }
+
+  /** Like `add`, but the content can be read only after {@link flush}. */
+  async addBuffered(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Content> {
     const offset = this.#size;
     const hash = createHash("sha256");
     for await (const chunk of chunks) {
       if (this.#size + chunk.length > BYTES_MAX) {
         throw new ImageError("too-large", "the context, archives and downloads exceed 32 GiB");
       }
-      this.#disk.write(this.#fd, chunk);
+      this.#append(chunk);
       this.#size += chunk.length;
       hash.update(chunk);
       await this.#pacer.pause();
@@ -49,7 +60,24 @@ export class Spool {
     return { hostPath: toBytes(this.#path), offset, size, sha256: hash.digest("hex") };
   }
 
+  flush(): void {
+    const bytes = this.#pending?.subarray(0, this.#pendingBytes);
+    this.#pendingBytes = 0;
+    if (bytes?.length) this.#disk.write(this.#fd, bytes);
+  }
+
   close(): void {
     closeSync(this.#fd);
+  }
+
+  #append(chunk: Uint8Array): void {
+    if (this.#pendingBytes + chunk.length > BUFFER_BYTES) this.flush();
+    if (chunk.length > BUFFER_BYTES) {
+      this.#disk.write(this.#fd, chunk);
+      return;
+    }
+    this.#pending ??= Buffer.allocUnsafe(BUFFER_BYTES);
+    this.#pending.set(chunk, this.#pendingBytes);
+    this.#pendingBytes += chunk.length;
   }
 }
