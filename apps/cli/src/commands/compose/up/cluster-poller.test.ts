@@ -29,6 +29,7 @@ it("reads the cluster at a moment that no event marks", async () => {
   const api = { units: async () => [], states: async () => [], events };
   using poller = new ClusterPoller(api, NEVER_MS);
   await poller.next();
+  await poller.current();
   poller.readIn(5);
   expect(await poller.next()).toEqual({ units: [], states: [] });
 });

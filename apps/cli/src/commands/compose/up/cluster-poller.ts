@@ -70,6 +70,12 @@ export class ClusterPoller implements Disposable {
     return this.#next;
   }
 
+  /** Like `next`, but does not wait for a change. */
+  current(): Promise<Snapshot> {
+    this.#outdate();
+    return this.next();
+  }
+
   /** Starts a poll early, for a moment that no event marks. */
   readIn(ms: number): void {
     if (ms > 0 && ms < this.#pollMs) setTimeout(() => this.#outdate(), Math.ceil(ms)).unref();

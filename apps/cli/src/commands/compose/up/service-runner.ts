@@ -100,7 +100,7 @@ export class ServiceRunner {
     } else {
       // The plan may have counted the extra replica of an earlier update, which is gone by now.
       const { units } =
-        action === "update" ? await this.#options.poller.next() : this.#options.initial;
+        action === "update" ? await this.#options.poller.current() : this.#options.initial;
       const gone = (this.#service.autoscale ? [] : running).filter(
         (name) => !units.some((one) => one.name === name),
       );
@@ -247,8 +247,9 @@ export class ServiceRunner {
     const { service, mode } = this.#service;
     const judges = new Map<string, Readiness>();
     const deadline = performance.now() + this.#deadlineMs;
-    for (let snapshot = untouched; ; snapshot = undefined) {
-      const { units, states } = snapshot ?? (await this.#options.poller.next());
+    const { poller } = this.#options;
+    for (let snapshot = untouched ?? (await poller.current()); ; snapshot = await poller.next()) {
+      const { units, states } = snapshot;
       await this.#report({ units, states });
       let waiting: string | undefined;
       let leftMs = 0;
@@ -278,7 +279,7 @@ export class ServiceRunner {
       }
       if (waiting === undefined) return;
       this.#abandoned.throwIfAborted();
-      this.#options.poller.readIn(leftMs);
+      poller.readIn(leftMs);
       if (performance.now() > deadline) {
         const { awaits } = await this.#api.unit(waiting);
         const lines = awaits ? [awaits] : await lastLines(this.#api, waiting, { replaced: false });
