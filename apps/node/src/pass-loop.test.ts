@@ -48,16 +48,16 @@ it("goes on after a pass that failed", async () => {
   await expect.poll(() => passes).toBe(2);
 });
 
-it("a paced loop pauses after a costly pass, and loses no wake", async () => {
+it("a paced loop pauses in a burst of costly passes, and loses no wake", async () => {
   const passes = [];
   const pass = async () => {
+    await Promise.resolve();
     const start = performance.now();
     while (performance.now() < start + 20);
-    passes.push({ start, end: performance.now() });
+    if (passes.push({ start, end: performance.now() }) < 6) paced.wake();
   };
   await using paced = new PassLoop({ pass, intervalMs: 1_000_000, log, paced: true });
   paced.wake();
-  paced.wake();
-  await expect.poll(() => passes.length).toBe(2);
-  expect(passes[1].start - passes[0].end).toBeGreaterThan(60);
+  await expect.poll(() => passes.length, { timeout: 10_000 }).toBe(6);
+  expect(passes[5].start - passes[4].end).toBeGreaterThan(60);
 });

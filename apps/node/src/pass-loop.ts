@@ -19,6 +19,8 @@ export interface PassLoopOptions {
 const PAUSE_FACTOR = 4;
 const PAUSE_MS_MIN = 4;
 const PAUSE_MS_MAX = 200;
+/** A loop that was idle skips this much of its pauses, so that a single change is not delayed. */
+const CREDIT_MS = 250;
 /** A timer may fire this early by `performance.now()`. */
 const EARLY_MS = 2;
 
@@ -32,7 +34,7 @@ export class PassLoop implements AsyncDisposable {
   #running: Promise<void> | undefined;
   #again = false;
   #stopped = false;
-  #pausedUntil = 0;
+  #pausedUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: PassLoopOptions) {
     this.#options = options;
@@ -85,9 +87,11 @@ export class PassLoop implements AsyncDisposable {
   }
 
   async #pacedPass(): Promise<void> {
+    const creditMs = Math.min(Math.max(0, performance.now() - this.#pausedUntil), CREDIT_MS);
     const before = performance.eventLoopUtilization();
     await this.#options.pass();
     const busyMs = performance.eventLoopUtilization(before).active;
-    this.#pausedUntil = performance.now() + Math.min(busyMs * PAUSE_FACTOR, PAUSE_MS_MAX);
+    this.#pausedUntil =
+      performance.now() + Math.min(busyMs * PAUSE_FACTOR - creditMs, PAUSE_MS_MAX);
   }
 }

@@ -108,7 +108,10 @@ export class Containers {
     const scheduled = [...view.schedule].flatMap(([name, { value }]) =>
       value.machine === machineId ? name : [],
     );
-    const kept = new Set([...loadedUnits(), ...scheduled, ...this.#active].map(idOf));
+    const kept = new Set([...scheduled, ...this.#active].map(idOf));
+    // Listing the loaded units is costly, and needless while they are all scheduled here.
+    const hasOthers = [...this.#layers].some((id) => !kept.has(id));
+    for (const name of hasOthers ? loadedUnits() : []) kept.add(idOf(name));
     const unused = [...this.#layers].filter((id) => !kept.has(id));
     if (!view.include("layers", unused.map(layerTopic)) || unused.length === 0) return;
     // A Compose container that has no machine, as after a reboot or a finished job, may return.

@@ -72,6 +72,8 @@ export class MachineNetwork {
   readonly #options: MachineNetworkOptions;
   readonly #abort = new AbortController();
   readonly #attachments: LocalAttachments;
+  /** The entries of `local()`, which is called at each change of any of them. */
+  readonly #located = new WeakMap<Records["attachment"], Attachment>();
   readonly #publishing = new SingleFlight(() => this.#publish());
   readonly #monitor: PeerMonitor;
   readonly #paths: PathMtuMonitor;
@@ -153,7 +155,11 @@ export class MachineNetwork {
   /** This machine's attachments. Unlike the view, they are always current. */
   local(): Attachment[] {
     const machine = this.#options.machineId;
-    return [...this.#attachments.all].map(([unit, record]) => ({ ...record, unit, machine }));
+    return [...this.#attachments.all].map(([unit, record]) => {
+      const attachment = this.#located.get(record) ?? { ...record, unit, machine };
+      this.#located.set(record, attachment);
+      return attachment;
+    });
   }
 
   /** Calls back when `local()`, `unreachable` or `failure` may have changed. Returns how to stop. */
