@@ -44,6 +44,8 @@ export class Transfers {
   readonly #store: ImageStore;
   readonly #settings: ServiceSettings;
   readonly #daemon: Connection;
+  /** Requests for an image's documents that are in progress, by machine and digest. */
+  readonly #caching = new Map<string, Promise<unknown>>();
 
   constructor(store: ImageStore, settings: ServiceSettings) {
     this.#store = store;
@@ -109,9 +111,15 @@ export class Transfers {
     const { digest } = image;
     const options = transferOptions(context);
     if ((await this.#store.get(digest, options)) === undefined) {
-      await this.#fromAnySource(image, credentials, context.signal, (source) =>
-        this.#store.pull(source, digest, { ...options, platform: "any", unpack: this.unpacks }),
-      );
+      await this.#fromAnySource(image, credentials, context.signal, async (source, machine) => {
+        if (machine !== undefined)
+          await this.#cacheDocuments(source, machine, digest, context.signal);
+        await this.#store.pull(source, digest, {
+          ...options,
+          platform: "any",
+          unpack: this.unpacks,
+        });
+      });
     } else if (this.unpacks)
       await this.#store.unpack(digest, { ...options, onProgress: undefined });
     await hold(this.#store, digest);
@@ -134,16 +142,37 @@ export class Transfers {
     return this.transport.close();
   }
 
+  /**
+   * Stores the manifest and configuration once for all containers that start together. Each request
+   * to another machine costs a TLS handshake. If the first caller aborts, the others ask for themselves.
+   */
+  #cacheDocuments(
+    source: ImageSource,
+    machine: string,
+    digest: string,
+    signal: AbortSignal,
+  ): Promise<unknown> {
+    const key = `${machine} ${digest}`;
+    const caching =
+      this.#caching.get(key) ??
+      this.#store
+        .resolve(source, digest, { platform: "any", cache: true, signal })
+        .catch((error: unknown) => signal.aborted || Promise.reject(error))
+        .finally(() => this.#caching.delete(key));
+    this.#caching.set(key, caching);
+    return caching;
+  }
+
   async #fromAnySource<T>(
     { digest, holders, origin, resolvedBy }: ImageLocation,
     credentials: RegistryAccess,
     signal: AbortSignal,
-    read: (source: ImageSource) => Promise<T>,
+    read: (source: ImageSource, machine?: string) => Promise<T>,
   ): Promise<T> {
     const failures: string[] = [];
     for (const machine of holders) {
       try {
-        return await read(peerSource(this.#daemon, machine));
+        return await read(peerSource(this.#daemon, machine), machine);
       } catch (error) {
         signal.throwIfAborted();
         if (LOCAL_ERRORS.includes(toJobError(error).code)) throw error;
