@@ -101,6 +101,23 @@ describe.skipIf(!hasRelease)("three managers, a worker, and a worker of release 
     }
   });
 
+  it("keeps the worker's view narrow and current while each manager hangs in turn", async () => {
+    const before = await followed(worker);
+    for (const [i, hung] of managers.entries()) {
+      const other = managers[(i + 1) % managers.length];
+      hung.daemon!.pause();
+      try {
+        await start(other, `during${i}.service`, worker);
+        await other.pidsOf(`during${i}.service`, 1);
+        expect(await followed(worker)).toBe(before + 1 + i);
+      } finally {
+        hung.daemon!.resume();
+      }
+      await hung.sees("voter up", "voter up", "voter up", "worker up", "worker up");
+    }
+    expect(await managers[0].pidsOf("b.service", 1)).toEqual(pids);
+  }, 600_000);
+
   it("answers for the worker's own units without any manager", async () => {
     await Promise.all(managers.map((manager) => manager.daemon!.kill()));
     const status = await get(worker, "/flotilla/v1/units/b.service/status");
