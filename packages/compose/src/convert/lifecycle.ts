@@ -12,8 +12,6 @@ const STATES = {
 
 /** How long a replica must stay up during an update, unless `monitor` says otherwise. */
 const MONITOR_MS = 2_000;
-/** With a health check the time counts only from its first success, after the program has started up. */
-const CHECKED_MONITOR_MS = 1_000;
 const DEADLINE_MS = 300_000;
 const JOB_DEADLINE_MS = 3_600_000;
 
@@ -111,17 +109,9 @@ export function updatePolicy(context: ServiceContext): UpdatePolicy {
   if (order === "start-first" && !canSurge) {
     unit.warn(path("order"), "ignored: another replica would share a volume, port or machine");
   }
-  const {
-    start_period: start,
-    interval,
-    retries = 3,
-    test = [],
-    disable,
-  } = service.healthcheck ?? {};
-  const isChecked = test.length > 0 && test[0] !== "NONE" && !disable;
-  const defaultMs = isChecked ? CHECKED_MONITOR_MS : MONITOR_MS;
-  const monitorMs = config.monitor === undefined ? defaultMs : durationMs(config.monitor);
+  const monitorMs = config.monitor === undefined ? MONITOR_MS : durationMs(config.monitor);
   const healthyMs = Math.max(monitorMs, durationMs(config.delay));
+  const { start_period: start, interval, retries = 3 } = service.healthcheck ?? {};
   const checksMs = durationMs(start) + durationMs(interval) * retries;
   const isJob = mode === "job";
   return {

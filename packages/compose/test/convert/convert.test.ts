@@ -285,14 +285,3 @@ services:
     await expect(convert(file)).rejects.toThrow(message);
   });
 });
-
-it.each([
-  ["init: false", 2_000],
-  ["healthcheck: { test: probe }", 1_000],
-  ["healthcheck: { test: [NONE] }", 2_000],
-  ["healthcheck: { test: probe, disable: true }", 2_000],
-  ["healthcheck: { interval: 1s }", 2_000],
-  ["healthcheck: { test: probe }\ndeploy: { update_config: { monitor: 3s } }", 3_000],
-])("monitors an update of a service with %j for %i ms", async (keys, healthyMs) => {
-  expect((await convert(web(keys))).of("web").update).toMatchObject({ healthyMs });
-});
