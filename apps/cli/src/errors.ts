@@ -1,4 +1,5 @@
 import { ClientError } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 
 /** An error for the user, with an optional hint. The default exit code is 1. */
 export class CliError extends Error {
@@ -60,8 +61,4 @@ export function errorText(error: unknown): string {
     lines.push("  hint: run flotilla doctor to check that a majority of the store's members is up");
   }
   return lines.join("\n");
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { type Command, Option } from "commander";
-import { CliError, messageOf } from "./errors.js";
+import { CliError } from "./errors.js";
 import type { SshOptions } from "./ssh/ssh-options.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,7 +1,8 @@
 import { ClientError } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { type Command, CommanderError } from "commander";
 import { programWith } from "./base-program.js";
-import { CliError, Exit, errorText, INTERRUPTED, messageOf } from "./errors.js";
+import { CliError, Exit, errorText, INTERRUPTED } from "./errors.js";
 import { type Environment, normalizeOptions, wantsDebug } from "./global-options.js";
 import { forStream } from "./output/printable.js";
 import { separatePassedOn } from "./passed-on.js";

@@ -8,8 +8,11 @@ import { REPOSITORY } from "../src/cluster/executables.js";
 
 const run = promisify(execFile);
 
+// Only a bundler can load packages/internal.
 const workspaces = ["packages", "apps"].flatMap((folder) =>
-  readdirSync(join(REPOSITORY, folder)).map((name) => `${folder}/${name}`),
+  readdirSync(join(REPOSITORY, folder))
+    .filter((name) => name !== "internal")
+    .map((name) => `${folder}/${name}`),
 );
 
 /** The first TypeScript block of a README, which is a whole program. */

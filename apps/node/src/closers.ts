@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "./errors.js";
 
 export interface Closer {
   readonly what: string;

@@ -52,8 +52,3 @@ export class NodeError extends Error {
     return typeof error === "object" && error !== null && BRAND in error;
   }
 }
-
-/** The message of anything thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

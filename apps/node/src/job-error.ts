@@ -1,4 +1,5 @@
-import { messageOf, NodeError, type NodeErrorCode } from "./errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError, type NodeErrorCode } from "./errors.js";
 
 /** A failed image operation. `code` is that of an ImageError, or of a NodeError on another machine. */
 export class JobError extends Error {

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, readlinkSync, writeSync } from "node:fs";
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "./errors.js";
 
 /** The system call number of sendmsg(2). */
 const SENDMSG: { readonly [_ in NodeJS.Architecture]?: number } = { x64: 46, arm64: 211 };

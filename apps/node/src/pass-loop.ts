@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "./errors.js";
 
 export interface PassLoopOptions {
   /** Reconciles the actual state with the desired state. Called again after every wake. */

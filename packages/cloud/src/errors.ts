@@ -30,7 +30,3 @@ export class CloudError extends Error {
     return error instanceof Error && BRAND in error;
   }
 }
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

@@ -2,11 +2,12 @@ import { createReadStream } from "node:fs";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import { parse } from "yaml";
 import { USER_DATA_BYTES_MAX } from "./config/decode.js";
 import { HOSTNAME, type Metadata } from "./config/parse.js";
 import { isSshKey } from "./config/users.js";
-import { CloudError, messageOf } from "./errors.js";
+import { CloudError } from "./errors.js";
 
 const ATTEMPTS = 6;
 const REQUEST_MS = 10_000;

@@ -1,6 +1,7 @@
 import { isIPv6 } from "node:net";
+import { messageOf } from "@flotilla/internal";
 import { DiscoveryError } from "./errors.js";
-import { codeOf, messageOf } from "./store/deadline.js";
+import { codeOf } from "./store/deadline.js";
 
 /** Converts a listen error to "address-in-use" or "listen-failed", with the address. */
 export function listenRefusal(

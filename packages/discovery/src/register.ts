@@ -1,11 +1,12 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import { DiscoveryError } from "./errors.js";
 import type { KeyValue } from "./key-value.js";
 import { instanceKey } from "./keys.js";
 import type { ServiceConfig } from "./record.js";
 import { DEFAULT_TTL_SECONDS, type RegisterOptions, recordOf } from "./register-options.js";
-import { Backoff, sleep } from "./store/backoff.js";
+import { Backoff } from "./store/backoff.js";
 import { checkStore } from "./store/check-store.js";
-import { codeOf, messageOf, withDeadline, withTimeout } from "./store/deadline.js";
+import { codeOf, withDeadline, withTimeout } from "./store/deadline.js";
 
 const CALL_TIMEOUT_MS = 5_000;
 

@@ -39,7 +39,3 @@ export class UpdateError extends Error {
     return typeof error === "object" && error !== null && BRAND in error;
   }
 }
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
+import { messageOf } from "@flotilla/internal";
 import { Command } from "commander";
-import { CliError, messageOf } from "../errors.js";
+import { CliError } from "../errors.js";
 import { numberOption } from "../number-option.js";
 
 /**

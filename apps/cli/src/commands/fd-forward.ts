@@ -1,6 +1,7 @@
 import { connect } from "node:net";
 import { pipeline } from "node:stream/promises";
-import { CliError, messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../errors.js";
 
 /**
  * `flotilla fd-forward`: connects standard input and output to a unix socket, for fleetctl's

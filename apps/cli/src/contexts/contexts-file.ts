@@ -1,7 +1,8 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
-import { CliError, messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../errors.js";
 import type { Environment } from "../global-options.js";
 
 /** The global options that a context holds, by their names in the program. */

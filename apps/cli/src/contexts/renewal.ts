@@ -2,7 +2,8 @@ import { createPrivateKey, createPublicKey, sign, X509Certificate } from "node:c
 import { readFileSync, realpathSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type Client, caGeneration, RENEWAL_STATEMENT } from "@flotilla/client";
-import { CliError, messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../errors.js";
 import type { CredentialFiles, Environment } from "../global-options.js";
 import { certificatesDirectory } from "./contexts-file.js";
 

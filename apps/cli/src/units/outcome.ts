@@ -1,6 +1,7 @@
 import { ClientError, type DesiredState, type MachineInfo, type UnitInfo } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { Context } from "../context.js";
-import { CliError, errorText, INTERRUPTED, messageOf } from "../errors.js";
+import { CliError, errorText, INTERRUPTED } from "../errors.js";
 import { machineLegends } from "../output/machine-names.js";
 import type { Outcomes } from "../output/output.js";
 import { type UnitArgument, unitArgument } from "./unit-argument.js";

@@ -1,6 +1,7 @@
 import { basename } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { parseUnitName, serviceNameOf, UNIT_TYPES, type UnitName } from "@flotilla/units";
-import { CliError, messageOf } from "../errors.js";
+import { CliError } from "../errors.js";
 
 /** A parsed command-line argument: a unit name, and the path where its file may be. */
 export interface UnitArgument {

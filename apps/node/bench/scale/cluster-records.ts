@@ -1,6 +1,6 @@
+import { sleep } from "@flotilla/internal";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
 import { waitFor } from "@flotilla/test-support";
-import { sleep } from "../../src/sleep.js";
 import { registryKeys, splitKey } from "../../src/state/keys.js";
 import { decodeRecord, encodeRecord } from "../../src/state/records.js";
 import { putOp, unitHash } from "../../src/state/registry.js";

@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { Connection } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { publishMachineName } from "../../src/agent/machine-name.js";
@@ -11,7 +12,6 @@ import { closeAll } from "../../src/closers.js";
 import type { DataDirectory } from "../../src/config/data-directory.js";
 import type { Config } from "../../src/config/options.js";
 import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
-import { messageOf } from "../../src/errors.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";

@@ -1,9 +1,10 @@
 // Measures a large cluster: one real manager, and simulated machines that run the real agent.
+
 import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { messageOf } from "../../src/errors.js";
+import { messageOf } from "@flotilla/internal";
 import { run } from "./run.js";
 
 /** The default --machine-ttl with each store, in seconds. */

@@ -1,7 +1,7 @@
+import { messageOf } from "@flotilla/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { NEEDS, namedBy, parseUnitName, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 import { PassLoop } from "../pass-loop.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import { runnableModel } from "../state/cluster-state.js";

@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { promisify } from "node:util";
+import { messageOf } from "@flotilla/internal";
 import { BUILTIN_TARGETS } from "@flotilla/supervisor";
 import { isValidUnitName, NEEDS, namedBy, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 
 /** A unit starts only on an answer that is at most this old, in milliseconds. */
 const FRESH_MS = 1_000;

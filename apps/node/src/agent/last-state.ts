@@ -1,8 +1,8 @@
 import { open, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import * as v from "valibot";
-import { messageOf } from "../errors.js";
 import type { SavedRecord } from "../state/cluster-view.js";
 import { recordsToSave, type SavedRecordsSource } from "../state/saved-records.js";
 

@@ -1,6 +1,6 @@
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 import { withLimit } from "../limited.js";
 import { textOf } from "../state/records.js";
 import type { MachinePresence } from "./machine-presence.js";

@@ -1,8 +1,8 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import { limited, withLimit } from "../limited.js";
-import { sleep } from "../sleep.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { decodeRecord, encodeRecord, type MachineRecord } from "../state/records.js";
 import { isThere, putOp, unchanged } from "../state/registry.js";

@@ -1,3 +1,4 @@
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { JobResult, LocalSupervisor, PreparationHook, UnitStatus } from "@flotilla/supervisor";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
@@ -5,7 +6,6 @@ import type { Logger } from "pino";
 import type { Closer } from "../closers.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
-import { messageOf } from "../errors.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { isElsewhere } from "../state/dependencies.js";

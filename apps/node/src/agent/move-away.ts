@@ -1,5 +1,5 @@
+import { sleep } from "@flotilla/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import { sleep } from "../sleep.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { MachinePresence } from "./machine-presence.js";
 

@@ -1,7 +1,7 @@
+import { messageOf } from "@flotilla/internal";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import { type PodSection, podNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 import { podOf } from "../state/pods.js";
 import { parseUnit } from "../state/unit-models.js";
 import type { HealthState } from "./health/health-monitor.js";

@@ -1,10 +1,10 @@
 import { isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeEndpoint, instanceKey } from "@flotilla/discovery";
+import { messageOf } from "@flotilla/internal";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { FlotillaSection } from "@flotilla/units";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 import type { MachineEndpoints } from "./machine-endpoints.js";
 import { unitStatus } from "./unit-status.js";
 

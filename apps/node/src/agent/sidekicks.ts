@@ -1,6 +1,6 @@
+import { messageOf } from "@flotilla/internal";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 import { unitStatus } from "./unit-status.js";
 
 export interface SidekicksOptions {

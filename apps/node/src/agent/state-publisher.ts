@@ -1,10 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
+import { messageOf, sleep } from "@flotilla/internal";
 import type { Compare, KeyValue } from "@flotilla/kv";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 import { withLimit } from "../limited.js";
-import { sleep } from "../sleep.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { type GuardedWrite, guardedLimits, nested, outcomes } from "../state/guarded-writes.js";
 import type { RegistryKeys } from "../state/keys.js";

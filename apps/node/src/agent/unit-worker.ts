@@ -1,6 +1,6 @@
+import { messageOf } from "@flotilla/internal";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 import { unitStatus } from "./unit-status.js";
 
 /** The desired state of one unit on this machine. */

@@ -7,10 +7,11 @@ import {
 } from "node:https";
 import { Server as NetServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { type Address, formatAddress, listen } from "../address.js";
 import type { ApiTls } from "../config/api-access.js";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { LOCAL_CALLER } from "./auth/caller.js";
 import { restrictResponse } from "./auth/credentials.js";

@@ -1,7 +1,8 @@
 import type { ServerResponse } from "node:http";
 import type { ErrorBody } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { KvError, type KvErrorCode } from "@flotilla/kv";
-import { messageOf, NodeError, type NodeErrorCode } from "../errors.js";
+import { NodeError, type NodeErrorCode } from "../errors.js";
 import { visibleJson } from "./auth/credentials.js";
 import { filteredError, filteredValue } from "./response-filter.js";
 import type { JsonResponse } from "./responses.js";

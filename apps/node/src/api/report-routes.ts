@@ -9,11 +9,11 @@ import {
   readText,
   type UnitUsage,
 } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
 import { exposedListeners } from "../config/api-access.js";
 import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
-import { messageOf } from "../errors.js";
 import { withLimit } from "../limited.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { certificateDates } from "./certificate-dates.js";

@@ -1,4 +1,5 @@
 import type { Explanation, PutUnitResult, UnitDetail } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { whyUnsupported } from "@flotilla/supervisor";
 import {
   checkContainerIntent,
@@ -12,7 +13,7 @@ import {
   type UnitName,
 } from "@flotilla/units";
 import * as v from "valibot";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";

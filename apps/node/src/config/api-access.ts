@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { createSecureContext } from "node:tls";
+import { messageOf } from "@flotilla/internal";
 import { isLoopback, parseAddress } from "../address.js";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import type { Config } from "./options.js";
 
 /** PEM contents: the API listener's certificate and key, and the CA of clients and other nodes. */

@@ -1,5 +1,6 @@
 import { basename } from "node:path";
-import { messageOf, NodeError } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError } from "../errors.js";
 import { readConfigText } from "./config-text.js";
 import { FLEET_STORE, type OnIgnored, readFleetConf } from "./fleet-conf.js";
 import { OPTIONS, type OptionName } from "./options.js";

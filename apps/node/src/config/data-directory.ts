@@ -13,7 +13,8 @@ import {
   writeSync,
 } from "node:fs";
 import { join } from "node:path";
-import { messageOf, NodeError } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError } from "../errors.js";
 
 /** A machine's data directory, locked by this process, and the IDs that identify the machine. */
 export interface DataDirectory extends Disposable {

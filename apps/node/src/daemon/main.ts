@@ -1,11 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { CommanderError } from "commander";
 import type { Logger } from "pino";
 import { unknownVariables } from "../config/load-config.js";
 import type { Config } from "../config/options.js";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import { notifyReady } from "../notify-ready.js";
 import { protectFromOom } from "../oom-score.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";

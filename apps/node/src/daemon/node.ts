@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import type { Finding, Health } from "@flotilla/client";
 import { startDnsServer } from "@flotilla/discovery";
+import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { formatAddress, parseAddress } from "../address.js";
@@ -27,9 +28,7 @@ import type { Config } from "../config/options.js";
 import { FailoverBrake } from "../engine/failover/failover-brake.js";
 import { countLateMachines } from "../engine/failover/late-machines.js";
 import { startEngine } from "../engine/start-engine.js";
-import { messageOf } from "../errors.js";
 import { probeMachine } from "../probe-machine.js";
-import { sleep } from "../sleep.js";
 import { claimCluster, firstValue } from "../state/claim-cluster.js";
 import { ClusterPlanner } from "../state/cluster-planner.js";
 import { ClusterView } from "../state/cluster-view.js";

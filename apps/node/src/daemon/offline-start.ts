@@ -1,6 +1,6 @@
+import { sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { readLastState } from "../agent/last-state.js";
-import { sleep } from "../sleep.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { encodeRecord, type MachineRecord } from "../state/records.js";

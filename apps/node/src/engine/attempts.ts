@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 
 /** The delay after the first failure, in milliseconds. It doubles with each further failure. */
 const FIRST_MS = 1_000;

@@ -1,8 +1,8 @@
+import { messageOf } from "@flotilla/internal";
 import { type KeyValue, KvError } from "@flotilla/kv";
 import type { Action } from "@flotilla/scheduler";
 import type { Logger } from "pino";
 import type { MachinePresence } from "../agent/machine-presence.js";
-import { messageOf } from "../errors.js";
 import { PassLoop } from "../pass-loop.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";

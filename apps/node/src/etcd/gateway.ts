@@ -1,7 +1,7 @@
 import { lookup } from "node:dns/promises";
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
-import { messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
 import {
   CLIENT_SRV_FLAGS,
   type ClientSrv,

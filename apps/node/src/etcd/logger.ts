@@ -1,6 +1,6 @@
+import { messageOf } from "@flotilla/internal";
 import type { DestinationStream, Logger } from "pino";
 import { pino } from "pino";
-import { messageOf } from "../errors.js";
 import { isTrue, UsageError } from "./flags/spec.js";
 import type { Flags } from "./flags/specs.js";
 import { RotatedFile, type Rotation } from "./rotated-file.js";

@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
+import { messageOf } from "@flotilla/internal";
 import type { MemberOptions } from "@flotilla/kv";
-import { messageOf } from "../errors.js";
 import { durationMs } from "./flags/duration.js";
 import { aboveZero, UsageError } from "./flags/spec.js";
 import type { Flags } from "./flags/specs.js";

@@ -9,8 +9,9 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import * as v from "valibot";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 
 /** Replaces a file atomically and durably. Only its owner can read it, unless `mode` says otherwise. */
 export function writeDurably(path: string, text: string, mode = 0o600): void {

@@ -1,8 +1,8 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
-import { sleep } from "../sleep.js";
 import type { RegistryKeys } from "./keys.js";
 import { putOp, unchanged } from "./registry.js";
 

@@ -1,5 +1,5 @@
+import { sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
-import { sleep } from "../sleep.js";
 import { ConcernedMachines } from "./concerned-machines.js";
 import type { RegistryKeys } from "./keys.js";
 import type { PlacementConstraint } from "./placement-constraint.js";

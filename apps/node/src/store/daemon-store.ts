@@ -1,9 +1,8 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { Config } from "../config/options.js";
-import { messageOf } from "../errors.js";
 import { limited } from "../limited.js";
-import { sleep } from "../sleep.js";
 import { DiscoverySpace } from "./discovery-space.js";
 import type { NodeStore } from "./node-store.js";
 import { observed } from "./observed-store.js";

@@ -1,7 +1,8 @@
+import { messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { advertised, formatAddress, parseAddress } from "../address.js";
 import { type Config, OPTIONS } from "../config/options.js";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import { BootstrapError } from "./bootstrap/errors.js";
 import { keepFound, readFound } from "./bootstrap/found-file.js";
 import { httpRegistry } from "./bootstrap/http-registry.js";

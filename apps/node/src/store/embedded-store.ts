@@ -1,9 +1,10 @@
+import { messageOf } from "@flotilla/internal";
 import { KvError, type MemberOptions, type StoreMember, startMember } from "@flotilla/kv";
 import { RaftError } from "@flotilla/raft";
 import type { Logger } from "pino";
 import { advertised, formatAddress, parseAddress } from "../address.js";
 import type { Config } from "../config/options.js";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import { firstMembers } from "./first-members.js";
 import { FullDisk } from "./full-disk.js";
 import { describeMember, type NodeStore } from "./node-store.js";

@@ -1,12 +1,11 @@
 import { lookup } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
+import { messageOf, sleep } from "@flotilla/internal";
 import { KvError, type StoreMemberInfo } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";
 import type { Logger } from "pino";
 import * as v from "valibot";
-import { messageOf } from "../errors.js";
-import { sleep } from "../sleep.js";
 
 /** The shortest time between two requests for the member list, in milliseconds. */
 const INTERVAL_MS_MIN = 2_000;

@@ -1,4 +1,5 @@
-import { messageOf, NodeError } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError } from "../errors.js";
 import { withDiscoveredCluster } from "./discovered-cluster.js";
 import { openEmbeddedStore } from "./embedded-store.js";
 import { openExternalStore } from "./external-store.js";

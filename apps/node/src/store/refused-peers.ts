@@ -1,6 +1,6 @@
+import { messageOf } from "@flotilla/internal";
 import { RaftError } from "@flotilla/raft";
 import type { Logger } from "pino";
-import { messageOf } from "../errors.js";
 
 /**
  * Minimum milliseconds between log lines with the same reason. Connection attempts fail several

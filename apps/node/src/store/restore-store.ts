@@ -1,8 +1,9 @@
 import { existsSync } from "node:fs";
+import { messageOf } from "@flotilla/internal";
 import { restoreSnapshot } from "@flotilla/kv";
 import { openDataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
-import { messageOf, NodeError } from "../errors.js";
+import { NodeError } from "../errors.js";
 import { firstMembers } from "./first-members.js";
 
 /**

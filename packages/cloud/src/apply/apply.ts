@@ -1,5 +1,6 @@
 import { dirname } from "node:path";
-import { CloudError, messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { CloudError } from "../errors.js";
 import type { Plan, PlannedFile } from "../plan.js";
 import { applyUser, checkOwner, resolveOwner, sshDirectoryOf } from "./accounts.js";
 import { checkOptions, discoveryUnits, joinCluster } from "./cluster.js";

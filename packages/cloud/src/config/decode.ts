@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { gunzipSync } from "node:zlib";
-import { messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { Diagnostic } from "../plan.js";
 
 /** The size limit of user data, also after decompression. */

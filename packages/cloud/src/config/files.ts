@@ -1,6 +1,6 @@
 import { posix } from "node:path";
 import { gunzipSync } from "node:zlib";
-import { messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { PlannedFile } from "../plan.js";
 import type { Field } from "./field.js";
 

@@ -13,8 +13,8 @@ import {
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { messageOf } from "@flotilla/internal";
 import { parseCloudConfig } from "../config/parse.js";
-import { messageOf } from "../errors.js";
 import {
   type CallOptions,
   hasSameTags,

@@ -1,8 +1,8 @@
+import { messageOf } from "@flotilla/internal";
 import { experimental, Metadata, type ServiceConfig, status } from "@grpc/grpc-js";
 import type { KeyValue } from "../key-value.js";
 import type { Endpoint } from "../record.js";
 import { checkStore } from "../store/check-store.js";
-import { messageOf } from "../store/deadline.js";
 import { watchService } from "../watch-service.js";
 import { authorityOf, connectable, preferred } from "./balancer.js";
 

@@ -1,10 +1,10 @@
 import type { RemoteInfo } from "node:dgram";
 import { once } from "node:events";
 import { isIP, type Socket } from "node:net";
+import { sleep } from "@flotilla/internal";
 import { DiscoveryError } from "../errors.js";
 import type { KeyValue } from "../key-value.js";
 import { DEFAULT_DOMAIN, DEFAULT_DOMAIN_ALIAS, domainPrefix, labels } from "../keys.js";
-import { sleep } from "../store/backoff.js";
 import { checkStore } from "../store/check-store.js";
 import { RecordCache } from "../store/record-cache.js";
 import { Forwarder } from "./forwarder.js";

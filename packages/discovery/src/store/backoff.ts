@@ -1,3 +1,5 @@
+import { sleep } from "@flotilla/internal";
+
 /** The first and the longest delay after a failure. */
 const MIN_MS = 100;
 const MAX_MS = 5_000;
@@ -20,18 +22,4 @@ export class Backoff {
     this.#nextMs = Math.min(ms * 2, this.#maxMs);
     await sleep(ms * (1 - Math.random() / 5), signal);
   }
-}
-
-/** Resolves after the time or as soon as the signal aborts; never rejects. */
-export function sleep(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const done = (): void => {
-      clearTimeout(timer);
-      signal.removeEventListener("abort", done);
-      resolve();
-    };
-    const timer = setTimeout(done, ms);
-    signal.addEventListener("abort", done, { once: true });
-    if (signal.aborted) done();
-  });
 }

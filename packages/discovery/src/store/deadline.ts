@@ -1,3 +1,4 @@
+import { messageOf } from "@flotilla/internal";
 import { DiscoveryError } from "../errors.js";
 
 /**
@@ -66,10 +67,6 @@ function rejectable(): { promise: Promise<never>; reject: (error: Error) => void
   });
   promise.catch(() => {});
   return { promise, reject };
-}
-
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** Returns the `code` property of any error, if it has one. */

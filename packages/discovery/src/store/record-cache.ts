@@ -1,6 +1,7 @@
+import { sleep } from "@flotilla/internal";
 import type { KeyValue } from "../key-value.js";
 import { keyOf, parseRecord, type ServiceRecord, type StoredPair } from "../record.js";
-import { Backoff, sleep } from "./backoff.js";
+import { Backoff } from "./backoff.js";
 import { codeOf, withDeadline } from "./deadline.js";
 
 /** The timeout of a listing, and the interval and timeout of the store's liveness probe. */

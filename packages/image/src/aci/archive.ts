@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
 import { posix } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import type { Layer } from "../api/image.js";
 import type { ImageStore } from "../api/image-store.js";
 import type { LeaseOptions } from "../api/options.js";
@@ -10,7 +11,7 @@ import { ImageError } from "../errors.js";
 import { WHITEOUT_PREFIX } from "../layer/merged-directory.js";
 import { DEFAULT_DIRECTORY } from "../layer/tree.js";
 import { type ByteString, quote } from "../system/bytes.js";
-import { errorCode, messageOf } from "../system/failures.js";
+import { errorCode } from "../system/failures.js";
 import type { TarHeader } from "../tar/header.js";
 import { TarReader } from "../tar/reader.js";
 import { encodeEnd, encodeHeader, encodePadding } from "../tar/writer.js";

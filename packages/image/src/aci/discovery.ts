@@ -1,9 +1,9 @@
 /** App Container Image Discovery (spec/discovery.md). */
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
 import { type FinalResponse, sendFollowing } from "../registry/redirects.js";
 import { discard, printable, readBody } from "../registry/response.js";
 import type { HttpTransport } from "../registry/transport.js";
-import { messageOf } from "../system/failures.js";
 import type { Pair } from "./manifest.js";
 import { OPENPGP_BYTES_MAX, type OpenPgpKey, readOpenPgpKeys } from "./openpgp.js";
 

@@ -1,8 +1,8 @@
 import { Readable } from "node:stream";
+import { messageOf } from "@flotilla/internal";
 import type { Signature } from "openpgp";
 import { ImageError } from "../errors.js";
 import { printable } from "../registry/response.js";
-import { messageOf } from "../system/failures.js";
 
 /** The largest signature or key file, in bytes. */
 export const OPENPGP_BYTES_MAX: number = 1024 * 1024;

@@ -1,4 +1,5 @@
 import { createReadStream } from "node:fs";
+import { messageOf } from "@flotilla/internal";
 import type { Image, Layer } from "../api/image.js";
 import type { LoadOptions } from "../api/options.js";
 import { Semaphore } from "../concurrency/semaphore.js";
@@ -8,7 +9,7 @@ import type { Digest } from "../oci/types.js";
 import { checkTag } from "../store/catalog.js";
 import { mismatch } from "../store/content.js";
 import { type Operation, withTemporary } from "../store/context.js";
-import { errorCode, messageOf, toImageError } from "../system/failures.js";
+import { errorCode, toImageError } from "../system/failures.js";
 import { CHUNK_BYTES, syncPath } from "../system/files.js";
 import { importImage } from "../transfer/import.js";
 import { type Resolution, resolveImage } from "../transfer/resolve.js";

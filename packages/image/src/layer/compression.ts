@@ -2,8 +2,9 @@ import { pipeline, Readable } from "node:stream";
 import { promisify } from "node:util";
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { constants, crc32, createGunzip, createGzip, deflateRaw } from "node:zlib";
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
-import { errorCode, messageOf } from "../system/failures.js";
+import { errorCode } from "../system/failures.js";
 import { CHUNK_BYTES } from "../system/files.js";
 
 /** The compression formats of layers and archives. */

@@ -1,8 +1,8 @@
 import { X509Certificate } from "node:crypto";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
-import { messageOf } from "../system/failures.js";
 import type { TlsSettings } from "./transport.js";
 
 /** The CA bundles of Debian, Fedora, openSUSE and Alpine, in that order. */

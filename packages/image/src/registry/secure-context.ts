@@ -1,6 +1,6 @@
 import { createSecureContext, rootCertificates, type SecureContext } from "node:tls";
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
-import { messageOf } from "../system/failures.js";
 import { splitCertificates } from "./certificates.js";
 import type { TlsSettings } from "./transport.js";
 

@@ -1,14 +1,10 @@
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
 
 /** Returns the `code` of a system error, such as `ENOENT`. */
 export function errorCode(error: unknown): string | undefined {
   const code = (error as { code?: unknown } | null | undefined)?.code;
   return typeof code === "string" ? code : undefined;
-}
-
-/** Returns the message of anything that was thrown. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
 
 /** A `catch` handler that turns a missing file into undefined. */

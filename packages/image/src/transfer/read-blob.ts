@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import type { BlobStream, ImageSource } from "../api/transfer.js";
 import { abortable, type LinkedController, linkSignals } from "../concurrency/signals.js";
 import { ImageError } from "../errors.js";
 import type { Descriptor } from "../oci/types.js";
 import { mismatch } from "../store/content.js";
-import { messageOf } from "../system/failures.js";
 
 const STALL_TIMEOUT_MS = 60_000;
 /** The pauses after consecutive attempts that delivered no new byte. */

@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import type { FileHandle } from "node:fs/promises";
 import { open } from "node:fs/promises";
+import { messageOf } from "@flotilla/internal";
 import { KvError } from "../api/errors.js";
-import { messageOf } from "../api/message-of.js";
 
 /** Size of each read. Pages are mostly read in sequence. */
 const BLOCK_BYTES = 262_144;

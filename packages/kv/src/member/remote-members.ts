@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage } from "node:http";
+import { messageOf } from "@flotilla/internal";
 import type { TlsOptions } from "@flotilla/raft/node";
 import { KvError } from "../api/errors.js";
-import { messageOf } from "../api/message-of.js";
 import { CLUSTER_ID } from "../api/metadata.js";
 import type { StoreMemberInfo } from "../api/types.js";
 import {

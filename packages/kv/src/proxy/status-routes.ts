@@ -1,6 +1,6 @@
 import { text } from "node:stream/consumers";
+import { messageOf } from "@flotilla/internal";
 import { KvError } from "../api/errors.js";
-import { messageOf } from "../api/message-of.js";
 import type { KeyValueClient } from "../client/connect.js";
 import { type ConnectionTls, TlsSource } from "../client/connection-tls.js";
 import {

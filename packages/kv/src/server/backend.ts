@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import { RaftError } from "@flotilla/raft";
 import { KvError } from "../api/errors.js";
-import { messageOf } from "../api/message-of.js";
 import type { Author, Command, CommandResult, PlainCommand, ResponseHeader } from "../api/types.js";
 import { AuthGuard, type Caller } from "../auth/auth-guard.js";
 import { ANONYMOUS, TRUSTED } from "../auth/authorize.js";

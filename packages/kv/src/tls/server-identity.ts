@@ -5,8 +5,8 @@ import {
   type TLSSocket,
   type TlsOptions,
 } from "node:tls";
+import { messageOf } from "@flotilla/internal";
 import { KvError } from "../api/errors.js";
-import { messageOf } from "../api/message-of.js";
 import { type AllowedNames, refusalOf } from "./allowed-names.js";
 import { selfSigned } from "./certificate.js";
 import { cipherList } from "./cipher-suites.js";

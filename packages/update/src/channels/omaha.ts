@@ -1,6 +1,7 @@
+import { messageOf } from "@flotilla/internal";
 import { XMLBuilder, XMLParser } from "fast-xml-parser";
 import * as v from "valibot";
-import { messageOf, UpdateError } from "../errors.js";
+import { UpdateError } from "../errors.js";
 import type { ChannelSource, Offer, Outcome } from "./channel.js";
 
 /** Options of {@link omahaChannel}. */

@@ -6,10 +6,12 @@
 //
 // A trial ends when its entry is renamed to a good one or deleted. If the watchdog rolls back while
 // the daemon commits, only one of them succeeds.
+
 import { existsSync, writeFileSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { messageOf, UpdateError } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
 import { replaceFile } from "../replace-file.js";
 import { checkUsable, clearSlot, releaseIn } from "../slots/slot-state.js";

@@ -1,9 +1,10 @@
 // A slot is a system partition and the directory flotilla/SLOT on the boot partition.
+
 import { execFile } from "node:child_process";
 import * as fs from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { messageOf } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { replaceFile } from "../replace-file.js";
 import type { SlotRelease } from "../slots/slots.js";
 import { syncPath } from "../sync-path.js";

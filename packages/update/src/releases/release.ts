@@ -1,8 +1,9 @@
 import { createHash, createPublicKey, sign, verify } from "node:crypto";
+import { messageOf } from "@flotilla/internal";
 import compare from "semver/functions/compare.js";
 import valid from "semver/functions/valid.js";
 import * as v from "valibot";
-import { messageOf, UpdateError } from "../errors.js";
+import { UpdateError } from "../errors.js";
 import { describeKey, type PublicKey, parsePrivateKey } from "./keys.js";
 
 /** The largest payload, in bytes. */

@@ -7,11 +7,13 @@
 //
 // Every change after `activate` renames the trial link. That is atomic and needs no free space, and
 // if the launcher rolls back while the daemon commits, only one of them succeeds.
+
 import { constants, existsSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { messageOf, UpdateError } from "../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
 import { replaceFile } from "../replace-file.js";
 import { syncPath } from "../sync-path.js";

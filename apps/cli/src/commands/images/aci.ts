@@ -1,6 +1,7 @@
 import { createReadStream } from "node:fs";
 import type { PostAci } from "@flotilla/client";
-import { CliError, messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../../errors.js";
 
 const SIGNATURE_BYTES_MAX = 1024 * 1024;
 

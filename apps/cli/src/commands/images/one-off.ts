@@ -8,8 +8,9 @@ import {
   type RunProgress,
   type UnitStateInfo,
 } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../context.js";
-import { CliError, Exit, messageOf } from "../../errors.js";
+import { CliError, Exit } from "../../errors.js";
 import { OwnInput, terminalOption } from "../exec/own-input.js";
 import { printable } from "./printable.js";
 import { TransferProgress } from "./progress.js";

@@ -1,7 +1,8 @@
 import { ClientError, type CredentialsByRegistry, type ImageInfo } from "@flotilla/client";
 import { familiarReference, tryParseReference } from "@flotilla/image/reference";
+import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../context.js";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { printable, printableOutput } from "./printable.js";
 

@@ -1,8 +1,9 @@
 import { readFile } from "node:fs/promises";
 import type { AcmeSettings, IngressCertificate, IngressRoute } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../context.js";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { addAddresses } from "./addresses.js";

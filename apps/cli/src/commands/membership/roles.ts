@@ -1,7 +1,8 @@
 import { ClientError, type MachineRole, type MemberInfo } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
 import { machineId } from "../../output/machine-names.js";
 import { type Columns, rowsText } from "../../output/rows.js";

@@ -1,7 +1,8 @@
 import { writeFile } from "node:fs/promises";
+import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
 import type { ContextOf } from "../../context.js";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { readValue } from "./read-value.js";
 import { addKeyRotation } from "./rotate-key.js";

@@ -1,5 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { BUILTIN_TARGETS } from "@flotilla/supervisor";
 import {
   isValidUnitName,
@@ -8,7 +9,7 @@ import {
   type StoredUnit,
   UnitStore,
 } from "@flotilla/units";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { limitedFileSystem } from "../../units/unit-file-limit.js";
 import { bootTargets, DEFAULT_TARGET } from "./boot-targets.js";
 

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { ContainerError, createRuntime, type LocalRuntime } from "@flotilla/container";
+import { messageOf } from "@flotilla/internal";
 import {
   createSupervisor,
   type EmergencyAction,
@@ -8,7 +9,7 @@ import {
   type UnitStatus,
 } from "@flotilla/supervisor";
 import { mangleUnitName, serviceNameOf } from "@flotilla/units";
-import { CliError, Exit, messageOf } from "../../errors.js";
+import { CliError, Exit } from "../../errors.js";
 import { spanOption } from "../../span-option.js";
 import { DEFAULT_TARGET } from "./boot-targets.js";
 import { refuseClusterValues } from "./cluster-values.js";

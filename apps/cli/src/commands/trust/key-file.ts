@@ -1,5 +1,6 @@
 import { createReadStream } from "node:fs";
-import { CliError, messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../../errors.js";
 
 const KEY_BYTES_MAX = 64 * 1024;
 

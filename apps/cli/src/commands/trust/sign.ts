@@ -8,8 +8,9 @@ import {
   readPublicKey,
   signImage,
 } from "@flotilla/image/signature";
+import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../context.js";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import type { Output } from "../../output/output.js";
 import { prompt } from "../images/prompt.js";

@@ -1,6 +1,7 @@
 import { writeFile } from "node:fs/promises";
+import { messageOf } from "@flotilla/internal";
 import { formatUnitFile, parseUnitFile } from "@flotilla/units";
-import { CliError, Exit, messageOf } from "../../errors.js";
+import { CliError, Exit } from "../../errors.js";
 import { isDataFormat, showData } from "../../output/output.js";
 import { readSources, type Source } from "./sources.js";
 import { printOut } from "./terminal.js";

@@ -1,8 +1,9 @@
 import { readdir, stat } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { isQuadletName, isValidUnitName, UnitStore } from "@flotilla/units";
 import { decodeUnitFile, nodeFileSystem } from "@flotilla/units/node";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { checkUnitSize, readUnitBytes } from "../../units/unit-file-limit.js";
 import { ownerOf } from "./drop-ins.js";
 import { NO_FOLDER } from "./unit-folder.js";

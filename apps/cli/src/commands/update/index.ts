@@ -1,9 +1,10 @@
 import { open, readFile } from "node:fs/promises";
 import type { UpdateSource, UpdateStatus } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { createOutput } from "../../create-context.js";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { withFormat } from "../../output/format-option.js";
 import { table } from "../../output/table.js";
 import { bytes, longTime } from "../../output/times.js";

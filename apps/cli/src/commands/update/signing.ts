@@ -1,7 +1,8 @@
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { basename } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { createSigningKey, ociArchitecture, UpdateError, writeRelease } from "@flotilla/update";
-import { CliError, messageOf } from "../../errors.js";
+import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
 import type { Output } from "../../output/output.js";
 

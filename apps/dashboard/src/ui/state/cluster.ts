@@ -1,4 +1,5 @@
 import type { CallerInfo, ClusterEvent, MachineInfo, ProjectInfo, Role } from "@flotilla/client";
+import { sleep } from "@flotilla/internal";
 import { batch, computed, type ReadonlySignal, type Signal, signal } from "@preact/signals";
 import { readEvents } from "../api/events.js";
 import { ApiError, call, ifNotFound } from "../api/http.js";
@@ -6,7 +7,6 @@ import { type Described, describeEvents } from "./event-text.js";
 import { type Application, groupApplications, joinUnits, type Unit } from "./model.js";
 import { type ComposeUnits, type DisplayName, displayName, withDisplayNames } from "./names.js";
 import { refresher } from "./refresher.js";
-import { sleep } from "./sleep.js";
 
 const EVENTS_MAX = 500;
 /** Many revisions of the store have no event, or none that this user may see. */

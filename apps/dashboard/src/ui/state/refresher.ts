@@ -1,4 +1,4 @@
-import { sleep } from "./sleep.js";
+import { sleep } from "@flotilla/internal";
 
 export interface Pace {
   /** The longest time between two runs. */

@@ -1,9 +1,8 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import type { HealthCheck } from "@flotilla/units";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors.js";
 import { limited } from "../../limited.js";
-import { sleep } from "../../sleep.js";
 import { withOutput } from "./check-output.js";
 import { describeCheck, probe, type RunInSandbox } from "./probe.js";
 import type { MonitoredHealth } from "./settings.js";

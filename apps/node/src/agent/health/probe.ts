@@ -1,7 +1,7 @@
 import { get } from "node:http";
 import { connect } from "node:net";
+import { messageOf } from "@flotilla/internal";
 import type { ExecCommand, HealthCheck } from "@flotilla/units";
-import { messageOf } from "../../errors.js";
 import type { CheckExit } from "./check-output.js";
 
 /** Runs a command in a service's sandbox. Resolves to undefined if the service is not running. */

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import type { Finding } from "@flotilla/client";
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { limited } from "../../limited.js";
 
 /** Looks for problems on behalf of `flotilla doctor`. It must not change anything, and has 3 s. */

@@ -1,7 +1,7 @@
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue, KeyValuePair } from "@flotilla/kv";
 import type { Logger } from "pino";
 import * as v from "valibot";
-import { messageOf } from "../../errors.js";
 import { withLimit } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";

@@ -1,9 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import { PassThrough } from "node:stream";
 import { ClientError, type Connection } from "@flotilla/client";
+import { messageOf, sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors.js";
-import { sleep } from "../../sleep.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { FeedBatch, FeedRecord, RecordFeed } from "../../state/record-feed.js";
 import {

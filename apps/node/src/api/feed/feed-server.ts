@@ -1,7 +1,8 @@
 import type { ServerResponse } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { EVERYONE, machineTopic } from "../../state/topics.js";
 import { checked } from "../checked.js";

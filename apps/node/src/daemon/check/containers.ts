@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { checkContainerSupport, listOciRuntimes } from "@flotilla/container";
+import { messageOf } from "@flotilla/internal";
 import type { Config } from "../../config/options.js";
-import { messageOf } from "../../errors.js";
 import type { Problem } from "./problem.js";
 import { installHint } from "./programs.js";
 import { runTrialContainer } from "./trial-container.js";

@@ -1,9 +1,9 @@
+import { sleep } from "@flotilla/internal";
 import { KvError } from "@flotilla/kv";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { clusterKeyPath, KeyFiles } from "../../features/secrets/index.js";
 import { limited } from "../../limited.js";
-import { sleep } from "../../sleep.js";
 import { createNode } from "../node.js";
 import type { FlotillaNode, RunningNode } from "../running-node.js";
 import { isExpulsion, MembershipMonitor, type RestartReason } from "./membership-monitor.js";

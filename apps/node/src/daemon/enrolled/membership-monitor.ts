@@ -1,10 +1,10 @@
 import type { MachineRole } from "@flotilla/client";
+import { messageOf, sleep } from "@flotilla/internal";
 import { parseAddress } from "../../address.js";
 import type { Config } from "../../config/options.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { machineRemoved } from "../../features/membership/index.js";
 import { isRenewalDue } from "../../pki/renewal-time.js";
-import { sleep } from "../../sleep.js";
 import { knownMembers, managerAddresses } from "../../state/member-view.js";
 import type { RunningNode } from "../running-node.js";
 import { checkBindable } from "../setup/network.js";

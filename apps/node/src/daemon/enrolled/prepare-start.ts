@@ -1,16 +1,16 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf, sleep } from "@flotilla/internal";
 import { KvError, type StoreMemberInfo } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import type { Logger } from "pino";
 import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import { isUnreachable } from "../../pki/manager-client.js";
 import { isSameAddresses } from "../../pki/protocol.js";
 import { isRenewalDue, isValidAt } from "../../pki/renewal-time.js";
-import { sleep } from "../../sleep.js";
 import { registryKeys } from "../../state/keys.js";
 import { decodeRecord, type MachineRecord } from "../../state/records.js";
 import { checkIn } from "./check-in.js";

@@ -1,6 +1,7 @@
+import { messageOf } from "@flotilla/internal";
 import { KvError } from "@flotilla/kv";
 import type { Config } from "../../config/options.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { registryKeys } from "../../state/keys.js";
 import { textOf } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import { isLoopback } from "../../address.js";
 import type { DataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import type { JoinToken } from "../../pki/join-token.js";
 import {

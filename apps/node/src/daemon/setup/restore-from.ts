@@ -1,8 +1,9 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { backendVariables } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { DataDirectory } from "../../config/data-directory.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { type Recovery, recover } from "../../features/backups/index.js";
 import { say } from "./report.js";
 

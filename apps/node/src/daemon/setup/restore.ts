@@ -1,9 +1,10 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { type StoreMember, startMember } from "@flotilla/kv";
 import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { readAuthorityBackup } from "../../features/membership/index.js";
 import { type ClusterKey, readClusterKeys, unsealWith } from "../../features/secrets/index.js";
 import type { Authority } from "../../pki/authority.js";

@@ -3,7 +3,8 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { rm, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { messageOf, NodeError } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError } from "../../errors.js";
 
 const POOL = "volumes/.pool";
 

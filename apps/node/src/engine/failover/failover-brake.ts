@@ -1,8 +1,8 @@
 import type { Finding } from "@flotilla/client";
+import { sleep } from "@flotilla/internal";
 import type { Tie } from "@flotilla/scheduler";
 import type { Logger } from "pino";
 import type { ProbeResult } from "../../probe-machine.js";
-import { sleep } from "../../sleep.js";
 import type { ClusterView, Versioned } from "../../state/cluster-view.js";
 import type { MachineRecord } from "../../state/records.js";
 import { modelOf, needsQuorum } from "../../state/ties.js";

@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import { readConfigText } from "../../config/config-text.js";
-import { messageOf } from "../../errors.js";
 import { checkFlag } from "../flags/parse.js";
 import { UsageError } from "../flags/spec.js";
 import { type Flags, setFlag, specOf } from "../flags/specs.js";

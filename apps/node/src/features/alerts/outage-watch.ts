@@ -1,8 +1,8 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import type { Finding } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import * as v from "valibot";
-import { messageOf } from "../../errors.js";
 import { readJsonFile, writeJsonFile } from "../../pki/files.js";
 import type { FeatureContext } from "../feature.js";
 import { Outbox } from "./outbox.js";

@@ -1,5 +1,5 @@
 import type { Finding } from "@flotilla/client";
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { DeliveryState, Receiver } from "./records.js";
 import { type Changes, changesOf, delivered, track } from "./tracking.js";
 

@@ -1,8 +1,9 @@
+import { messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import type { Receivers } from "./receivers.js";
 
 const DELAY = "must be from 1 s to 24 h";

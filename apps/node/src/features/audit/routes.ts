@@ -1,3 +1,4 @@
+import { sleep } from "@flotilla/internal";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
@@ -5,7 +6,6 @@ import { numberOption } from "../../api/query.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { withLimit } from "../../limited.js";
-import { sleep } from "../../sleep.js";
 import type { ProjectOf } from "./owner.js";
 import { ANONYMOUS, EntrySchema, LANES, shareOf } from "./records.js";
 import type { Trail } from "./trail.js";

@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors.js";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { AuditQueue } from "./queue.js";

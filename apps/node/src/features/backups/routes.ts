@@ -1,5 +1,6 @@
 import { pipeline } from "node:stream/promises";
 import type { PutBackupSettings } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { nextDate, parseCalendar } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -7,7 +8,7 @@ import { sendJson } from "../../api/http-errors.js";
 import { type Report, streamJob } from "../../api/job-stream.js";
 import type { JobResponse } from "../../api/responses.js";
 import { type Router, readJson } from "../../api/router.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { backUp } from "./controller/back-up.js";
 import { configure, disable, resume } from "./controller/configure.js";
 import { type Director, incompleteSnapshots, isAmong } from "./controller/director.js";

@@ -1,11 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import { tenantPassword } from "@flotilla/kv";
 import { STORE_PORT } from "@flotilla/network";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../agent/unit-status.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import { storesPrefix } from "../../state/container-stores.js";
 import { storeClientFiles } from "../../store/store-tls.js";

@@ -1,9 +1,10 @@
 // The store's endpoint for a machine's containers. It is a process of its own, so that it serves them
 // while flotillad restarts, and so that a flood of requests cannot delay a heartbeat.
+
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import { KvError, startTenantProxy, type TenantProxy } from "@flotilla/kv";
-import { messageOf } from "../../errors.js";
 import type { ProxySettings, ProxyStarted } from "./protocol.js";
 
 const CHECK_MS = 100;

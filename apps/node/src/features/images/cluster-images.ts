@@ -8,7 +8,8 @@ import type {
   PostPull,
   PostPush,
 } from "@flotilla/client";
-import { messageOf, NodeError } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { aciImport } from "./aci-import.js";
 import { chooseBuilder } from "./builds/choose-builder.js";

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { readdir } from "node:fs/promises";
 import type { ContainerChange, PostCommit, RunProgress } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
+import { sleep } from "@flotilla/internal";
 import type {
   PreparationHook,
   PreparationRequest,
@@ -9,7 +10,6 @@ import type {
   PreparedImage,
 } from "@flotilla/supervisor";
 import { JobError, toJobError } from "../../job-error.js";
-import { sleep } from "../../sleep.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { layerTopic } from "./followers.js";
 import type { ImageService } from "./image-service.js";

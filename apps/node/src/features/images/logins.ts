@@ -1,8 +1,9 @@
 import type { CredentialsByRegistry, RegistryCredentials } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";

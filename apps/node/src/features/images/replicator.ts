@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import type { Catalog } from "./catalog.js";

@@ -1,7 +1,6 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
-import { sleep } from "../../sleep.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Collector } from "./garbage/collector.js";
 import type { LocalImages } from "./local-images.js";

@@ -1,9 +1,10 @@
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
-import { messageOf, NodeError } from "../../errors.js";
+import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";

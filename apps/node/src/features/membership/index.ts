@@ -1,8 +1,8 @@
-import { messageOf, NodeError } from "../../errors.js";
+import { messageOf, sleep } from "@flotilla/internal";
+import { NodeError } from "../../errors.js";
 import type { Authority } from "../../pki/authority.js";
 import { Enrollment } from "../../pki/enrollment.js";
 import { clearPendingRecords, readPendingRecords } from "../../pki/pending-records.js";
-import { sleep } from "../../sleep.js";
 import { MANAGER_CAPABILITY, MemberTable } from "../../state/member-table.js";
 import { knownMembers, managerAddresses } from "../../state/member-view.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";

@@ -1,7 +1,8 @@
 // The name server of a machine's containers. It is a process of its own, so that lookups go on
 // while flotillad restarts and a flood of queries cannot delay a heartbeat.
+
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { type Listeners, listen } from "./listeners.js";
 import {
   type Acknowledgement,

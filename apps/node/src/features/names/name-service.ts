@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors.js";
 import type { ServerSettings, Update } from "./protocol.js";
 import { ServerProcess } from "./server-process.js";
 

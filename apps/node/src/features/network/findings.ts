@@ -1,4 +1,5 @@
 import { type Finding, machineDown } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import {
   allocateSubnet,
   commandRunner,
@@ -9,7 +10,6 @@ import {
   tablesBlockingInput,
 } from "@flotilla/network";
 import { isReachable } from "../../api/is-reachable.js";
-import { messageOf } from "../../errors.js";
 import type { NetworkView } from "./attachments.js";
 import { hasProgram } from "./availability.js";
 import { explained, type MachineNetwork } from "./machine-network.js";

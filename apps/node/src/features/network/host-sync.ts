@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import type { HostNetwork, HostState } from "@flotilla/network";
 import type { Logger } from "pino";
-import { messageOf } from "../../errors.js";
 import { SingleFlight } from "./single-flight.js";
 
 /** The collaborators of {@link HostSync}. */

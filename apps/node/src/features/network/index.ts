@@ -1,8 +1,8 @@
 import { join } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import type { PreparationHook } from "@flotilla/supervisor";
 import { attachmentOf } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
-import { messageOf } from "../../errors.js";
 import { isConfined } from "../../state/confined.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { acquireHost } from "./availability.js";

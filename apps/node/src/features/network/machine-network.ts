@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync } from "node:fs";
+import { messageOf, sleep } from "@flotilla/internal";
 import {
   allocateAddress,
   gatewayAddress,
@@ -15,8 +16,7 @@ import type { PreparedNetwork } from "@flotilla/supervisor";
 import type { ContainerSection } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { Config } from "../../config/options.js";
-import { messageOf, NodeError } from "../../errors.js";
-import { sleep } from "../../sleep.js";
+import { NodeError } from "../../errors.js";
 import type { Records } from "../../state/records.js";
 import {
   type Attachment,

@@ -2,7 +2,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import type { ProviderSettings } from "@flotilla/client";
 import { type Provider, ProviderError } from "@flotilla/cloud/providers";
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Vault } from "../secrets/index.js";
 import { currentVersion, referenceOf, valueId } from "../secrets/index.js";

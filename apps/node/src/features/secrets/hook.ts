@@ -1,4 +1,5 @@
 import { isUtf8 } from "node:buffer";
+import { messageOf, sleep } from "@flotilla/internal";
 import type {
   PreparationHook,
   PreparationRequest,
@@ -6,8 +7,7 @@ import type {
   PreparedFile,
 } from "@flotilla/supervisor";
 import type { SecretReference, UnitModel } from "@flotilla/units";
-import { messageOf, NodeError } from "../../errors.js";
-import { sleep } from "../../sleep.js";
+import { NodeError } from "../../errors.js";
 import type { MemoryDirectory } from "./memory-directory.js";
 import { referencesOf, usesSecrets } from "./references.js";
 import { referenceOf, secretPins, valueId } from "./usage.js";

@@ -1,4 +1,5 @@
-import { messageOf, NodeError } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
 import type { TransportKey } from "./transport-key.js";

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { messageOf, sleep } from "@flotilla/internal";
 import {
   checkRelease,
   INSTALLED,
@@ -7,10 +8,8 @@ import {
   type SlotStatus,
   type Slots,
 } from "@flotilla/update";
-import { messageOf } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
-import { sleep } from "../../sleep.js";
 import { encodeRecord, RECORD_FORMAT } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
 import { observerTopics } from "../../state/topics.js";

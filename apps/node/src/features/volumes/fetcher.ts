@@ -1,5 +1,5 @@
-import { messageOf, NodeError } from "../../errors.js";
-import { sleep } from "../../sleep.js";
+import { messageOf, sleep } from "@flotilla/internal";
+import { NodeError } from "../../errors.js";
 import type { VolumeContext } from "./context.js";
 import type { CopyName } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";

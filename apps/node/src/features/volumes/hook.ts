@@ -1,5 +1,6 @@
 import { realpath, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { messageOf } from "@flotilla/internal";
 import type {
   PreparationHook,
   PreparationRequest,
@@ -7,7 +8,6 @@ import type {
   PreparedVolume,
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
-import { messageOf } from "../../errors.js";
 import { ONE_OFF_LABEL } from "../../state/launch.js";
 import { isFromCompose } from "../../state/local-data.js";
 import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";

@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import type { Pins } from "@flotilla/client";
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isSticky } from "../../state/ties.js";
 import { parseUnit } from "../../state/unit-models.js";

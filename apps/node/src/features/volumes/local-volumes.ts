@@ -1,4 +1,5 @@
-import { messageOf, NodeError } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";

@@ -1,8 +1,8 @@
 import { json } from "node:stream/consumers";
 import type { VolumeInfo } from "@flotilla/client";
+import { sleep } from "@flotilla/internal";
 import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
-import { sleep } from "../../sleep.js";
 import type { PeerContext } from "./routes/peer-routes.js";
 import { startProgram } from "./run-program.js";
 import type { VolumeDisk } from "./volume-disk.js";

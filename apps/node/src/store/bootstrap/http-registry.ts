@@ -1,4 +1,4 @@
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { BootstrapError } from "./errors.js";
 import type { Registration, Registry } from "./registry.js";
 

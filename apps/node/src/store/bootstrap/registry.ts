@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { BootstrapError } from "./errors.js";
 
 /** Maximum cluster size, so that a mistyped size fails instead of waiting forever. */

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
 import { join, resolve } from "node:path";
 import { createSecureContext } from "node:tls";
-import { messageOf } from "../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { TlsSettings } from "../credentials.js";
 import { type Places, readText } from "./files.js";
 import { invalid, type Option, type Options } from "./options.js";

@@ -1,6 +1,6 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
-import { messageOf } from "../../api/message-of.js";
+import { messageOf } from "@flotilla/internal";
 import type { ResponseHeader } from "../../api/types.js";
 import { malformed } from "../../codec/index.js";
 import type * as pb from "../../gen/etcdserverpb/rpc_pb.js";

@@ -1,8 +1,8 @@
 import { ClientError, type PostDeployment } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
+import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../../context.js";
-import { messageOf } from "../../../errors.js";
 import type { ProjectPlan } from "./plan-text.js";
 
 /**

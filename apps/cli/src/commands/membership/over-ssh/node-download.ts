@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { CliError, messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../../../errors.js";
 
 /** The release line that Flotilla ships with. */
 export const NODE_MAJOR = 24;

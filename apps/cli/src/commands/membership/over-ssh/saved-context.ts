@@ -1,9 +1,10 @@
 import { existsSync, readFileSync } from "node:fs";
 import { createClient } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { deleteStoredFiles } from "../../../contexts/context-bundle.js";
 import { type NamedContext, readContexts, writeContexts } from "../../../contexts/contexts-file.js";
 import { endpointsOf } from "../../../endpoints.js";
-import { CliError, messageOf } from "../../../errors.js";
+import { CliError } from "../../../errors.js";
 import { credentials, type Environment } from "../../../global-options.js";
 import type { SshOptions } from "../../../ssh/ssh-options.js";
 import { throughTunnel } from "../../../ssh/tunnel.js";

@@ -1,8 +1,8 @@
+import { sleep } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { withLimit } from "../../../limited.js";
-import { sleep } from "../../../sleep.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";

@@ -1,8 +1,9 @@
 import { mkdtemp } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { messageOf } from "@flotilla/internal";
 import { connect } from "@flotilla/kv/client";
-import { messageOf, NodeError } from "../../../errors.js";
+import { NodeError } from "../../../errors.js";
 import { storeClientFiles } from "../../../store/store-tls.js";
 import { MANIFEST_FORMAT, STORE_FILE, sealState } from "../cluster-state.js";
 import type { BackupContext } from "../context.js";

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { CLUSTER, listItems } from "../items.js";
 import { dueAt } from "../schedule.js";
 import { isPaused, settingsOf } from "../settings.js";

@@ -1,9 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { MachineUnits } from "../../../agent/machine-units.js";
-import { messageOf, NodeError } from "../../../errors.js";
+import { NodeError } from "../../../errors.js";
 import { isBatch, ONE_OFF_LABEL } from "../../../state/launch.js";
 import { parseUnit } from "../../../state/unit-models.js";
 

@@ -1,8 +1,9 @@
 import { type ImageProgress, readOutcome } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
-import { messageOf, NodeError } from "../../../errors.js";
+import { NodeError } from "../../../errors.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import type { BackupContext, Job } from "../context.js";
 import { clearScratch, openRestic } from "../credentials.js";

@@ -2,11 +2,11 @@ import { chmod, constants as flags, open } from "node:fs/promises";
 import { constants } from "node:os";
 import type { Readable } from "node:stream";
 import type { ExecInput, RunResult } from "@flotilla/client";
+import { sleep } from "@flotilla/internal";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import { shellExitCode } from "@flotilla/supervisor";
 import { feed } from "../../../api/exec/run-here.js";
 import { type CommandStreams, openStreams } from "../../../api/exec/streams.js";
-import { sleep } from "../../../sleep.js";
 import type { Containers } from "../containers.js";
 import type { MachineHandlers } from "../machine-jobs.js";
 

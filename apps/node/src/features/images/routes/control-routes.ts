@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { pipeline } from "node:stream/promises";
 import type { ContainerRoutes } from "@flotilla/client";
 import { ContainerError, packContainerPath, unpackToContainer } from "@flotilla/container";
+import { messageOf, sleep } from "@flotilla/internal";
 import { type LocalSupervisor, type ServiceControl, SupervisorError } from "@flotilla/supervisor";
 import { parseSignal } from "@flotilla/units";
 import * as v from "valibot";
@@ -19,8 +20,7 @@ import {
   readJson,
 } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
-import { messageOf, NodeError } from "../../../errors.js";
-import { sleep } from "../../../sleep.js";
+import { NodeError } from "../../../errors.js";
 import { describeProcesses } from "../processes.js";
 import type { Attachments } from "./attach.js";
 import { type ContainerRoutesOptions, machineOf } from "./container-routes.js";

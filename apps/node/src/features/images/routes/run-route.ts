@@ -1,13 +1,13 @@
 import { randomBytes } from "node:crypto";
 import type { PostRun, RunResult } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
+import { messageOf, sleep } from "@flotilla/internal";
 import { serviceNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { checked } from "../../../api/checked.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { checkUnit, refuseRunningTemplate, unitName } from "../../../api/unit-routes.js";
-import { messageOf, NodeError } from "../../../errors.js";
-import { sleep } from "../../../sleep.js";
+import { NodeError } from "../../../errors.js";
 import type { ClusterPlanner } from "../../../state/cluster-planner.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { Registry } from "../../../state/registry.js";

@@ -2,7 +2,7 @@ import type { ImageProgress } from "@flotilla/client";
 import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
 import type { BuildEvent, RuntimeExecutorOptions } from "@flotilla/image/build";
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { workloadOomScore } from "../../../oom-score.js";
 import type { BuildConfinement, BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
 import { callerOnly, mayBeInRegistry, parseReference } from "../references.js";

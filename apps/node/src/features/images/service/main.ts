@@ -1,13 +1,14 @@
 /** The image service: a child process of flotillad that owns the image store. See ImageService. */
+
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
+import { messageOf } from "@flotilla/internal";
 import { splitUpload, streamJob } from "../../../api/job-stream.js";
 import type { JobResponse } from "../../../api/responses.js";
-import { messageOf } from "../../../errors.js";
 import type { AciExport, ExportEntry, Jobs, ServiceSettings } from "../jobs.js";
 import { aciHandlers, sendAci } from "./acis.js";
 import { Builds } from "./builds.js";

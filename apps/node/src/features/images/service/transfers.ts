@@ -17,7 +17,7 @@ import {
   type RegistryClient,
   type RegistryClientOptions,
 } from "@flotilla/image/registry";
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { toJobError } from "../../../job-error.js";
 import type {
   ImageLocation,

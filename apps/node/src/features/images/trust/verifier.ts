@@ -1,7 +1,7 @@
 import type { CredentialsByRegistry, TrustInfo, UnverifiedUnit } from "@flotilla/client";
 import { ACI_SCHEME, repositoryName } from "@flotilla/image/reference";
 import type { FoundSignatures } from "@flotilla/image/signature";
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { JobError } from "../../../job-error.js";
 import { limited } from "../../../limited.js";
 import type { ClusterView } from "../../../state/cluster-view.js";

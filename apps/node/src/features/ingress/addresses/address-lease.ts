@@ -1,6 +1,6 @@
+import { messageOf } from "@flotilla/internal";
 import { type Compare, type KeyValue, KvError } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf } from "../../../errors.js";
 import type { Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";

@@ -1,7 +1,6 @@
 import { spawn } from "node:child_process";
-import { messageOf } from "../../../errors.js";
+import { messageOf, sleep } from "@flotilla/internal";
 import { withLimit } from "../../../limited.js";
-import { sleep } from "../../../sleep.js";
 
 const TIMEOUT_MS = 60_000;
 const RETRY_MS = { first: 1_000, max: 60_000 };

@@ -1,7 +1,7 @@
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { Config } from "../../../config/options.js";
-import { messageOf } from "../../../errors.js";
 import { findProgram } from "../../../find-program.js";
 import { withLimit } from "../../../limited.js";
 import { PassLoop } from "../../../pass-loop.js";

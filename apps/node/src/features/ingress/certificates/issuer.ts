@@ -1,8 +1,7 @@
 import { createPublicKey } from "node:crypto";
+import { messageOf, sleep } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
-import { messageOf } from "../../../errors.js";
 import { createAuthority, generateKey, issueCertificate } from "../../../pki/authority.js";
-import { sleep } from "../../../sleep.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { INGRESS_CAPABILITY } from "../proxy/caddy-unit.js";
 import {

@@ -1,8 +1,7 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { Controller } from "../../../engine/engine.js";
-import { messageOf } from "../../../errors.js";
-import { sleep } from "../../../sleep.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { currentKeyId, retiredKeyIds } from "../../secrets/index.js";
 import { problemOf } from "../certificates/acme/task.js";

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { KeyPair } from "../certificates/key-pair.js";
 import type { Issued } from "../certificates/next-action.js";
 import type { CaddyConfig } from "./caddy-config.js";

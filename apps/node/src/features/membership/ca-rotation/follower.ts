@@ -1,7 +1,7 @@
+import { sleep } from "@flotilla/internal";
 import { catchUp } from "../../../pki/catch-up.js";
 import { Enrollment } from "../../../pki/enrollment.js";
 import { type CaRotation, isSignedBy, wantedAuthorities } from "../../../pki/succession.js";
-import { sleep } from "../../../sleep.js";
 import { CURRENT_AUTHORITY } from "../../../state/kinds/membership.js";
 import { knownMembers, managerAddresses } from "../../../state/member-view.js";
 import { encodeRecord } from "../../../state/records.js";

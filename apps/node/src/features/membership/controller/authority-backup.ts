@@ -1,10 +1,9 @@
+import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf } from "../../../errors.js";
 import type { Authority } from "../../../pki/authority.js";
 import type { Enrollment } from "../../../pki/enrollment.js";
 import { generationOf } from "../../../pki/succession.js";
-import { sleep } from "../../../sleep.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import type { Sealer } from "../../secrets/index.js";
 

@@ -1,6 +1,6 @@
+import { messageOf } from "@flotilla/internal";
 import type { StoreMember } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf } from "../../../errors.js";
 import { limited } from "../../../limited.js";
 import { PassLoop } from "../../../pass-loop.js";
 import type { ClusterView } from "../../../state/cluster-view.js";

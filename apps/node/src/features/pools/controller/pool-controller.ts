@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import type { Controller } from "../../../engine/engine.js";
-import { messageOf } from "../../../errors.js";
 import { PoolReconciler, type ReconcilerOptions } from "./reconciler.js";
 
 /** The least time between two passes of a pool, which bounds the cost of its forecasts. */

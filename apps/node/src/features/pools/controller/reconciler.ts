@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { type Provider, ProviderError } from "@flotilla/cloud/providers";
+import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import { messageOf } from "../../../errors.js";
 import { limited } from "../../../limited.js";
 import { createJoinToken } from "../../../pki/join-token.js";
 import type { ClusterPlanner } from "../../../state/cluster-planner.js";

@@ -1,7 +1,8 @@
 import { type Pins, type ProjectRollback, splitPins, withPins } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { Compare } from "@flotilla/kv";
 import type { Caller } from "../../../api/auth/caller.js";
-import { messageOf, NodeError } from "../../../errors.js";
+import { NodeError } from "../../../errors.js";
 import { JobError } from "../../../job-error.js";
 import { CONFINED_PIN } from "../../../state/confined.js";
 import { nested, transactions } from "../../../state/guarded-writes.js";

@@ -1,7 +1,7 @@
+import { messageOf } from "@flotilla/internal";
 import { Attempts } from "../../../engine/attempts.js";
 import type { Controller } from "../../../engine/engine.js";
 import { Observer } from "../../../engine/rollouts/observer.js";
-import { messageOf } from "../../../errors.js";
 import { launchOf } from "../../../state/launch.js";
 import { encodeRecord, type StateRecord } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";

@@ -1,7 +1,7 @@
 import type { AutoscaleStatus } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Controller } from "../../../engine/engine.js";
-import { messageOf } from "../../../errors.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { deleteOp, noneUnder, sameCreation, unchanged } from "../../../state/registry.js";
 import { fileOf } from "../instances.js";

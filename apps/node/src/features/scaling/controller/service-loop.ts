@@ -1,8 +1,9 @@
 import type { AutoscalePolicy, AutoscaleStatus } from "@flotilla/client";
 import { decideService, type ScalerState } from "@flotilla/cloud/service-scaling";
+import { messageOf } from "@flotilla/internal";
 import type { Compare } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { messageOf, NodeError } from "../../../errors.js";
+import { NodeError } from "../../../errors.js";
 import { isActive } from "../../../state/rollout-history.js";
 import {
   countOf,

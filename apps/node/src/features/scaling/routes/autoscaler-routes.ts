@@ -4,13 +4,14 @@ import {
   type AutoscaleStatus,
   readText,
 } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { AUTOSCALE_LIMITS } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import type { Peers } from "../../../api/peers.js";
 import { type Router, readJson } from "../../../api/router.js";
-import { messageOf, NodeError } from "../../../errors.js";
+import { NodeError } from "../../../errors.js";
 import { unknownUnit } from "../../../state/registry.js";
 import { countOf, numberedInstances, planCount, progressOf } from "../instances.js";
 import { baseOf, checkPolicy, policyText, withDefaults } from "../policy.js";

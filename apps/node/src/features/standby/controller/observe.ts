@@ -1,4 +1,4 @@
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { checkTarget, SNAPSHOT_CAPABILITY } from "../../volumes/index.js";

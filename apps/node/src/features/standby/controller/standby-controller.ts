@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
+import { messageOf } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { Controller } from "../../../engine/engine.js";
-import { messageOf } from "../../../errors.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { putOp, sameCreation, unchanged } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";

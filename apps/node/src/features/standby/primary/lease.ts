@@ -1,5 +1,5 @@
+import { messageOf } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
-import { messageOf } from "../../../errors.js";
 import { withLimit } from "../../../limited.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, isThere, putOp, unchanged } from "../../../state/registry.js";

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { PassLoop } from "../../../pass-loop.js";
 import type { StandbyContext } from "../context.js";
 import type { StandbyGroup } from "../groups.js";

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { PassLoop } from "../../../pass-loop.js";
 import type { Records } from "../../../state/records.js";
 import type { CopyName } from "../../volumes/index.js";

@@ -1,8 +1,9 @@
 import { pipeline } from "node:stream/promises";
+import { messageOf } from "@flotilla/internal";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
 import { numberOption } from "../../../api/query.js";
 import type { Call, Router } from "../../../api/router.js";
-import { messageOf, NodeError } from "../../../errors.js";
+import { NodeError } from "../../../errors.js";
 import { copyOf, type Snapshot, type SnapshotPool, startProgram } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";

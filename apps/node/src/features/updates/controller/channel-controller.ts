@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
+import { messageOf } from "@flotilla/internal";
 import { compareVersions, isSelected } from "@flotilla/update";
 import type { ChannelSource, Outcome } from "@flotilla/update/channels";
 import type { Controller } from "../../../engine/engine.js";
-import { messageOf } from "../../../errors.js";
 import { limited } from "../../../limited.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { putOp, sameCreation, unchanged } from "../../../state/registry.js";

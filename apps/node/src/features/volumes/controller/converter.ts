@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
+import { messageOf } from "@flotilla/internal";
 import type { Controller } from "../../../engine/engine.js";
-import { messageOf } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import { noneUnder, putOp, sameCreation } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";

@@ -1,5 +1,5 @@
 /** Prints the digest of the directory that its first argument names. `true` follows its links. */
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { packCommand } from "../archive.js";
 import { startProgram } from "../run-program.js";
 import { digestArchive } from "./digest-archive.js";

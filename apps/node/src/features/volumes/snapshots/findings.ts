@@ -1,5 +1,5 @@
 import type { Finding } from "@flotilla/client";
-import { messageOf } from "../../../errors.js";
+import { messageOf } from "@flotilla/internal";
 import { nameOfMachine } from "../../../state/roster.js";
 import type { VolumeContext } from "../context.js";
 import { keptCopies } from "../copies.js";

@@ -1,9 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
 import { lstat, mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { messageOf } from "../../../errors.js";
+import { messageOf, sleep } from "@flotilla/internal";
 import { findProgram } from "../../../find-program.js";
-import { sleep } from "../../../sleep.js";
 import { conflict } from "../context.js";
 import { type CopyName, isCopyName } from "../copies.js";
 import { entriesOf, ifMissing } from "../files.js";

@@ -1,7 +1,7 @@
 import { Agent } from "node:https";
 import { setTimeout } from "node:timers/promises";
+import { messageOf } from "@flotilla/internal";
 import acme from "acme-client";
-import { messageOf } from "../../../../errors.js";
 import { certificateId } from "./certificate-id.js";
 import {
   type AcmeServer,
