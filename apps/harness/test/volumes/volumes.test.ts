@@ -251,12 +251,20 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
   it("make their unit wait for a lost machine until they are restored elsewhere", async () => {
     const lost = await cluster.machineOf("db.service");
     await lost.stop();
-    await doctorNames(cluster.api, "data-machine-down", "db.service");
-    await expect(cluster.api.volumes.move("pg", { machine: "n1" })).rejects.toThrow(/is down/);
+    const restore = "flotilla backup restore pg --machine MACHINE";
+    const { hint } = await doctorNames(cluster.api, "data-machine-down", "db.service");
+    expect(hint).toContain(restore);
+    await expect(cluster.api.volumes.move("pg", { machine: "n1" })).rejects.toMatchObject({
+      message: expect.stringContaining("is down"),
+      hint: expect.stringMatching(/flotilla backup restore (pg|bare) --machine MACHINE/),
+    });
     await expect(cluster.api.volumes.remove("bare")).rejects.toThrow(/is down/);
     const archive = Readable.from([readFileSync(join(cluster.root, "pg.tar"))]);
     await cluster.api.volumes.restore("pg", archive, { machine: "n1", replace: true });
     await doctorNames(cluster.api, "data-split", "db.service");
+    await expect(cluster.api.volumes.remove("pg", { orphaned: true })).rejects.toThrow(
+      /cannot remove the orphaned copy of volume pg: .* is down/,
+    );
     await cluster.api.volumes.remove("bare", { force: true });
     expect((await cluster.machineOf("db.service")).name).toBe("n1");
 

@@ -70,6 +70,16 @@ it("lists what would be lost with a machine", async () => {
   expect([lost("m1").length, lost("m2").length]).toEqual([0, 3]);
 });
 
+it("marks the copies of a volume that units do not use", async () => {
+  const { view, models, put } = await setUp({}, "m1", "m3");
+  await put("volume", "db", { machine: "m1", machineName: "m1", id: COPY });
+  await put("volumeCopy", `db@${COPY}/m1`, {});
+  await put("volumeCopy", `db@${"1".repeat(16)}/m3`, {});
+  const data = new MachineData(view, models);
+  expect(data.on("m1")).toMatchObject([{ what: "volume db", isUnused: false }]);
+  expect(data.on("m3")).toMatchObject([{ what: "a copy of volume db", isUnused: true }]);
+});
+
 it("names what a plan stops or leaves behind", async () => {
   const units = {
     cache: CONTAINER,

@@ -7,6 +7,8 @@ export interface StoredData {
   readonly machine: string;
   /** Such as "volume shop_data". */
   readonly what: string;
+  /** It is a copy of a volume, and units use another. */
+  readonly isUnused?: boolean;
   /** The unit that would start without this data on another machine. */
   readonly unit?: string | undefined;
   /** A drain copies it to another machine. */

@@ -79,7 +79,12 @@ function tieFindings(model: UnitModel, { view }: VolumeContext): Finding[] {
     return [{ severity: "error", code: "data-split", where, what: tie.reason, hint }];
   }
   const what = `it waits: ${tie.reason}, which is down`;
-  const hint = `start that machine; if it is lost, use flotilla backup restore --machine (for an archive: volume restore --machine), or flotilla volume move --unit --no-copy ${where} MACHINE to start without the data`;
+  const restores = volumesOf(model).map(
+    (name) => `flotilla backup restore ${name} --machine MACHINE`,
+  );
+  const restore =
+    restores.join(" and ") || "flotilla backup restore --project PROJECT --machine MACHINE";
+  const hint = `start that machine; if it is lost, run ${restore} (for an archive: volume restore --replace --machine), or flotilla volume move --unit --no-copy ${where} MACHINE to start without the data`;
   const causedBy = [machineDown(nameOfMachine(view, tie.machine))];
   const explains = [unitDown(where)];
   return [{ severity: "error", code: "data-machine-down", where, what, hint, causedBy, explains }];

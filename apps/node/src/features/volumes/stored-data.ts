@@ -18,7 +18,7 @@ export function storedVolumes(view: ClusterView): StoredData[] {
     const isInEffect = home?.id === id && home.machine === machine;
     const followsDrain = isInEffect && hasActiveStandby(view, name);
     const what = `${isInEffect ? "" : "a copy of "}volume ${name}`;
-    return [{ machine, what, ...(followsDrain && { followsDrain }) }];
+    return [{ machine, what, isUnused: !isInEffect, ...(followsDrain && { followsDrain }) }];
   });
   const homes = [...sticky].flatMap(([unit, { value }]) =>
     view.units.has(unit) ? [{ machine: value.machine, what: `the data of ${unit}` }] : [],

@@ -15,6 +15,7 @@ import { knownMembers, runningManagers } from "../../../state/member-view.js";
 import { checkDemotion, checkOtherManager, checkPromotion } from "../controller/admission.js";
 import { type Seat, storeRoleOf } from "../controller/seats.js";
 import { listSeats, type MembershipContext } from "./context.js";
+import { removalHint } from "./removal-hint.js";
 
 const RoleSchema = v.strictObject({ role: v.picklist(["manager", "worker"]) });
 
@@ -91,13 +92,11 @@ function refuseDataLoss(
   id: string,
   { name }: MemberRecord,
 ): void {
-  const data = new MachineData(view, models).on(id).map(({ what }) => what);
+  const data = new MachineData(view, models).on(id);
   if (data.length === 0) return;
-  const rescue = view.machines.has(id)
-    ? `run flotilla machine drain ${name}, then flotilla volume move for each volume that you need and flotilla volume rm --machine ${name} for the others`
-    : "start it and move its data first";
-  throw new NodeError("membership-conflict", `cannot remove ${name}: it holds ${data.join(", ")}`, {
-    hint: `${rescue}; with --force, the cluster loses that data`,
+  const held = data.map(({ what }) => what).join(", ");
+  throw new NodeError("membership-conflict", `cannot remove ${name}: it holds ${held}`, {
+    hint: removalHint(name, view.machines.has(id), data),
   });
 }
 

@@ -88,7 +88,7 @@ function fetched(
   if (!view.machines.has(machine)) {
     throw conflict(
       `cannot copy volume ${name}: its machine ${nameOfMachine(view, machine)} is down`,
-      "start that machine, restore the volume with flotilla backup restore --machine (for an archive: volume restore --machine), or use --no-copy to start without the data",
+      `start that machine, run flotilla backup restore ${name} --machine MACHINE (for an archive: volume restore --replace --machine), or use --no-copy to start without the data`,
     );
   }
   const owner = unit !== undefined && destination !== undefined && { owner: { unit, destination } };

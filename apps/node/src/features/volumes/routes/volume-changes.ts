@@ -169,6 +169,12 @@ export async function removeVolume(
     for (const volume of chosen) {
       if (volume.state === "deleting") continue;
       if (!force && !volume.machineUp) {
+        if (orphaned) {
+          throw conflict(
+            `cannot remove the orphaned copy of volume ${name}: ${volume.machineName} is down`,
+            "with --orphaned --force, the cluster forgets the copy now and deletes it if the machine returns; the copy in use stays",
+          );
+        }
         const hasStandby = view.records.volume.get(name)?.value.standby?.machine !== undefined;
         const hint =
           hasStandby && volume.state !== "orphaned"

@@ -1,0 +1,21 @@
+import { expect, it } from "vitest";
+import { removalHint } from "./removal-hint.js";
+
+const used = { machine: "id", what: "volume db" };
+const orphan = { machine: "id", what: "a copy of volume old", isUnused: true };
+
+it("advises a restore before the removal of a lost machine whose data is in use", () => {
+  expect(removalHint("m1", false, [orphan, used])).toMatch(
+    /backup restore VOLUME --machine MACHINE.*then flotilla machine remove --force m1/,
+  );
+});
+
+it("advises --force once a lost machine has only unused copies", () => {
+  expect(removalHint("m1", false, [orphan])).toBe(
+    "no unit uses that data. If the machine is lost, run flotilla machine remove --force m1, which gives it up",
+  );
+});
+
+it("advises a drain while the machine is up", () => {
+  expect(removalHint("m1", true, [used])).toMatch(/machine drain m1.*volume move/);
+});
