@@ -17,6 +17,8 @@ module.exports = function bundle(entry) {
     entryPoints: [entry],
     bundle: true,
     packages: "external",
+    // This package has only sources, so it must be in the bundle.
+    alias: { "@flotilla/internal": require.resolve("@flotilla/internal") },
     platform: "node",
     format: "esm",
     target: "node20",
