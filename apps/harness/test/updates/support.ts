@@ -109,10 +109,13 @@ export async function launch(machine: Machine): Promise<void> {
     log: join(machine.home, "launcher.log"),
     env: machine.env,
   });
+  const { daemon } = machine;
   await waitFor(
     `${machine.name} to be healthy`,
     async () => (await machine.api.health()).status === "ok",
-  );
+  ).catch((cause) => {
+    throw new Error(`${cause.message}; its log ends:\n${daemon.output().slice(-2_000)}`, { cause });
+  });
 }
 
 /** The version in the slot that is marked good, from the disk. */

@@ -1,4 +1,5 @@
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -52,6 +53,20 @@ it("takes over a dead process's lock, never a live one's", () => {
   openDataDirectory(path, "one")[Symbol.dispose]();
   writeFileSync(lock, `1 ${started}`);
   expect(() => openDataDirectory(path, "one")).toThrow(`${lock}: locked by process 1`);
+});
+
+it("takes over the lock of a process that has exited but is not reaped yet", async () => {
+  const path = directory();
+  openDataDirectory(path, "one")[Symbol.dispose]();
+  const script = "my $pid = fork or exit; syswrite STDOUT, $pid; sleep 600";
+  const parent = spawn("perl", ["-e", script]);
+  onTestFinished(() => void parent.kill());
+  const pid = String((await once(parent.stdout, "data"))[0]);
+  const fields = () => readFileSync(`/proc/${pid}/stat`, "utf8").split(") ")[1]!.split(" ");
+  await expect.poll(() => fields()[0]).toBe("Z");
+  writeFileSync(join(path, "lock"), `${pid} ${fields()[19]}`);
+  using _ = openDataDirectory(path, "one");
+  expect(readFileSync(join(path, "lock"), "utf8")).toMatch(new RegExp(`^${process.pid} `));
 });
 
 it("names the folder that is on a full disk, and leaves nothing there", (context) => {

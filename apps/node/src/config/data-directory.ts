@@ -199,11 +199,14 @@ function takeAway(path: string, stale: string): void {
   }
 }
 
-/** Start time in clock ticks since boot (proc(5), field 22), or "" where there is no such process. */
+/** Start time in clock ticks since boot (proc(5), field 22), or "" if the process has exited. */
 function startTime(pid: number): string {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? "";
+    const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    // A zombie stays listed until it is reaped. It can still write only if other threads are left.
+    const hasExited = fields[0] === "Z" && fields[17] === "1";
+    return hasExited ? "" : (fields[19] ?? "");
   } catch {
     return "";
   }
