@@ -60,6 +60,10 @@ export async function memoryPeak(context: Context): Promise<void> {
   const since = await begin(context, `exhaust 1 GB of memory on ${machine.name}`, cause);
   const own = async () =>
     (await machine.exec("pgrep", "-f", "^flotilla-dns|^\\S*caddy ")).stdout.split("\n");
+  // After a restart of the daemon, the previous DNS server lives on for a few seconds.
+  await waitFor("one DNS server", async () => {
+    return (await machine.exec("pgrep", "-c", "-f", "^flotilla-dns")).stdout.trim() === "1";
+  });
   const before = await own();
   {
     using _ = limitMemory(machine, 2 ** 30);
