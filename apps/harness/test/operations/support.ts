@@ -13,7 +13,9 @@ export function doctorNames(api: Client, code: string, where?: string): Promise<
 export async function doctorClears(api: Client, ...codes: string[]): Promise<void> {
   await waitFor(`doctor to stop reporting ${codes.join(", ")}`, async () => {
     const { findings } = await api.doctor();
-    return !findings.some(({ code }) => codes.includes(code));
+    const left = findings.filter(({ code }) => codes.includes(code));
+    if (left.length > 0) throw new Error(left.map(({ what }) => what).join("; "));
+    return true;
   });
 }
 

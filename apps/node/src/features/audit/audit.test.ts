@@ -241,3 +241,11 @@ describe("bounds", () => {
     ]);
   });
 });
+
+it("writes a batch in parts to a store that takes only small requests", async () => {
+  await using store = await startStore({ maxRequestBytes: 2_500 });
+  const trail = new Trail(store.local, keys);
+  const records = Array.from({ length: 60 }, () => record("changes", "admin"));
+  await trail.append(records, never);
+  expect(await trail.read(ALL, never)).toEqual(records.map(({ entry }) => entry));
+});

@@ -1,5 +1,5 @@
 import type { AuditEntry, AuditQuery } from "@flotilla/client";
-import type { KeyValue, KeyValuePair, RequestOp } from "@flotilla/kv";
+import { type KeyValue, type KeyValuePair, KvError, type RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import type { RegistryKeys } from "../../state/keys.js";
 import { deleteOp, putOp } from "../../state/registry.js";
@@ -28,6 +28,8 @@ export class Trail {
   readonly #store: KeyValue;
   readonly #prefix: string;
   readonly #kept: Readonly<Record<Lane, number>>;
+  /** Lowered if the store has a small --max-request-bytes. */
+  #operationsMax = Infinity;
 
   constructor(store: KeyValue, keys: RegistryKeys, kept: Readonly<Record<Lane, number>> = KEPT) {
     this.#store = store;
@@ -105,9 +107,17 @@ export class Trail {
   }
 
   async #commit(operations: readonly RequestOp[], signal: AbortSignal): Promise<void> {
-    const size = Math.max(1, deletionsMax(this.#store));
-    for (let at = 0; at < operations.length; at += size) {
-      await this.#store.txn({ compare: [], success: operations.slice(at, at + size) }, { signal });
+    for (let at = 0; at < operations.length; ) {
+      const size = Math.max(1, Math.min(deletionsMax(this.#store), this.#operationsMax));
+      const success = operations.slice(at, at + size);
+      try {
+        await this.#store.txn({ compare: [], success }, { signal });
+        at += size;
+      } catch (error) {
+        const isTooLarge = KvError.is(error) && error.code === "request-too-large";
+        if (!isTooLarge || success.length === 1) throw error;
+        this.#operationsMax = Math.floor(success.length / 2);
+      }
     }
   }
 }
