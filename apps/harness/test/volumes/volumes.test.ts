@@ -262,9 +262,11 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
     const archive = Readable.from([readFileSync(join(cluster.root, "pg.tar"))]);
     await cluster.api.volumes.restore("pg", archive, { machine: "n1", replace: true });
     await doctorNames(cluster.api, "data-split", "db.service");
-    await expect(cluster.api.volumes.remove("pg", { orphaned: true })).rejects.toThrow(
-      /cannot remove the orphaned copy of volume pg: .* is down/,
-    );
+    await expect(cluster.api.volumes.remove("pg", { orphaned: true })).rejects.toMatchObject({
+      message: expect.stringMatching(/cannot remove the orphaned copy of volume pg: .* is down/),
+      // Without --machine, --force would also delete newer copies on live machines.
+      hint: expect.stringMatching(/volume rm --orphaned --force --machine [0-9a-f]{8} pg /),
+    });
     await cluster.api.volumes.remove("bare", { force: true });
     expect((await cluster.machineOf("db.service")).name).toBe("n1");
 

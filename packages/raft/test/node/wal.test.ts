@@ -111,10 +111,10 @@ describe("the write-ahead log", () => {
       if (operation === "write") throw Object.assign(new Error("ENOSPC"), { code: "ENOSPC" });
     };
     const written = wal.append({ entries: [entry(1)], sync: true });
-    await until("it is told", () => reported.length > 0);
+    await until("the first report", () => reported.length > 0);
     disk.faults.onOperation = () => {};
     await written;
-    await until("it is told again", () => reported.length > 1);
+    await until("the second report", () => reported.length > 1);
     expect([reported, wal.diskFull]).toEqual([[true, false], false]);
     await wal.close();
   });

@@ -172,7 +172,7 @@ export async function removeVolume(
         if (orphaned) {
           throw conflict(
             `cannot remove the orphaned copy of volume ${name}: ${volume.machineName} is down`,
-            "with --orphaned --force, the cluster forgets the copy now and deletes it if the machine returns; the copy in use stays",
+            `flotilla volume rm --orphaned --force --machine ${volume.machine.slice(0, 8)} ${name} forgets it now, and deletes it if the machine returns; copies on other machines stay`,
           );
         }
         const hasStandby = view.records.volume.get(name)?.value.standby?.machine !== undefined;
