@@ -1,6 +1,10 @@
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import type { UnitStatus } from "@flotilla/supervisor";
@@ -169,3 +173,48 @@ test("probes a young unit more often, but only while its failures do not count",
   expect(startingIntervalMs(0, 60_000, 150)).toBe(450);
   expect(ages.map((ageMs) => startingIntervalMs(ageMs, 0, 10))).toEqual([500, 500, 500]);
 });
+
+test.each(["startup", "liveness"])(
+  "captures the output of the %s probe that causes a restart, also at the end of the start period",
+  async (kind) => {
+    const pipes = mkdtempSync(join(tmpdir(), "flotilla-health-"));
+    const startMs = 600;
+    const captured: boolean[] = [];
+    const atRestart: unknown[] = [];
+    const checks = { startup: [], liveness: [], readiness: [] };
+    const check = { type: "exec", command: { path: "/bin/false" } };
+    const monitor = new HealthMonitor({
+      supervisor: {
+        async exec(_unit, _command, { stdout }) {
+          captured.push(stdout !== undefined);
+          // The first probe outlasts the start period.
+          if (captured.length === 1) await sleep(startMs + 50);
+          return { type: "exited", code: 1 };
+        },
+        list: () => [{ name: "web.service", active: "active" } as UnitStatus],
+        onChange: () => () => {},
+        async restart() {
+          atRestart.push(captured.at(-1));
+          return "done";
+        },
+      },
+      ...{ host: "127.0.0.1", pipes, log: pino({ enabled: false }) },
+      settingsOf: () => ({
+        ...checks,
+        [kind]: [check],
+        intervalMs: 60_000,
+        timeoutMs: 60_000,
+        failures: 1,
+        startMs,
+      }),
+      wasHealthy: () => false,
+      onChange: () => {},
+    });
+    onTestFinished(() => {
+      monitor[Symbol.dispose]();
+      rmSync(pipes, { recursive: true, force: true, maxRetries: 10 });
+    });
+    await expect.poll(() => atRestart.length).toBeGreaterThan(0);
+    expect(atRestart[0]).toBe(true);
+  },
+);

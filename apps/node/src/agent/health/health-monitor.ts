@@ -164,9 +164,10 @@ export class HealthMonitor implements Disposable {
     const { startup, startMs, intervalMs } = watched.settings;
     let endsAt = performance.now() + startMs;
     while (startup.length > 0 && !watched.signal.aborted) {
-      const reason = await this.#probe(startup, watched, performance.now() + SOON_MS >= endsAt);
+      const mayBeLast = performance.now() + SOON_MS >= endsAt;
+      const reason = await this.#probe(startup, watched, mayBeLast);
       if (reason === undefined || watched.signal.aborted) return;
-      if (performance.now() >= endsAt) {
+      if (mayBeLast && performance.now() >= endsAt) {
         endsAt = performance.now() + startMs;
         this.#restart(watched, `startup check ${reason}`);
       }
@@ -197,7 +198,7 @@ export class HealthMonitor implements Disposable {
           this.resetRestarts(watched.unit);
         }
         if (liveness.length === 0) return;
-      } else if (performance.now() >= countsFrom && ++failures >= settings.failures) {
+      } else if (probedAt >= countsFrom && ++failures >= settings.failures) {
         failures = 0;
         healthyFrom = undefined;
         if (settings.restarts === false) this.#report(watched, `liveness check ${reason}`);
