@@ -13,7 +13,7 @@ import { promisify } from "node:util";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 
 /** The releases' commits, oldest first. Their programs and data must keep working. */
-export const RELEASES = ["5fda3de3", "0a7e35ad"] as const;
+export const RELEASES = ["5fda3de3", "0a7e35ad", "b23d775c"] as const;
 type Release = (typeof RELEASES)[number];
 
 const exec = promisify(execFile);
