@@ -20,7 +20,7 @@ function otherTiers(): string[] {
     .map((suffix) => `**/*${suffix}`);
 }
 
-/** Siblings resolve to their sources; results also go to reports/ for the closing line of `npm test`. */
+/** Returns the configuration of one package's tests. Siblings resolve to their sources. */
 export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): ViteUserConfig {
   return defineConfig({
     resolve: { conditions: ["@flotilla/source"] },
@@ -28,8 +28,8 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
     test: {
       include: ["src/**/*.test.ts", "test/**/*.test.ts", "test/**/*.manual.ts"],
       exclude: [...defaultExclude, ...otherTiers()],
-      reporters: ["default", "json"],
-      outputFile: { json: "reports/vitest.json" },
+      // Transforming the sources takes longer than most files' tests, so the results are kept between runs.
+      experimental: { fsModuleCache: true },
       // They end what hangs: on a busy machine it must not be what is slow. So no test has a shorter one.
       testTimeout: 120_000,
       hookTimeout: 120_000,
