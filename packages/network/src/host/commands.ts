@@ -15,11 +15,18 @@ const PACKAGES: Readonly<Record<string, string>> = {
   wg: "wireguard-tools",
 };
 
+/**
+ * Node gives a child a socket as standard input, which nftables 0.9.8 and 1.0.9 refuse. A here-document
+ * is a pipe or a file, and unlike a pipeline it leaves the program as the process that a timeout kills.
+ */
+const WITH_PIPED_INPUT = ["sh", "-c", 'exec "$@" <<END\n$(cat)\nEND', "sh"];
+
 /** Returns a {@link Run} that puts `prefix`, such as an `nsenter` command, before each command. */
 export function commandRunner(prefix: readonly string[] = []): Run {
   return (command, input = "") =>
     new Promise((resolve, reject) => {
-      const [file = "", ...args] = [...prefix, ...command];
+      const wrapper = command[0] === "nft" && input !== "" ? WITH_PIPED_INPUT : [];
+      const [file = "", ...args] = [...prefix, ...wrapper, ...command];
       const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX };
       const child = execFile(file, args, limits, (error, stdout, stderr) => {
         if (error === null) return resolve(stdout);

@@ -63,7 +63,7 @@ it("reports why a holder's command fails, and stops when the address is lost", a
   const stop = new AbortController();
   const results = [];
   await runUntilSuccess({
-    command: 'echo "no route to $FLOTILLA_ADDRESS" >&2; exit 3',
+    command: 'set -e; sleep 600 & echo "no route to $FLOTILLA_ADDRESS" >/dev/stderr; exit 3',
     variables: { FLOTILLA_ADDRESS: "192.0.2.1" },
     signal: stop.signal,
     onResult: (error) => results.push(error) && stop.abort(),
