@@ -89,3 +89,8 @@ it("gives every kind of record its own name and folder", () => {
   const folders = Object.values({ ...BASE_KINDS, ...FEATURE_KINDS }).map(({ folder }) => folder);
   expect(new Set(folders).size).toBe(declared.length);
 });
+
+it("leaves the engine's fence to the engine and to commit", () => {
+  const fencing = sources.filter((file) => texts.get(file).includes("keys.engine"));
+  expect(fencing.sort()).toEqual(["engine/commit.ts", "engine/engine.ts"]);
+});

@@ -35,7 +35,7 @@ export interface EngineOptions {
 /** A controller that runs only on the engine leader, after each of its passes. */
 export interface Controller {
   /**
-   * `leadership` fences the writes: see `sameCreation` of the engine's key. Resolves to the
+   * `leadership` fences the writes: pass it to `commit`. Resolves to the
    * milliseconds until it must run again even if nothing changes.
    */
   run(leadership: number): Promise<number | undefined>;

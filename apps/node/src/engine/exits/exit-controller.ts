@@ -4,11 +4,12 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { hasExited, launchOf } from "../../state/launch.js";
 import { encodeRecord, type StateRecord } from "../../state/records.js";
-import { putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { putOp, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
+import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 
 /** The parts of the daemon that {@link ExitController} uses. */
@@ -56,20 +57,16 @@ export class ExitController implements Controller {
   }
 
   async #toggle(name: string, leadership: number): Promise<undefined> {
-    const { store, keys, view } = this.#options;
+    const { keys, view } = this.#options;
     const desired = view.desired.get(name);
     const launch = launchOf(view, name);
     if (!desired || !launch || !this.#isOutdated(name) || unreadableOfUnit(view, name)) return;
     const { exited, ...rest } = desired.value;
     const record = exited === launch ? rest : { ...rest, exited: launch };
-    const { revision } = await store.txn({
-      compare: [
-        sameCreation(keys.engine, leadership),
-        unchanged(keys.desired(name), desired.modRevision),
-      ],
+    await commit(this.#options, leadership, {
+      compare: [unchanged(keys.desired(name), desired.modRevision)],
       success: [putOp(keys.desired(name), encodeRecord("desired", record))],
     });
-    await view.reaches(revision);
   }
 }
 

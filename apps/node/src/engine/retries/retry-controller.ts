@@ -8,12 +8,13 @@ import { launchOf, ONE_OFF_LABEL } from "../../state/launch.js";
 import { MachineData } from "../../state/machine-data.js";
 import { withContainers } from "../../state/pods.js";
 import { encodeRecord, type StateRecord, unknownFields } from "../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../state/registry.js";
 import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
+import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 import { type FailingUnit, nextRetry } from "./next-retry.js";
 
@@ -58,15 +59,12 @@ export class RetryController implements Controller {
   }
 
   async #advance(name: string, leadership: number): Promise<number | undefined> {
-    const { store, keys, view, log } = this.#options;
+    const { keys, view, log } = this.#options;
     if (unreadableOfUnit(view, name) !== undefined) return undefined;
     const known = view.failures.get(name);
     const retry = nextRetry(this.#look(name), known?.value, this.#now());
     if (retry.type === "wait") return retry.ms;
-    const compare = [
-      sameCreation(keys.engine, leadership),
-      unchanged(keys.failure(name), known?.modRevision ?? 0),
-    ];
+    const compare = [unchanged(keys.failure(name), known?.modRevision ?? 0)];
     const success = [
       retry.type === "forget"
         ? deleteOp(keys.failure(name))
@@ -82,7 +80,7 @@ export class RetryController implements Controller {
       success.push(deleteOp(keys.schedule(name)));
       success.push(...recordDeparture(this.#options, leaving, this.#now()));
     }
-    const result = await store.txn({ compare, success });
+    const result = await commit(this.#options, leadership, { compare, success });
     if (result.succeeded && retry.type === "write") {
       const { count, on, waitsOn } = retry.record;
       const message =
@@ -91,7 +89,6 @@ export class RetryController implements Controller {
           : "unit failed on its machine; waiting to retry";
       log.info({ unit: name, count, on, ...(waitsOn === undefined ? {} : { waitsOn }) }, message);
     }
-    await view.reaches(result.revision);
     return 0;
   }
 

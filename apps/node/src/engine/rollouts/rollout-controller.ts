@@ -6,12 +6,13 @@ import { givenIn } from "../../state/file-on.js";
 import { instancesOf } from "../../state/instances.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
-import { noneUnder, putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { noneUnder, putOp, unchanged } from "../../state/registry.js";
 import { baseOf } from "../../state/rollout-history.js";
 import { surgeObstacle, surgeOf } from "../../state/surge.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
+import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 import { admit, type RolloutGate } from "./gate.js";
 import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
@@ -64,7 +65,7 @@ export class RolloutController implements Controller {
   }
 
   async #advance(name: string, leadership: number): Promise<number | undefined> {
-    const { store, keys, view, log } = this.#options;
+    const { keys, view, log } = this.#options;
     const rollout = view.rollouts.get(name);
     if (rollout === undefined) return;
     const { value: record, modRevision } = rollout;
@@ -73,13 +74,9 @@ export class RolloutController implements Controller {
     const write = record.given ? this.#byMachine(name, record) : this.#byUnit(name, record);
     const due = this.#observer.takeDue();
     if (write.step.type === "wait") return due;
-    const result = await store.txn({
-      compare: [
-        sameCreation(keys.engine, leadership),
-        unchanged(keys.rollout(name), modRevision),
-        ...write.compare,
-      ],
-      success: [...write.success],
+    const result = await commit(this.#options, leadership, {
+      compare: [unchanged(keys.rollout(name), modRevision), ...write.compare],
+      success: write.success,
     });
     const message = result.succeeded ? "rollout" : "rollout step discarded: concurrent change";
     log.info({ rollout: name, ...write.step }, message);
@@ -90,7 +87,6 @@ export class RolloutController implements Controller {
     }
     // The next extra instance may have the same name and file.
     if (write.step.type === "turn" && record.surge) this.#observer.forget(record.surge.unit);
-    await view.reaches(result.revision);
   }
 
   #byUnit(name: string, record: RolloutRecord): Write {

@@ -1,8 +1,9 @@
-import type { KeyValue, RequestOp } from "@flotilla/kv";
+import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 
 /** Down machines that stay listed. Beyond that, those that have been down longest are dropped. */
@@ -55,7 +56,7 @@ export class RosterController implements Controller {
   }
 
   async run(leadership: number): Promise<number | undefined> {
-    const { store, keys, view } = this.#options;
+    const { keys, view } = this.#options;
     const version = view.versionOf("machine", "roster", "member");
     if (version === this.#settledAt) return undefined;
     const changes = rosterChanges(view, Date.now()).slice(0, CHANGES_MAX);
@@ -63,14 +64,14 @@ export class RosterController implements Controller {
       this.#settledAt = version;
       return undefined;
     }
-    const compare = [sameCreation(keys.engine, leadership)];
+    const compare: Compare[] = [];
     const success: RequestOp[] = [];
     for (const [id, record] of changes) {
       const key = keys.of("roster", id);
       compare.push(unchanged(key, view.records.roster.get(id)?.modRevision ?? 0));
       success.push(record ? putOp(key, encodeRecord("roster", record)) : deleteOp(key));
     }
-    await view.reaches((await store.txn({ compare, success })).revision);
+    await commit(this.#options, leadership, { compare, success });
     return 0;
   }
 }

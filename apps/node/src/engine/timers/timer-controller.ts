@@ -6,11 +6,12 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { isClusterTimer, launchOf } from "../../state/launch.js";
 import { encodeRecord, type TimerRecord } from "../../state/records.js";
-import { putOp, sameCreation, unchanged } from "../../state/registry.js";
+import { putOp, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
+import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 import { nextOf, setBack } from "./next-elapse.js";
 import { pastOf } from "./timer-past.js";
@@ -97,11 +98,8 @@ export class TimerController implements Controller {
     leadership: number,
     starts?: string,
   ): Promise<void> {
-    const { store, keys, view, log } = this.#options;
-    const compare = [
-      sameCreation(keys.engine, leadership),
-      unchanged(keys.timer(name), view.timers.get(name)?.modRevision ?? 0),
-    ];
+    const { keys, view, log } = this.#options;
+    const compare = [unchanged(keys.timer(name), view.timers.get(name)?.modRevision ?? 0)];
     const success = [putOp(keys.timer(name), encodeRecord("timer", record))];
     const triggered = starts === undefined ? undefined : view.units.get(starts);
     if (starts !== undefined && triggered !== undefined) {
@@ -115,12 +113,11 @@ export class TimerController implements Controller {
       });
       success.push(putOp(keys.desired(starts), desired));
     }
-    const result = await store.txn({ compare, success });
+    const result = await commit(this.#options, leadership, { compare, success });
     if (result.succeeded && starts !== undefined) {
       const message =
         triggered === undefined ? "timer elapsed, but its unit does not exist" : "elapsed";
       log.info({ timer: name, unit: starts }, message);
     }
-    await view.reaches(result.revision);
   }
 }

@@ -1,6 +1,5 @@
 import type { ProjectResourceKind } from "@flotilla/client";
 import type { Controller } from "../../engine/engine.js";
-import { sameCreation } from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
 import { type AdoptionSource, planAdoption } from "./adoption.js";
 import { coversHost } from "./grants.js";
@@ -34,15 +33,14 @@ export class ProjectController implements Controller {
   }
 
   async run(leadership: number): Promise<number | undefined> {
-    const { view, keys, writer, now } = this.#options;
-    const fence = [sameCreation(keys.engine, leadership)];
+    const { view, writer, now } = this.#options;
     const version = view.versionOf("unit", "project", "owner", "secret", "config", "volume");
     if (version !== this.#adopted.version) {
       const wait = this.#adopted.at + ADOPTION_MS - now();
       if (wait > 0) return wait;
       const { projects, assignments } = planAdoption(this.#options);
-      await writer.create(projects, fence);
-      await writer.assign(assignments, fence);
+      await writer.create(projects, leadership);
+      await writer.assign(assignments, leadership);
       this.#adopted = { version, at: now() };
     }
     if (view.records.project.size + view.records.owner.size === 0) return undefined;
@@ -51,7 +49,7 @@ export class ProjectController implements Controller {
   }
 
   async #sweep(leadership: number): Promise<void> {
-    const { view, keys, writer, revisions, now } = this.#options;
+    const { view, writer, revisions, now } = this.#options;
     const time = now();
     const earlier = time - this.#sweptAt > 2 * SWEEP_MS ? new Map<string, number>() : this.#since;
     this.#sweptAt = time;
@@ -68,7 +66,7 @@ export class ProjectController implements Controller {
       ([name, { value, modRevision }]) => value.deployment && isDue(name, modRevision),
     );
     const ids = unused.map(([id]) => id);
-    await writer.release(ids, [sameCreation(keys.engine, leadership)]);
+    await writer.release(ids, leadership);
     for (const [name] of open) await revisions.catchUp(name);
   }
 

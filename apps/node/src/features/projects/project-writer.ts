@@ -1,5 +1,6 @@
 import type { PostDeployment, PostProjectGrants, ProjectResources } from "@flotilla/client";
-import type { Compare, RequestOp } from "@flotilla/kv";
+import type { RequestOp } from "@flotilla/kv";
+import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { type GuardedWrite, nested, transactions } from "../../state/guarded-writes.js";
 import { encodeRecord } from "../../state/records.js";
@@ -45,14 +46,14 @@ export class ProjectWriter {
   }
 
   /** Creates those projects that do not exist. */
-  create(names: readonly string[], fence: readonly Compare[] = []): Promise<void> {
+  create(names: readonly string[], leadership?: number): Promise<void> {
     const { keys, view } = this.#options;
     const record = encodeRecord("project", newProject(Date.now()));
     const missing = names.filter((name) => !view.records.project.has(name));
     const writes = missing.map((name) => keys.of("project", name));
     return this.commit(
       writes.map((key) => ({ compare: [unchanged(key, 0)], success: [putOp(key, record)] })),
-      fence,
+      leadership,
     );
   }
 
@@ -128,11 +129,11 @@ export class ProjectWriter {
   }
 
   /** Writes owner records, in place of those that the view has. */
-  async assign(assignments: readonly Assignment[], fence: readonly Compare[] = []): Promise<void> {
+  async assign(assignments: readonly Assignment[], leadership?: number): Promise<void> {
     const { keys } = this.#options;
     const byId = new Map(assignments.map((one) => [resourceId(one), one]));
     // A record's creation marks the start of its owner's tenure, so it is never overwritten.
-    await this.release([...byId.keys()], fence);
+    await this.release([...byId.keys()], leadership);
     const writes = [...byId].map(([id, { project, isNew }]) => {
       const record = encodeRecord("owner", { project, ...(isNew && { since: Date.now() }) });
       return {
@@ -140,11 +141,11 @@ export class ProjectWriter {
         success: [putOp(keys.of("owner", id), record)],
       };
     });
-    await this.commit(writes, fence);
+    await this.commit(writes, leadership);
   }
 
   /** Deletes the owner records that the view has for these resources. */
-  release(ids: readonly string[], fence: readonly Compare[] = []): Promise<void> {
+  release(ids: readonly string[], leadership?: number): Promise<void> {
     const { keys, view } = this.#options;
     const writes = ids.flatMap((id) => {
       const known = view.records.owner.get(id);
@@ -153,7 +154,7 @@ export class ProjectWriter {
         ? { compare: [unchanged(key, known.modRevision)], success: [deleteOp(key)] }
         : [];
     });
-    return this.commit(writes, fence);
+    return this.commit(writes, leadership);
   }
 
   /** Returns a project's resources as `KIND/NAME`, sorted. */
@@ -162,12 +163,13 @@ export class ProjectWriter {
     return owners.flatMap(([id, { value }]) => (value.project === project ? id : [])).sort();
   }
 
-  /** Applies each write whose conditions hold, in as few transactions as possible. */
-  async commit(writes: readonly GuardedWrite[], fence: readonly Compare[] = []): Promise<void> {
+  /** Applies each write whose conditions hold, in as few transactions as possible. A controller passes its `leadership`. */
+  async commit(writes: readonly GuardedWrite[], leadership?: number): Promise<void> {
     const { store, view } = this.#options;
     for (const part of transactions(writes, REQUEST_BYTES / 4, txnOpsMax(store))) {
-      const { revision } = await store.txn({ compare: fence, success: nested(part) });
-      await view.reaches(revision);
+      const write = { compare: [], success: nested(part) };
+      if (leadership === undefined) await view.reaches((await store.txn(write)).revision);
+      else await commit(this.#options, leadership, write);
     }
   }
 }

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { setImmediate } from "node:timers/promises";
 import type { AutoscaleDecision, AutoscalePolicy, ScalePlan } from "@flotilla/client";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { type GuardedWrite, nested, outcomes, transactions } from "../../state/guarded-writes.js";
@@ -43,8 +44,8 @@ export interface ScaleChange {
   readonly policy?: AutoscalePolicy | null;
   /** Submits the instances' file as the template if the cluster lacks it. */
   readonly keepTemplate?: boolean;
-  /** A condition of every transaction, such as the engine's leadership. */
-  readonly fence?: Compare;
+  /** The engine's term, if a controller makes the change. */
+  readonly leadership?: number;
 }
 
 /** Writes changes of the count, for the scale route and the autoscaler alike. */
@@ -64,7 +65,6 @@ export class Scaler {
     const { store, view } = this.#options;
     const { template, plan: { start = [], remove = [] } = {} } = change;
     for (const name of [...start, ...remove]) refusePodContainer(name, view);
-    const fence = change.fence ? [change.fence] : [];
     const source = fileOf(template, view)?.unit.content;
     let head: GuardedWrite | undefined = this.#head(change, source);
     const isNew = new Set(start.filter((name) => !view.units.has(name)));
@@ -82,10 +82,11 @@ export class Scaler {
       const parts = transactions(writes, REQUEST_BYTES / 2, txnOpsMax(store));
       for (const part of parts.length > 0 ? parts : [[]]) {
         const own = head?.success ?? [];
-        const result = await store.txn({
-          compare: [...fence, ...(head?.compare ?? [])],
-          success: [...nested(part), ...own],
-        });
+        const write = { compare: head?.compare ?? [], success: [...nested(part), ...own] };
+        const result =
+          change.leadership === undefined
+            ? await store.txn(write)
+            : await commit(this.#options, change.leadership, write);
         await view.reaches(result.revision);
         if (!result.succeeded || outcomes(part.length, result).includes(false)) return false;
         head = undefined;

@@ -1,9 +1,10 @@
 import { randomBytes } from "node:crypto";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
+import { commit } from "../../../engine/commit.js";
 import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import type { Sealer } from "../../secrets/index.js";
 import { currentKeyId, retiredKeyIds, valueKey } from "../../secrets/index.js";
 import type { CheckedPair } from "./key-pair.js";
@@ -133,13 +134,12 @@ export class CertificateStore {
     record: CertificateRecord | undefined,
     more: readonly RequestOp[],
   ): Promise<void> {
-    const { store, keys, view } = this.#options;
+    const { keys } = this.#options;
     const key = keys.of("ingressCertificate", host);
     const change = record ? putOp(key, encodeRecord("ingressCertificate", record)) : deleteOp(key);
-    const { revision } = await store.txn({
-      compare: [sameCreation(keys.engine, leadership), unchanged(key, known?.modRevision ?? 0)],
+    await commit(this.#options, leadership, {
+      compare: [unchanged(key, known?.modRevision ?? 0)],
       success: [change, ...more],
     });
-    await view.reaches(revision);
   }
 }

@@ -30,6 +30,6 @@ it("keeps the ingress CA through a rotation of the cluster key, and names the ne
   expect(await ca("first")).toBe("first");
   await setKey({ id: "new", retired: ["old"] });
   expect(await ca("second")).toBe("first");
-  await keyStamps({ store, keys, view }).run(1);
+  await keyStamps({ store, keys, view }).run((await store.put(keys.engine, "m1")).revision);
   expect(view.records.ingressSigner.get("ca").value.key.sealedWith).toBe("new");
 });

@@ -1,3 +1,4 @@
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/registry.js";
@@ -11,9 +12,9 @@ type StoredKey = Records["ingressSigner"]["key"];
  * the current one for a lost key, and as the leader it would replace the ingress CA.
  */
 export function keyStamps(context: Pick<FeatureContext, "store" | "keys" | "view">): Controller {
-  const { store, keys, view } = context;
+  const { keys, view } = context;
   return {
-    async run() {
+    async run(leadership) {
       const retired = retiredKeyIds(view);
       if (retired.length === 0) return undefined;
       const isOld = (holder?: { readonly key: StoredKey }): boolean =>
@@ -24,7 +25,7 @@ export function keyStamps(context: Pick<FeatureContext, "store" | "keys" | "view
           : holder;
       const write = async (key: string, modRevision: number, text: string): Promise<void> => {
         const request = { compare: [unchanged(key, modRevision)], success: [putOp(key, text)] };
-        await view.reaches((await store.txn(request)).revision);
+        await commit(context, leadership, request);
       };
       for (const [name, { value, modRevision }] of [...view.records.ingressSigner]) {
         if (!isOld(value)) continue;

@@ -1,11 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { INGRESS_UNIT } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged, unitHash } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged, unitHash } from "../../../state/registry.js";
 import { unreadableOfUnit } from "../../../state/unreadable.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { caddyUnit } from "../proxy/caddy-unit.js";
@@ -30,7 +31,7 @@ export class ProxyUnitController implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { store, keys, view, routes } = this.#options;
+    const { keys, view, routes } = this.#options;
     const isNeeded = routes.table().routes.length > 0;
     const known = view.units.get(INGRESS_UNIT);
     if (isNeeded === (known !== undefined)) return;
@@ -48,13 +49,9 @@ export class ProxyUnitController implements Controller {
       : (["unit", "desired", "rollout", "failure"] as const).map((kind) =>
           deleteOp(keys.of(kind, INGRESS_UNIT)),
         );
-    const { revision } = await store.txn({
-      compare: [
-        sameCreation(keys.engine, leadership),
-        unchanged(keys.unit(INGRESS_UNIT), known?.modRevision ?? 0),
-      ],
+    await commit(this.#options, leadership, {
+      compare: [unchanged(keys.unit(INGRESS_UNIT), known?.modRevision ?? 0)],
       success,
     });
-    await view.reaches(revision);
   }
 }

@@ -2,11 +2,12 @@ import { isDeepStrictEqual } from "node:util";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
 import { attachmentOf } from "@flotilla/units";
 import type { Logger } from "pino";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, putOp, touchOp, unchanged } from "../../../state/registry.js";
+import { deleteOp, putOp } from "../../../state/registry.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import type { ViewChanges } from "../../../state/view-changes.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
@@ -41,7 +42,7 @@ export class NetworkController implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { store, keys, view } = this.#options;
+    const { store, view } = this.#options;
     if (view.records.networkPeer.size === 0 || view.engine?.createRevision !== leadership) return;
     // Leasing around a record that this version cannot read could assign its value twice.
     if ([...view.unreadable].some((key) => /^(network|subnets)\//.test(key))) return;
@@ -52,12 +53,7 @@ export class NetworkController implements Controller {
     const writes = [...this.#leaseWrites(), ...this.#cleanUpWrites()].slice(0, writesMax);
     this.#settled = writes.length === 0 ? revision : undefined;
     if (writes.length === 0) return;
-    // As for a plan: touching the engine's key refuses any earlier write that is still on its way.
-    const result = await store.txn({
-      compare: [unchanged(keys.engine, view.engine.modRevision)],
-      success: [...writes, touchOp(keys.engine)],
-    });
-    if (result.succeeded) await view.reaches(result.revision);
+    await commit(this.#options, leadership, { success: writes, isExclusive: true });
   }
 
   #readUnits(): void {

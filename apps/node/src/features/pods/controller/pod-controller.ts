@@ -2,12 +2,13 @@ import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { podNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { Attempts } from "../../../engine/attempts.js";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { podOf } from "../../../state/pods.js";
 import { encodeRecord } from "../../../state/records.js";
-import { desireOp, destroyOps, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { desireOp, destroyOps, putOp, unchanged } from "../../../state/registry.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import { unreadableOfUnit } from "../../../state/unreadable.js";
@@ -83,15 +84,13 @@ export class PodController implements Controller {
 
   /** Writes only if this engine leads and none of these units has changed. */
   async #write(leadership: number, units: readonly string[], success: RequestOp[]): Promise<void> {
-    const { store, keys, view, log } = this.#options;
-    const guards = units.flatMap((name): Compare[] => [
+    const { keys, view, log } = this.#options;
+    const compare = units.flatMap((name): Compare[] => [
       unchanged(keys.unit(name), view.units.get(name)?.modRevision ?? 0),
       unchanged(keys.desired(name), view.desired.get(name)?.modRevision ?? 0),
     ]);
-    const compare = [sameCreation(keys.engine, leadership), ...guards];
-    const { succeeded, revision } = await store.txn({ compare, success });
+    const { succeeded } = await commit(this.#options, leadership, { compare, success });
     const [pod, ...containers] = units;
     if (succeeded) log.info({ pod, containers }, "updated the containers of a pod");
-    await view.reaches(revision);
   }
 }

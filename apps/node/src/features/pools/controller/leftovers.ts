@@ -1,7 +1,8 @@
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { deleteOp, sameCreation } from "../../../state/registry.js";
+import { deleteOp } from "../../../state/registry.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import type { PoolWriterOptions } from "./pool-writer.js";
 
@@ -45,8 +46,7 @@ export function leftoverSweeper(options: PoolWriterOptions, certificateMs: numbe
         return undefined;
       }
       const success = found.slice(0, deletionsMax(store)).map(deleteOp);
-      const compare = [sameCreation(keys.engine, leadership)];
-      await view.reaches((await store.txn({ compare, success })).revision);
+      await commit({ store, keys, view }, leadership, { success });
       return 0;
     },
   };

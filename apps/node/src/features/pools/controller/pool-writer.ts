@@ -1,10 +1,11 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
+import { commit } from "../../../engine/commit.js";
 import type { JoinTokenRecord } from "../../../pki/join-token.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { joinTokenKey } from "../../../state/member-table.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, noneUnder, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/registry.js";
 import { referenceOf, usesOf, valueId, valueKey } from "../../secrets/index.js";
 import type { ObservedMachine } from "../observe.js";
 import type { Pool, PoolMachine, PoolStatus } from "../record-helpers.js";
@@ -155,16 +156,13 @@ export class PoolWriter {
   }
 
   async #commit(success: RequestOp[], guards: readonly Compare[] = []): Promise<boolean> {
-    const { store, keys, view } = this.#options;
+    const { keys, view } = this.#options;
     const compare = [
-      sameCreation(keys.engine, this.#leadership),
       unchanged(keys.of("pool", this.#pool), view.records.pool.get(this.#pool)?.modRevision ?? -1),
       // This covers all pools, so that two of them cannot each add a machine for the same unit.
       this.#noneWritten("poolMachine"),
       ...guards,
     ];
-    const { succeeded, revision } = await store.txn({ compare, success });
-    await view.reaches(revision);
-    return succeeded;
+    return (await commit(this.#options, this.#leadership, { compare, success })).succeeded;
   }
 }

@@ -1,10 +1,11 @@
 import { messageOf } from "@flotilla/internal";
 import { Attempts } from "../../../engine/attempts.js";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { Observer } from "../../../engine/rollouts/observer.js";
 import { launchOf } from "../../../state/launch.js";
 import { encodeRecord, type StateRecord } from "../../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import type { RestartPart, RestartRecord } from "../records.js";
 import { nextRestart } from "./next-restart.js";
@@ -56,7 +57,7 @@ export class RestartController implements Controller {
   }
 
   async #advance(name: string, leadership: number): Promise<number | undefined> {
-    const { store, keys, view, log } = this.#options;
+    const { keys, view, log } = this.#options;
     const stored = view.records.restart.get(name);
     if (stored === undefined) return undefined;
     const { value: record, modRevision } = stored;
@@ -65,11 +66,10 @@ export class RestartController implements Controller {
     const isOrphan = !isRunning && !record.parts.some(({ unit }) => view.units.has(unit));
     if (next === undefined && !isOrphan) return isRunning ? POLL_MS : undefined;
     const key = keys.of("restart", name);
-    const { succeeded, revision } = await store.txn({
-      compare: [sameCreation(keys.engine, leadership), unchanged(key, modRevision)],
+    const { succeeded, revision } = await commit(this.#options, leadership, {
+      compare: [unchanged(key, modRevision)],
       success: [next ? putOp(key, encodeRecord("restart", next)) : deleteOp(key)],
     });
-    await view.reaches(revision);
     if (!succeeded || next === undefined) return 0;
     this.#requests.delete(name);
     if (next.phase !== "running") {

@@ -4,7 +4,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { FEATURE_KINDS } from "../../../daemon/features.js";
 import { ClusterView } from "../../../state/cluster-view.js";
 import { registryKeys } from "../../../state/keys.js";
-import { Registry, sameCreation } from "../../../state/registry.js";
+import { Registry } from "../../../state/registry.js";
 import { parseUnit, UnitModels } from "../../../state/unit-models.js";
 import { numberedInstances, planRange } from "../instances.js";
 import { checkPolicy, Policies } from "../policy.js";
@@ -41,8 +41,7 @@ async function startCluster(file = FILE) {
     policies: new Policies(view, models),
     log: pino({ level: "silent" }),
   };
-  const newLoop = () =>
-    new ServiceLoop(WEB, sameCreation(keys.engine, view.engine.createRevision), parts);
+  const newLoop = () => new ServiceLoop(WEB, view.engine.createRevision, parts);
   const cluster = {
     ...parts,
     ...{ put, admit, newLoop, loop: newLoop(), registry: new Registry(parts) },

@@ -1,9 +1,10 @@
 import type { AutoscaleStatus } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { RegistryKeys } from "../../../state/keys.js";
-import { deleteOp, noneUnder, sameCreation, unchanged } from "../../../state/registry.js";
+import { deleteOp, noneUnder, unchanged } from "../../../state/registry.js";
 import { fileOf } from "../instances.js";
 import type { ServiceLoop, ServiceLoopOptions } from "./service-loop.js";
 
@@ -71,26 +72,24 @@ export class AutoscaleController implements Controller {
 
   async #add(template: string, leadership: number): Promise<Entry> {
     const { ServiceLoop } = await import("./service-loop.js");
-    const fence = sameCreation(this.#options.keys.engine, leadership);
-    const entry = { loop: new ServiceLoop(template, fence, this.#options), startedMs: -Infinity };
+    const entry = {
+      loop: new ServiceLoop(template, leadership, this.#options),
+      startedMs: -Infinity,
+    };
     this.#entries.set(template, entry);
     return entry;
   }
 
   /** Deletes the record of a template that was never submitted, once its last instance is gone. */
   async #forgetIfGone(template: string, leadership: number): Promise<void> {
-    const { store, keys, view } = this.#options;
+    const { keys, view } = this.#options;
     const record = view.records.autoscaler.get(template);
     if (record === undefined || view.units.has(template)) return;
     const stem = template.slice(0, template.indexOf("@") + 1);
     if ([...view.units.keys()].some((name) => name.startsWith(stem))) return;
     const key = keys.of("autoscaler", template);
-    await store.txn({
-      compare: [
-        sameCreation(keys.engine, leadership),
-        unchanged(key, record.modRevision),
-        noneUnder(keys.unit(stem)),
-      ],
+    await commit(this.#options, leadership, {
+      compare: [unchanged(key, record.modRevision), noneUnder(keys.unit(stem))],
       success: [deleteOp(key)],
     });
   }

@@ -1,7 +1,6 @@
 import type { AutoscalePolicy, AutoscaleStatus } from "@flotilla/client";
 import { decideService, type ScalerState } from "@flotilla/cloud/service-scaling";
 import { messageOf } from "@flotilla/internal";
-import type { Compare } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { NodeError } from "../../../errors.js";
 import { isActive } from "../../../state/rollout-history.js";
@@ -35,7 +34,7 @@ const NORMAL: readonly string[] = ["steady", "stabilising", "scale"];
 export class ServiceLoop {
   status: AutoscaleStatus | undefined;
   readonly #template: string;
-  readonly #fence: Compare;
+  readonly #leadership: number;
   readonly #options: ServiceLoopOptions;
   readonly #sampler: Sampler;
   #state: ScalerState | undefined;
@@ -43,9 +42,9 @@ export class ServiceLoop {
   /** Consecutive evaluations with the kind of `status`. */
   #repeats = 0;
 
-  constructor(template: string, fence: Compare, options: ServiceLoopOptions) {
+  constructor(template: string, leadership: number, options: ServiceLoopOptions) {
     this.#template = template;
-    this.#fence = fence;
+    this.#leadership = leadership;
     this.#options = options;
     this.#sampler = new Sampler(options);
   }
@@ -88,7 +87,7 @@ export class ServiceLoop {
     if (kind === "scale") {
       const plan = planCount(template, all, count, (name) => progressOf(name, view));
       const decision = { kind, from, to: count, reason };
-      if (!(await scaler.apply({ template, plan, decision, fence: this.#fence }))) {
+      if (!(await scaler.apply({ template, plan, decision, leadership: this.#leadership }))) {
         this.#state = undefined;
         return { kind: "stabilising", reason: "another change came first", ...usage };
       }
@@ -136,6 +135,6 @@ export class ServiceLoop {
     if (isRecorded || isRecent || policies.of(template) === undefined) return;
     const count = countOf(numberedInstances(template, view));
     const decision = { kind, from: count, to: count, reason };
-    await scaler.apply({ template, decision, fence: this.#fence });
+    await scaler.apply({ template, decision, leadership: this.#leadership });
   }
 }

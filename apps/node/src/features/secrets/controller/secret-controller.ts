@@ -2,6 +2,7 @@ import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { isValidUnitName, parseUnitName } from "@flotilla/units";
 import type { Logger } from "pino";
 import { Attempts } from "../../../engine/attempts.js";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { instancesOf } from "../../../state/instances.js";
@@ -9,7 +10,7 @@ import type { RegistryKeys } from "../../../state/keys.js";
 import { newRollout } from "../../../state/new-rollout.js";
 import { podOf } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged, unitHash } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged, unitHash } from "../../../state/registry.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import { currentVersion, referenceOf, type Use, usesOf, valueId } from "../usage.js";
 import { noNewUses, valueKey } from "../vault.js";
@@ -130,11 +131,9 @@ export class SecretController implements Controller {
 
   /** Writes only if this engine leads and no unit or rollout changed since the decision. */
   async #write(leadership: number, guards: Compare[], success: RequestOp[]): Promise<boolean> {
-    const { store, keys, view } = this.#options;
-    const compare = [sameCreation(keys.engine, leadership), ...noNewUses(keys, view), ...guards];
-    const { succeeded, revision } = await store.txn({ compare, success });
-    await view.reaches(revision);
-    return succeeded;
+    const { keys, view } = this.#options;
+    const compare = [...noNewUses(keys, view), ...guards];
+    return (await commit(this.#options, leadership, { compare, success })).succeeded;
   }
 }
 

@@ -1,9 +1,10 @@
 import { randomUUID } from "node:crypto";
 import { messageOf } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { putOp, unchanged } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import {
@@ -140,10 +141,7 @@ export class StandbyController implements Controller {
     success: RequestOp[],
     guards: Compare[] = [],
   ): Promise<boolean> {
-    const { store, keys, view } = this.#context;
-    const compare = [sameCreation(keys.engine, leadership), ...unchangedVolumes(this.#context)];
-    const { succeeded, revision } = await store.txn({ compare: [...compare, ...guards], success });
-    await view.reaches(revision);
-    return succeeded;
+    const compare = [...unchangedVolumes(this.#context), ...guards];
+    return (await commit(this.#context, leadership, { compare, success })).succeeded;
   }
 }

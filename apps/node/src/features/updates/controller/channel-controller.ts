@@ -2,10 +2,11 @@ import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "@flotilla/internal";
 import { compareVersions, isSelected } from "@flotilla/update";
 import type { ChannelSource, Outcome } from "@flotilla/update/channels";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { limited } from "../../../limited.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { putOp, unchanged } from "../../../state/registry.js";
 import { VERSION } from "../../../version.js";
 import { changeUpdate, isInProgress, start } from "../commands.js";
 import { latestUpdate, type UpdateContext } from "../context.js";
@@ -61,7 +62,7 @@ export class ChannelController implements Controller {
   }
 
   async #work(name: string, channel: Channel, revision: number, leadership: number): Promise<void> {
-    const { store, keys, view, connect } = this.#options;
+    const { keys, connect } = this.#options;
     const over = new AbortController();
     const signal = limited(AbortSignal.any([this.#options.signal, over.signal]), CHECK_MS);
     const { error: _, ...kept } = channel;
@@ -71,15 +72,14 @@ export class ChannelController implements Controller {
       .finally(() => over.abort());
     if (this.#options.signal.aborted || isDeepStrictEqual(next, channel)) return;
     const key = keys.of("updateChannel", name);
-    const result = await store.txn({
-      compare: [sameCreation(keys.engine, leadership), unchanged(key, revision)],
+    const result = await commit(this.#options, leadership, {
+      compare: [unchanged(key, revision)],
       success: [putOp(key, encodeRecord("updateChannel", next))],
     });
     // An error that differs every time must not cause a check after each of them.
     if (result.succeeded && next.error !== undefined) {
       this.#attempts.set(name, { at: performance.now(), revision: result.revision });
     }
-    await view.reaches(result.revision);
   }
 
   /** Takes one step: starts a published offer, reports a finished one, or checks for a new one. */

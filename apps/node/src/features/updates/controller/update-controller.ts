@@ -1,10 +1,11 @@
 import type { ClusterInfo } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { planRollout, usableFormat } from "@flotilla/update";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
-import { putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { putOp, unchanged } from "../../../state/registry.js";
 import { isInProgress } from "../commands.js";
 import { LATEST, storedFormat, type Update, type UpdateContext } from "../context.js";
 import { isBusy, knownMachines, progressOf } from "../progress.js";
@@ -59,7 +60,7 @@ export class UpdateController implements Controller {
   }
 
   async run(leadership: number): Promise<number | undefined> {
-    const { store, keys, view, log } = this.#context;
+    const { keys, view, log } = this.#context;
     if (view.records.updateReport.size === 0) return undefined;
     const latest = view.records.update.get(LATEST);
     const next = latest && nextUpdate(view, latest.value, this.#describeStore(), Date.now());
@@ -67,17 +68,13 @@ export class UpdateController implements Controller {
       ? putOp(keys.of("update", LATEST), encodeRecord("update", next))
       : this.#raiseFormat(latest?.value);
     if (change === undefined) return isInProgress(latest?.value) ? CLOCK_MS : undefined;
-    const { succeeded, revision } = await store.txn({
-      compare: [
-        sameCreation(keys.engine, leadership),
-        unchanged(keys.of("update", LATEST), latest?.modRevision ?? 0),
-      ],
+    const { succeeded } = await commit(this.#context, leadership, {
+      compare: [unchanged(keys.of("update", LATEST), latest?.modRevision ?? 0)],
       success: [change],
     });
     if (succeeded && next && next.phase !== latest?.value.phase) {
       log.info({ version: next.version, reason: next.reason }, `the update is ${next.phase}`);
     }
-    await view.reaches(revision);
     return 0;
   }
 

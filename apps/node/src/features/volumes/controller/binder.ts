@@ -1,11 +1,12 @@
 import type { KeyValue } from "@flotilla/kv";
 import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
+import { commit } from "../../../engine/commit.js";
 import type { ClusterPlanner } from "../../../state/cluster-planner.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { hasHome, isSticky, modelOf, volumesOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import type { UnitModels } from "../../../state/unit-models.js";
@@ -47,14 +48,14 @@ export class Binder {
   }
 
   async run(leadership: number): Promise<void> {
-    const { view, keys, store } = this.#options;
+    const { view, keys } = this.#options;
     for (const name of [...this.#withHome.current()]) await this.#bind(name, leadership);
     for (const [name, { modRevision }] of [...view.records.sticky]) {
       const model = this.#model(name);
       if (model === undefined || isSticky(model)) continue;
       const key = keys.of("sticky", name);
-      const compare = [sameCreation(keys.engine, leadership), unchanged(key, modRevision)];
-      await view.reaches((await store.txn({ compare, success: [deleteOp(key)] })).revision);
+      const compare = [unchanged(key, modRevision)];
+      await commit(this.#options, leadership, { compare, success: [deleteOp(key)] });
     }
   }
 
@@ -98,13 +99,12 @@ export class Binder {
     record: Records[Kind],
     leadership: number,
   ): Promise<void> {
-    const { store, keys, view, log } = this.#options;
+    const { keys, log } = this.#options;
     const key = keys.of(kind, name);
-    const { succeeded, revision } = await store.txn({
-      compare: [sameCreation(keys.engine, leadership), unchanged(key, 0)],
+    const { succeeded } = await commit(this.#options, leadership, {
+      compare: [unchanged(key, 0)],
       success: [putOp(key, encodeRecord(kind, record))],
     });
-    await view.reaches(revision);
     if (!succeeded) throw new Error(`cannot bind ${name}: a concurrent change came first`);
     log.info({ kind, name, machine: record.machine }, "bound to its machine");
   }

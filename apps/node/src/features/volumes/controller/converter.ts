@@ -1,8 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { messageOf } from "@flotilla/internal";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { encodeRecord } from "../../../state/records.js";
-import { noneUnder, putOp, sameCreation } from "../../../state/registry.js";
+import { noneUnder, putOp } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import { activeMove } from "../placement.js";
@@ -23,7 +24,7 @@ export class Converter implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { view, store, keys, log } = this.#options;
+    const { view, keys, log } = this.#options;
     for (const name of new Set([...this.#units.current()].flatMap((unit) => this.#wanted(unit)))) {
       const home = view.records.volume.get(name)?.value;
       if (home === undefined || this.#tried.get(name) === home.id) continue;
@@ -38,12 +39,11 @@ export class Converter implements Controller {
           ...noneUnder(keys.of(kind, "")),
           ...({ target: "mod", result: "less", revision: view.revision + 1 } as const),
         }));
-        const { succeeded, revision } = await store.txn({
-          compare: [sameCreation(keys.engine, leadership), ...current],
+        const { succeeded } = await commit(this.#options, leadership, {
+          compare: current,
           success: [putOp(keys.of("volumeMove", randomUUID()), encodeRecord("volumeMove", move))],
         });
         if (succeeded) this.#tried.set(name, home.id);
-        await view.reaches(revision);
       } catch (error) {
         log.warn({ volume: name, reason: messageOf(error) }, "cannot convert a volume");
       }

@@ -1,8 +1,9 @@
 import type { RequestOp } from "@flotilla/kv";
+import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { isFinished } from "../../../state/launch.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { downMachines } from "../../../state/roster.js";
 import { isSticky, modelOf, volumesOf } from "../../../state/ties.js";
 import { type CopyName, copyKey } from "../copies.js";
@@ -22,27 +23,30 @@ export class MoveController implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { view, store, keys } = this.#options;
+    const { view, keys } = this.#options;
     for (const id of [...view.records.volumeMove.keys()]) {
       const record = view.records.volumeMove.get(id);
       if (record === undefined) continue;
       const key = keys.of("volumeMove", id);
       const success = this.#writes(key, record.value);
       if (success.length === 0) continue;
-      const compare = [sameCreation(keys.engine, leadership), unchanged(key, record.modRevision)];
-      await view.reaches((await store.txn({ compare, success })).revision);
+      const compare = [unchanged(key, record.modRevision)];
+      await commit(this.#options, leadership, { compare, success });
     }
-    await this.#forgetUnreachableDiscards();
+    await this.#forgetUnreachableDiscards(leadership);
   }
 
   /** A machine that was removed from the cluster never confirms a deletion. */
-  async #forgetUnreachableDiscards(): Promise<void> {
-    const { view, store, keys } = this.#options;
-    for (const [key, { value }] of view.records.volumeCopy) {
-      const machine = value.discard ? key.slice(key.indexOf("/") + 1) : undefined;
+  async #forgetUnreachableDiscards(leadership: number): Promise<void> {
+    const { view, keys } = this.#options;
+    for (const [name, { value, modRevision }] of view.records.volumeCopy) {
+      const machine = value.discard ? name.slice(name.indexOf("/") + 1) : undefined;
       if (machine === undefined || view.machines.has(machine)) continue;
       if (downMachines(view).some(({ id }) => id === machine)) continue;
-      return view.reaches((await store.delete(keys.of("volumeCopy", key))).revision);
+      const key = keys.of("volumeCopy", name);
+      const compare = [unchanged(key, modRevision)];
+      await commit(this.#options, leadership, { compare, success: [deleteOp(key)] });
+      return;
     }
   }
 
